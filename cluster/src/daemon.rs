@@ -595,7 +595,9 @@ impl Node {
         let others = probes.merge(admin::router(admin.clone()).layer(Extension(databases.clone())));
         let gateway = Gateway::new(databases.clone(), self.tunnels.clone());
         let managing = crate::databases::router(databases).layer(Extension(gateway.clone()));
-        let others = others.merge(managing);
+        let sync = tidegate_sync::Routes::start(databases.clone(), gateway.clone(), &self.tasks);
+        health.metrics.watch_mirrors(sync.mirrors.clone());
+        let others = others.merge(managing).merge(sync.clone().router());
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));
         let auth = self.guards.desk.map(Authentication::new);
@@ -604,6 +606,7 @@ impl Node {
         let mut shared = Shared {
             dashboard: None,
             gateway: gateway.clone(),
+            sync,
             databases: databases.clone(),
             admin,
             routes: databases.feed_router(self.tasks.clone()),

@@ -6,6 +6,7 @@ mod databases;
 mod locks;
 mod out;
 mod replication;
+mod sync;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,6 +24,7 @@ use tidegate_engine::Stats;
 use tidegate_engine::activity;
 use tidegate_engine::locking::TransactionStats;
 use tidegate_engine::stats::Histogram;
+use tidegate_sync::{Mirrors, Report};
 
 use crate::front::mysql::counts::COUNTS;
 use crate::status::readiness::{self, Bounds, Check};
@@ -35,6 +37,7 @@ pub struct Metrics {
     insecure_listen: bool,
     transitions: Mutex<Transitions>,
     databases: databases::Slot,
+    mirrors: databases::Slot<Mirrors>,
 }
 
 /// Counts how often the node became ready and unready.
@@ -73,6 +76,18 @@ impl Metrics {
     /// The named databases, once they are enabled.
     pub(crate) fn databases(&self) -> Option<&Arc<Databases>> {
         self.databases.0.get().filter(|it| it.is_enabled())
+    }
+
+    pub(crate) fn watch_mirrors(&self, mirrors: Arc<Mirrors>) {
+        self.mirrors.0.set(mirrors).ok();
+    }
+
+    pub(crate) fn mirrors(&self) -> Report {
+        self.mirrors
+            .0
+            .get()
+            .map(|it| it.report())
+            .unwrap_or_default()
     }
 
     /// Of the node, given the figures of `default`.
@@ -121,6 +136,7 @@ impl Metrics {
             compaction_pauses,
             insecure_listen: self.insecure_listen,
             databases: None,
+            mirrors: self.mirrors(),
             is_of_node: true,
         }
     }
@@ -156,6 +172,7 @@ struct Scrape {
     compaction_pauses: Option<Histogram>,
     /// With their bytes.
     databases: Option<(Summary, u64)>,
+    mirrors: Report,
     is_of_node: bool,
     insecure_listen: bool,
 }
@@ -169,6 +186,7 @@ impl Collector for Scrape {
         replication::write(&mut out, &self.status)?;
         if self.is_of_node {
             changes::write(&mut out)?;
+            sync::write(&mut out, &self.mirrors)?;
         }
         if let Some((summary, bytes)) = &self.databases {
             databases::write(&mut out, summary, *bytes)?;

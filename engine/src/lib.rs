@@ -20,6 +20,7 @@
 //! | `schema`, `ddl`, `defaults`, `renewal` | tables, triggers, and their names and texts as they were declared |
 //! | `checks` | digests for consistency checks, and integrity checks |
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
+//! | `mirror` | the schema and the generations of a mirror for embedded replicas |
 //! | `bulk` | schema statements that write more than fits into memory |
 //! | `compaction` | returning the space of deleted data while the node serves |
 //! | `store`, `gate`, `disk`, `reserve` | a data directory, its files, the space kept for a full disk, and the one factory of connections |
@@ -45,12 +46,16 @@ pub mod engine;
 pub mod fence;
 #[doc(hidden)]
 pub mod foreign_key_switch;
+pub mod freshness;
 pub mod gate;
 mod known_names;
 pub mod lease;
 pub mod locking;
 pub mod log;
 pub mod memory;
+#[doc(hidden)]
+pub mod mirror;
+
 #[doc(hidden)]
 pub mod mysql_report;
 mod opaque;
@@ -98,6 +103,7 @@ pub use change::Seq;
 pub use corrections::Corrected;
 pub use engine::{Engine, RolledBack};
 pub use error::{Error, Result};
+pub use freshness::Freshness;
 pub use lease::Lease;
 pub use log::openings::{NextEpoch, Opening};
 pub use log::slots::{Slot, SlotState};

@@ -36,6 +36,8 @@ pub struct Row {
     pub state: State,
     /// In bytes.
     pub size_limit: Option<u64>,
+    /// Whether embedded replicas are served. `None` leaves that to `sync.enabled`.
+    pub sync: Option<bool>,
     /// When it first became live, in milliseconds since 1970.
     pub created_ms: Option<i64>,
     /// When it ceased to be.

@@ -152,6 +152,14 @@ impl Database {
         self.host.view.borrow().label(self.id)
     }
 
+    /// Whether embedded replicas are served. An error once clients may not use it here.
+    pub fn syncs(&self) -> Result<bool, Unavailable> {
+        let view = self.host.view.borrow();
+        let own = view.rows.get(&self.id).and_then(|row| row.sync);
+        view.refusal(self.id)
+            .map_or(Ok(own.unwrap_or(self.host.parts.extra.sync_enabled)), Err)
+    }
+
     /// Opens it for one request of a client. A change of role closes it all the same.
     pub async fn acquire(self: &Arc<Self>) -> Result<Hold, Unavailable> {
         let (hold, began) = (self.demand.hold(Purpose::Client), Instant::now());

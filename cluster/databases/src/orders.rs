@@ -216,17 +216,19 @@ impl Databases {
                 return self.restore(term, name, None).await;
             }
             Order::Undrop(name) => (self.undrop(term, name).await?, "is back"),
+            Order::Sync(name, sync) => (
+                self.set(term, name, move |row| Row { sync, ..row }).await?,
+                match sync {
+                    Some(true) => "serves embedded replicas",
+                    Some(false) => "serves no embedded replicas",
+                    None => "follows sync.enabled",
+                },
+            ),
             Order::Limit(name, size_limit) => {
-                self.check_named(&name)?;
                 check_limit(size_limit)?;
-                let limit = move |view: &View| {
-                    check_home(view, &name)?;
-                    Ok(vec![Row {
-                        size_limit,
-                        ..view.named(&name).ok_or_else(|| unknown(&name))?.clone()
-                    }])
-                };
-                let row = self.change(term, limit).await?;
+                let row = self
+                    .set(term, name, move |row| Row { size_limit, ..row })
+                    .await?;
                 self.get(row.id).tenant.set_size_limit(size_limit);
                 (
                     row,
@@ -242,6 +244,22 @@ impl Databases {
             message: format!("database `{}` {what}", row.name),
             database: Some(row),
         })
+    }
+
+    /// Changes a setting of a live database.
+    async fn set(
+        self: &Arc<Self>,
+        term: &Term,
+        name: Name,
+        changed: impl FnOnce(Row) -> Row + Send + 'static,
+    ) -> Result<Row> {
+        self.check_named(&name)?;
+        self.change(term, move |view: &View| {
+            check_home(view, &name)?;
+            let row = view.named(&name).ok_or_else(|| unknown(&name))?;
+            Ok(vec![changed(row.clone())])
+        })
+        .await
     }
 
     /// `build` leaves a closed database without a cluster id in the directory that it is given. That becomes live once the
@@ -263,9 +281,11 @@ impl Databases {
         check_limit(size_limit)?;
         let (id, max) = (Id::random()?, self.parts().extra.databases.max);
         let _building = Building::begin(self, id)?;
+        let sync = last_named(&self.host.view.borrow(), &name).and_then(|row| row.sync);
         let row = Row {
             id,
             name,
+            sync,
             state: State::Creating,
             size_limit,
             created_ms: None,
@@ -584,11 +604,15 @@ fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Res
     }
 }
 
+/// The database whose settings the next one of this name inherits.
+fn last_named<'a>(view: &'a View, name: &Name) -> Option<&'a Row> {
+    let earlier = view.rows_named(name).filter(|row| row.created_ms.is_some());
+    earlier.max_by_key(|row| row.dropped_ms.unwrap_or(i64::MAX))
+}
+
 /// A tenant that may drop and create its database must not shed its limit that way.
 fn inherited_limit(view: &View, name: &Name, asked: Option<u64>) -> Result<Option<u64>> {
-    let earlier = view.rows_named(name).filter(|row| row.created_ms.is_some());
-    let last = earlier.max_by_key(|row| row.dropped_ms.unwrap_or(i64::MAX));
-    match last.and_then(|row| row.size_limit) {
+    match last_named(view, name).and_then(|row| row.size_limit) {
         Some(limit) if asked > Some(limit) && view.named(name).is_none() => Err(refused(format!(
             "the name `{name}` keeps its size limit of {limit} bytes: create it without one, then run `tidegate db set`"
         ))),

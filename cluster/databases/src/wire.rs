@@ -41,6 +41,8 @@ pub enum Order {
     Undrop(Name),
     /// Sets or removes its size limit.
     Limit(Name, Option<u64>),
+    /// Turns embedded replicas on or off, or leaves that to `sync.enabled`.
+    Sync(Name, Option<bool>),
     /// A copy of a database.
     Fork {
         /// The original.

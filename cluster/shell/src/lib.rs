@@ -5,6 +5,7 @@
 pub mod address;
 pub mod database;
 pub mod http;
+pub mod scale;
 pub mod sql;
 pub mod terminal;
 pub mod text;

@@ -62,13 +62,20 @@ pub enum DbCommand {
         #[arg(long, value_name = "TIME|POSITION", value_parser = copies::at)]
         at: Option<String>,
     },
-    /// Changes the size limit of a database
+    /// Changes one setting of a database: its size limit, or whether it serves embedded replicas
+    #[command(group = clap::ArgGroup::new("setting").required(true))]
     Set {
         #[command(flatten)]
         target: Target,
         /// Largest size of the database, such as 500MB, or `none`
-        #[arg(long, value_name = "SIZE", value_parser = size_or_none)]
-        size_limit: Value,
+        #[arg(long, value_name = "SIZE", value_parser = size_or_none, group = "setting")]
+        size_limit: Option<Value>,
+        /// Serves embedded replicas of it, whatever sync.enabled says
+        #[arg(long, group = "setting")]
+        sync: bool,
+        /// Serves no embedded replicas of it, whatever sync.enabled says
+        #[arg(long, group = "setting")]
+        no_sync: bool,
     },
 }
 
@@ -145,10 +152,15 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         DbCommand::Set {
             target: Target { name, via },
             size_limit,
+            sync,
+            no_sync,
         } => (
             via,
             "set",
-            json!({"name": name, "size_limit": size_limit}),
+            match size_limit {
+                Some(limit) => json!({"name": name, "size_limit": limit}),
+                None => json!({"name": name, "sync": sync && !no_sync}),
+            },
             None,
         ),
     };

@@ -24,7 +24,13 @@ pub enum ShardCommand {
         replace: bool,
     },
     /// Lists the shards with their state, size and load
-    List(Address),
+    List {
+        #[command(flatten)]
+        address: Address,
+        /// Exits with 1 if there is a shard besides these, such as s1,s2
+        #[arg(long, value_name = "NAMES", value_parser = name, value_delimiter = ',')]
+        at_most: Vec<Name>,
+    },
     /// Moves all named databases off a shard, which then takes no new ones
     Drain {
         #[command(flatten)]
@@ -59,7 +65,9 @@ pub struct Target {
 /// Runs it. Exit code 2 when a change may or may not take effect.
 pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure> {
     let (done, hint) = match command {
-        ShardCommand::List(address) => return list(&address.node(CLIENT_DEFAULT)?, output).await,
+        ShardCommand::List { address, at_most } => {
+            return list(&address.node(CLIENT_DEFAULT)?, &at_most, output).await;
+        }
         ShardCommand::Add {
             target,
             peer_url,
@@ -111,7 +119,7 @@ impl Target {
     }
 }
 
-async fn list(node: &Node, output: Output) -> Result<Exit, Failure> {
+async fn list(node: &Node, at_most: &[Name], output: Output) -> Result<Exit, Failure> {
     let list = node.get_json("/admin/v1/shards").await?;
     match (output, items(&list["shards"])) {
         (Output::Json, _) => println!("{list}"),
@@ -120,7 +128,13 @@ async fn list(node: &Node, output: Output) -> Result<Exit, Failure> {
         }
         (_, all) => println!("{}", show(all)),
     }
-    Ok(Exit::Success)
+    let mut names = items(&list["shards"]).iter().map(|it| word(&it["name"]));
+    match names.find(|name| at_most.iter().all(|it| it.as_str() != name)) {
+        Some(name) if !at_most.is_empty() => Err(Failure::failed(format!(
+            "shard {name} is in service: run `tidegate shard drain {name}` and `tidegate shard remove {name}` first"
+        ))),
+        _ => Ok(Exit::Success),
+    }
 }
 
 /// A row for each shard, and their problems.

@@ -144,6 +144,7 @@ fn show(status: &Value) -> String {
     text.extend(built_in_data(status).map(|line| note(&line)));
     text.extend(super::compact::status_line(status).map(|line| note(&line)));
     text.extend(databases(status).iter().map(|line| note(line)));
+    text.extend(mirrors(&status["sync"]).map(|line| note(&line)));
     text.extend(locks(status).iter().map(|line| note(line)));
     for (check, reason) in status["failing"].as_object().into_iter().flatten() {
         text += &note(&format!("not ready: {check}: {}", word(reason)));
@@ -209,6 +210,27 @@ fn databases(status: &Value) -> Vec<String> {
             })
         });
     counts.into_iter().chain(worst).collect()
+}
+
+/// The mirrors for embedded replicas in numbers, and the three that have sent the most.
+fn mirrors(sync: &Value) -> impl Iterator<Item = String> {
+    let sizes = |of: &Value| {
+        let size = |key| super::compact::size(of[key].as_u64().unwrap_or_default());
+        format!("{} on disk, {} sent", size("bytes"), size("sent_bytes"))
+    };
+    let all = sync["count"].as_u64().map(|count| {
+        let (builds, downloads, sizes) = (&sync["builds"], &sync["downloads"], sizes(sync));
+        format!("mirrors: {count} ({builds} built), {sizes}, {downloads} downloading")
+    });
+    let each = items(&sync["mirrors"]).iter().take(3).map(move |it| {
+        let (name, idle) = (word(&it["database"]), &it["idle_seconds"]);
+        format!("mirror of {name}: {}, used {idle} s ago", sizes(it))
+    });
+    let differed = sync["differences"].as_u64().filter(|count| *count > 0);
+    let warn = |count| {
+        format!("warning: mirrors that differed from their databases: {count}; see the log")
+    };
+    all.into_iter().chain(each).chain(differed.map(warn))
 }
 
 /// Who has held the write lock, or kept others waiting, for longer than a usual write does.

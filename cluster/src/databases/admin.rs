@@ -8,8 +8,8 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{Extensions, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
@@ -46,9 +46,19 @@ struct Creation {
 #[serde(deny_unknown_fields)]
 struct Setting {
     name: Name,
-    /// Required, so that only `null` removes a limit.
-    #[serde(deserialize_with = "Option::deserialize")]
-    size_limit: Option<u64>,
+    #[serde(default, deserialize_with = "given")]
+    size_limit: Option<Given<u64>>,
+    #[serde(default, deserialize_with = "given")]
+    sync: Option<Given<bool>>,
+}
+
+/// `null` removes a setting; one that is left out stays.
+struct Given<T>(Option<T>);
+
+fn given<'a, D: Deserializer<'a>, T: Deserialize<'a>>(
+    from: D,
+) -> Result<Option<Given<T>>, D::Error> {
+    Option::deserialize(from).map(|it| Some(Given(it)))
 }
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
@@ -160,9 +170,20 @@ async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> 
 }
 
 async fn set(State(databases): Shared, body: Bytes) -> Answer {
-    let Setting { name, size_limit } = parse(&body)?;
-    databases
-        .order(Order::Limit(name, size_limit))
-        .await
-        .map(Json)
+    let Setting {
+        name,
+        size_limit,
+        sync,
+    } = parse(&body)?;
+    let order = match (size_limit, sync) {
+        (Some(Given(limit)), None) => Order::Limit(name, limit),
+        (None, Some(Given(sync))) => Order::Sync(name, sync),
+        _ => {
+            return Err(WireError::new(
+                "TIDEGATE_MALFORMED",
+                "invalid request body: give either `size_limit` or `sync`",
+            ));
+        }
+    };
+    databases.order(order).await.map(Json)
 }

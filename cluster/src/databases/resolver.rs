@@ -93,7 +93,9 @@ impl Resolver {
         let is_enabled = self.databases.is_enabled();
         let is_witness = self.databases.parts().config.cluster.is_witness;
         let has_prefix = is_enabled && request.uri().path().starts_with("/db/");
-        let selected = selection::select(request, &self.databases, is_enabled);
+        let selected = selection::select(request, &self.databases, is_enabled)
+            .and_then(|name| tidegate_front::freshness::take_from_path(request).map(|()| name));
+        tidegate_sync::trim_slashes(request);
         if let (Ok(name), "/") = (&selected, request.uri().path()) {
             self.gateway
                 .accompany(name.clone(), request, place.map(Place::seat));

@@ -10,7 +10,7 @@ use futures_util::StreamExt;
 use tidegate_databases::{Database, Databases, Hold, Name};
 use tidegate_front::listener::Place;
 use tidegate_front::seats::Seat;
-use tidegate_tunnel::{Dispatched, Gateway};
+use tidegate_tunnel::{Dispatched, Gateway, is_sync_route};
 use tower::ServiceExt;
 
 use crate::admin::{self, Admin};
@@ -25,6 +25,7 @@ pub(crate) struct Shared {
     pub dashboard: Option<Arc<crate::dashboard::Dashboard>>,
     pub databases: Arc<Databases>,
     pub gateway: Arc<Gateway>,
+    pub sync: tidegate_sync::Routes,
     /// That of `default`.
     pub admin: Arc<Admin>,
     /// Routes that take `Arc<Database>` from the request's extensions, and open it themselves.
@@ -87,6 +88,9 @@ impl Shared {
             &name,
             request.extensions().get().map(Place::seat),
         )?;
+        if is_sync_route(request.uri().path()) {
+            return Ok(self.sync.answer(Some(&name), request).await);
+        }
         let _pass = match self.gateway.dispatch(Some(&name), &mut request).await? {
             Dispatched::Here(pass) => pass,
             Dispatched::Answered(response) => return Ok(response),

@@ -16,7 +16,7 @@ pub(super) fn name_worst(
     replicas: &mut Value,
 ) -> Vec<Verdict> {
     let name = |id: Id| {
-        let is_allowed = *scope == Scope::ALL
+        let is_allowed = scope.has_names_of(&Scope::ALL)
             || databases
                 .row_of(id)
                 .is_some_and(|row| row.dropped_ms.is_none() && scope.allows(row.name.as_str()));

@@ -150,11 +150,12 @@ impl Health {
     /// The status of a named database as JSON.
     pub(crate) fn database_json(&self, database: &Database) -> Value {
         let checks = self.checks(&self.default_status());
-        json!(
-            self.metrics
-                .databases()
-                .map(|all| databases::status_json(all, database, &checks))
-        )
+        let all = self.metrics.databases();
+        let mut body = json!(all.map(|all| databases::status_json(all, database, &checks)));
+        if let Some(sync) = self.metrics.mirrors().status_of(&database.label()) {
+            body["sync"] = sync;
+        }
+        body
     }
 
     /// The node's status as JSON, with what its checks say, given that of `default`.
@@ -171,6 +172,9 @@ impl Health {
                 .map(|engine| crate::compaction::database_json(&engine))
         );
         crate::activity::add_locks(&mut body);
+        if let Some(sync) = self.metrics.mirrors().status(|name| scope.allows(name)) {
+            body["sync"] = sync;
+        }
         if let Some(all) = self.metrics.databases() {
             body["databases"] = json!(all.summary());
             databases::name_worst(all, status, scope, &mut body["replicas"]);

@@ -11,10 +11,15 @@ use super::out::Out;
 use crate::status::{NodeStatus, State, Verdict};
 
 /// Empty while the node starts. It leaves `Metrics` the traits with which that was released.
-#[derive(Default)]
-pub(super) struct Slot(pub(super) AssertUnwindSafe<Arc<OnceLock<Arc<Databases>>>>);
+pub(super) struct Slot<T = Databases>(pub(super) AssertUnwindSafe<Arc<OnceLock<Arc<T>>>>);
 
-impl fmt::Debug for Slot {
+impl<T> Default for Slot<T> {
+    fn default() -> Self {
+        Self(AssertUnwindSafe::default())
+    }
+}
+
+impl<T> fmt::Debug for Slot<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Slot").finish_non_exhaustive()
     }

@@ -44,13 +44,12 @@ impl Service {
     fn check_serves(&self, opening: &TunnelOpening) -> Result<(), Status> {
         let parts = self.databases.parts();
         let is_own = parts.frontend.status.borrow().cluster_id == opening.cluster_id;
+        let is_http = opening.protocol == Protocol::Http.as_str();
         let why = match self.databases.shard() {
-            None => "belongs to a cluster without shards",
-            Some(_) if !is_own => "belongs to another cluster",
-            Some(_) if opening.protocol != Protocol::Http.as_str() && !self.databases.leads() => {
-                "is not the primary"
-            }
-            Some(_) => return Ok(()),
+            None if !is_http => "belongs to a cluster without shards",
+            _ if !is_own => "belongs to another cluster",
+            _ if !is_http && !self.databases.leads() => "is not the primary",
+            _ => return Ok(()),
         };
         Err(Status::failed_precondition(format!("{} {why}", parts.node)))
     }

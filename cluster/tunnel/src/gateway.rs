@@ -1,6 +1,6 @@
 //! The entry node: finds who answers an authenticated request, and sends it there.
 //!
-//! A request is sent again only after a [`Refusal`], which says that it did not run.
+//! A request is sent again only after a [`Refusal`], which says that it did not run or changes nothing.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, Weak};
@@ -53,9 +53,9 @@ pub enum Dispatched {
 pub(crate) struct Located;
 
 /// A request that can be sent.
-struct Parcel {
-    question: Question,
-    body: Bytes,
+pub(crate) struct Parcel {
+    pub question: Question,
+    pub body: Bytes,
     held: Option<Held>,
     _budget: Option<Arc<BodyBudget>>,
     /// Of a change feed.
@@ -212,7 +212,7 @@ impl Gateway {
         patience.wait(refusal).await
     }
 
-    async fn pack(
+    pub(crate) async fn pack(
         &self,
         caller: Principal,
         name: Option<&Name>,
@@ -265,7 +265,7 @@ impl Gateway {
         })
     }
 
-    async fn send(&self, route: &Route, parcel: &mut Parcel) -> Verdict<Response> {
+    pub(crate) async fn send(&self, route: &Route, parcel: &mut Parcel) -> Verdict<Response> {
         let tunnel = match self.pool.take(route) {
             Some(tunnel) => tunnel,
             None => self.tunnels.open(route, Protocol::Http, Vec::new()).await?,
@@ -277,6 +277,9 @@ impl Gateway {
                 self.pool.forget(route);
                 let lost = format!("the connection to shard {} was lost", route.shard);
                 Err(match parcel.question.method.as_str() {
+                    _ if matches!(parcel.question.target, Target::Mirror) => Refusal::Unavailable(
+                        "the connection to the primary was lost; try again".to_owned(),
+                    ),
                     "GET" | "HEAD" => Refusal::Failed(
                         "TIDEGATE_NOT_READY".to_owned(),
                         format!("{lost}; try again"),

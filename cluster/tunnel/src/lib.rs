@@ -1,10 +1,12 @@
-//! Tunnels: byte streams from the node that a client talks to, the **entry node**, to the primary of another shard.
+//! Tunnels: byte streams from the node that a client talks to, the **entry node**, to the primary of another shard,
+//! or for embedded replicas also to its own.
 //!
 //! | module | contents |
 //! |---|---|
 //! | `stream` | one end of a tunnel |
 //! | `tunnels`, `accepting` | opening tunnels over shared connections; the peer listener's service |
 //! | `routes`, `gateway`, `pool`, `pieces` | HTTP at the entry node: which requests travel, and how |
+//! | `syncing` | the requests of embedded replicas, which only a primary answers |
 //! | `sockets` | WebSockets at the entry node |
 //! | `messages`, `owner` | what is said for both, and the node that answers |
 //!
@@ -19,12 +21,14 @@ mod pool;
 mod routes;
 mod sockets;
 mod stream;
+mod syncing;
 mod tunnels;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use gateway::{Dispatched, Gateway};
 pub use stream::Tunnel;
+pub use syncing::is_sync_route;
 pub use tunnels::{HEAD_BYTES_MAX, Protocol, Tunnels};
 
 fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -27,6 +27,8 @@ pub(crate) enum Target {
     Owner(Option<Name>),
     /// The node that has the request's stream in this database, whether or not it leads.
     Stream(Option<Name>),
+    /// The same primary as for `Owner`, also without shards, for an embedded replica.
+    Mirror,
     /// The primary of a shard.
     Shard,
 }

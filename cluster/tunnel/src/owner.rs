@@ -21,6 +21,7 @@ use crate::gateway::{Gateway, Located};
 use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict};
 use crate::sockets::{Hello, Search};
 use crate::stream::{FRAME_BYTES_MAX, Tunnel};
+use crate::syncing::{Again, is_sync_route};
 use crate::tunnels::Protocol;
 
 /// At shutdown a subscriber has this long to read the rest of its feed.
@@ -76,6 +77,9 @@ impl Owner {
                 _ = tunnel.up_to(1) => return,
             };
             drop(pass);
+            if let Some(Again(why)) = response.extensions().get() {
+                break Refusal::Unavailable(why.clone());
+            }
             let is_feed = response.extensions().get::<Endless>().is_some();
             let overdue = async {
                 stopping.cancelled().await;
@@ -113,6 +117,7 @@ impl Owner {
         let body = timeout(frontend.config.body_timeout, reading)
             .await
             .map_err(|_| cut_off())??;
+        self.check_serves(&target, &uri)?;
         let place = self.place(&caller)?;
         let pass = self.pass(&target).await?;
         // A dashboard's call takes its own.
@@ -130,6 +135,20 @@ impl Owner {
             extensions.insert(Located);
         }
         Ok((request, place, pass))
+    }
+
+    /// Without shards, the peer listener leads to no other route than those of embedded replicas.
+    fn check_serves(&self, target: &Target, uri: &str) -> Verdict<()> {
+        let path = uri.split('?').next().unwrap_or_default();
+        let route = path
+            .strip_prefix("/db/")
+            .and_then(|it| it.get(it.find('/')?..));
+        match target {
+            Target::Mirror if is_sync_route(route.unwrap_or(path)) => Ok(()),
+            Target::Mirror => Err(malformed("not a request of an embedded replica").into()),
+            _ if self.gateway.databases.shard().is_some() => Ok(()),
+            _ => Err(self.unavailable("belongs to a cluster without shards")),
+        }
     }
 
     /// Serves a WebSocket.
@@ -180,7 +199,7 @@ impl Owner {
                 .pass(name.as_ref(), continues)
                 .await?
                 .ok_or(Refusal::NotOwner),
-            Target::Shard => Ok(Pass::default()),
+            Target::Shard | Target::Mirror => Ok(Pass::default()),
         }
     }
 

@@ -141,6 +141,10 @@ impl Tunnels {
                     route.shard,
                     status.message()
                 );
+if status.code() == Code::Unimplemented {
+let why = "the primary runs an earlier version of Tidegate, which cannot answer this request: upgrade it";
+return WireError::new("TIDEGATE_REFUSED", why);
+}
                 if status.code() == Code::ResourceExhausted {
                     return WireError::new("TIDEGATE_OVERLOADED", why);
                 }

@@ -32,7 +32,7 @@ impl Engine {
     }
 
     /// Runs logged work while writes wait, and rolls back what it does not commit.
-    pub(super) fn with_own_connection<T: Send + 'static>(
+    pub(crate) fn with_own_connection<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Connection, &Shared) -> Result<T> + Send + 'static,
     ) -> Result<T> {

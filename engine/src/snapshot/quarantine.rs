@@ -214,7 +214,10 @@ fn write_items(connection: &mut Connection, file: &mut Writing, items: &[LogItem
         }
     }
     for (table, keys) in plan::plan(items)?.puts {
-        if names::is_user(&table) && table != names::FORMER_KEYS_TABLE {
+        if names::is_user(&table)
+            && ![names::FORMER_KEYS_TABLE, crate::mirror::GENERATIONS_TABLE]
+                .contains(&table.as_str())
+        {
             let shape = table_shape(connection, &table)?.ok_or_else(|| {
                 Error::Corrupt(format!("the log names table {table}, which does not exist"))
             })?;

@@ -103,6 +103,9 @@ pub struct Followers {
     pub(crate) archived: Mutex<Seq>,
     /// The log is kept from here on for the change feed.
     pub(crate) kept_for_feed: Mutex<Seq>,
+    /// The same for a mirror.
+    pub(crate) kept_for_mirror: Mutex<Option<Seq>>,
+
     /// Counts the signs that the feed is in use, here or on a peer.
     pub(crate) feed_uses: watch::Sender<u64>,
     /// The newest base backup of that archive, as peers are told it.
@@ -178,6 +181,7 @@ impl Followers {
             granted: Mutex::default(),
             archived: Mutex::new(Seq::new(u64::MAX)),
             kept_for_feed: Mutex::new(Seq::new(u64::MAX)),
+            kept_for_mirror: Mutex::default(),
             feed_uses: watch::Sender::new(0),
             base_backup: watch::Sender::new(None),
             counted: Mutex::new(None),

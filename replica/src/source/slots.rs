@@ -71,6 +71,12 @@ impl Followers {
         *kept.unwrap_or_else(PoisonError::into_inner) = position;
     }
 
+    /// The same for the mirror that embedded replicas download, if there is one.
+    pub fn keep_for_mirror(&self, position: Option<Seq>) {
+        let kept = self.kept_for_mirror.lock();
+        *kept.unwrap_or_else(PoisonError::into_inner) = position;
+    }
+
     /// The change feed has a subscriber, here or on a peer.
     pub fn note_feed_used(&self) {
         self.feed_uses.send_modify(|uses| *uses += 1);
@@ -87,9 +93,11 @@ impl Followers {
         let oldest = Seq::new(log.head.get().saturating_sub(limits.keep_rows));
         let archive = self.archived.lock().map_or(log.archived, |at| *at);
         let feed = self.kept_for_feed.lock().map_or(log.head, |at| *at);
+        let mirror = self.kept_for_mirror.lock().ok().and_then(|at| *at);
+        let readers = mirror.map_or(feed, |at| at.min(feed)).max(oldest);
         match archive >= oldest {
-            true => archive.min(feed.max(oldest)),
-            false => feed.max(oldest),
+            true => archive.min(readers),
+            false => readers,
         }
     }
 

@@ -83,6 +83,20 @@ impl Databases {
         })
     }
 
+    /// The way to this node's own primary, with or without shards.
+    pub fn route_to_primary(&self) -> Result<Route> {
+        let (url, shard) = (
+            self.primary_url()?,
+            self.shard().unwrap_or_else(|| FIRST.clone()),
+        );
+        let cluster = self.parts().frontend.status.borrow().cluster_id.clone();
+        Ok(Route {
+            shard,
+            cluster,
+            url,
+        })
+    }
+
     /// False if `default` is this cluster's own.
     pub fn is_later_shard(&self) -> bool {
         self.is_enabled() && *self.host.view.borrow().map.name() != *FIRST

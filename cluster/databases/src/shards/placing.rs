@@ -49,6 +49,7 @@ impl Databases {
             Order::Undrop(name) => self.keeper_of_dropped(name).await?,
             Order::Drop(name)
             | Order::Limit(name, _)
+            | Order::Sync(name, _)
             | Order::Restore(name, _)
             | Order::Import { name, .. }
             | Order::Shards(ShardOrder::Move(name, _) | ShardOrder::Cancel(name)) => {

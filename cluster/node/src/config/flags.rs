@@ -136,6 +136,7 @@ fn heading(path: &str) -> &'static str {
         "tls" => "TLS",
         "auth" => "Authentication",
         "backup" => "Backup",
+        "sync" => "Embedded replicas",
         _ => "Options",
     }
 }

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use tidegate_shell::scale;
 
 use crate::cli::address::{Access, CLIENT_DEFAULT};
 use crate::cli::{Exit, Failure, Output, roles};
@@ -24,6 +25,8 @@ pub(super) enum ChangeCommand {
     Demote(Named),
     /// Removes a member, running or not, unless the quorum or an acknowledged write depends on it
     Remove(Named),
+    /// Makes the first nodes of a numbered set the voters, such as pods in Kubernetes, and removes the set's other nodes
+    Scale(Box<scale::ScaleArgs>),
     /// Keeps a member from becoming the primary; it keeps its vote
     NeverPrimary {
         #[command(flatten)]
@@ -70,6 +73,7 @@ pub(super) async fn run(command: ChangeCommand, output: Output) -> Result<Exit, 
             named: Named { node, via },
             off,
         } => (Change::NeverPrimary { node, off }, via),
+        ChangeCommand::Scale(args) => return scale::run(*args, output).await,
         ChangeCommand::Pause(via) => (Change::Pause {}, via),
         ChangeCommand::Resume(via) => (Change::Resume {}, via),
     };

@@ -1,0 +1,240 @@
+//! A mirror: a SQLite file that has only ever held the users' rows. All of this blocks.
+//!
+//! SQLite itself writes it, so its indexes are those that clients would compute. Each step is one transaction in its
+//! write-ahead log, and leads to the state of one read view.
+
+mod counters;
+mod rows;
+mod sqlite;
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::sync::Arc;
+
+use tidegate_engine::ddl::fold;
+use tidegate_engine::log::meta;
+use tidegate_engine::mirror::{Schema, Table};
+use tidegate_engine::{Engine, Error, ReadView, Result, Seq, disk};
+
+use crate::node::Settings;
+use crate::pages::{BASE_FILE, Files, State};
+use rows::{Copying, Rows};
+pub(crate) use sqlite::check_space;
+use sqlite::{Sqlite, failed};
+
+/// The page cache while it is built, and afterwards.
+const BUILDING_CACHE_BYTES: usize = 8 << 20;
+const CACHE_BYTES: usize = 512 << 10;
+
+/// It is replaced when its log has outgrown both this, 64 MiB, and the base.
+const LOG_FRAMES_MIN: u32 = 16_384;
+
+/// More changes than this are a long read, and far more are not worth a step.
+const SHORT_STEP_MAX: u64 = 10_000;
+const STEP_MAX: u64 = 2_000_000;
+
+/// What work on a mirror needs.
+pub(crate) struct Job<'a> {
+    pub engine: Arc<Engine>,
+    pub settings: &'a Settings,
+    /// An error ends the work.
+    pub may_go_on: &'a dyn Fn() -> Result<()>,
+}
+
+/// See the module's head.
+pub(crate) struct Mirror {
+    /// Closed while it is idle.
+    sqlite: Option<Sqlite>,
+    /// The newest, which may not be acknowledged yet.
+    pub state: State,
+    pub position: Seq,
+    schema: Schema,
+    schema_version: i64,
+    /// By folded name.
+    tables: BTreeMap<String, Rows>,
+}
+
+impl Mirror {
+    /// Its position lies behind the commit of its generation. See [`Engine::next_generation`] for `lineage`.
+    pub fn build(
+        Job {
+            engine,
+            settings,
+            may_go_on,
+        }: Job<'_>,
+        lineage: String,
+    ) -> Result<Self> {
+        disk::create_dir(&settings.dir)?;
+        check_space(
+            settings,
+            engine.stats().database_bytes.min(settings.bytes_max),
+        )?;
+        let generations = engine.next_generation(lineage)?;
+        let dir = tempfile::Builder::new()
+            .prefix("")
+            .rand_bytes(16)
+            .tempdir_in(&settings.dir)?;
+        File::create(dir.path().join(BASE_FILE))?;
+        let sqlite = Sqlite::open(&dir.path().join(BASE_FILE), settings, BUILDING_CACHE_BYTES)?;
+        let to = &sqlite.connection;
+        to.execute_batch("PRAGMA journal_mode = MEMORY")
+            .map_err(failed)?;
+
+        let mut reader = engine.store().reader()?;
+        let mut view = ReadView::begin_long(&mut reader, engine.store().gate())?;
+        let (position, schema_version, schema) = (
+            view.head(),
+            view.schema_version()?,
+            Schema::read(&mut view)?,
+        );
+        let mut copying = Copying::new(&mut view, to, may_go_on);
+        let tables = schema
+            .tables
+            .iter()
+            .map(|it| Ok((fold(&it.name), add_table(&mut copying, it)?)));
+        let tables = tables.collect::<Result<_>>()?;
+        counters::copy(&mut copying, &tables)?;
+        // A change of role waits for these, and an index cannot be interrupted.
+        drop(view);
+        drop((reader, engine));
+
+        for sql in &schema.others {
+            may_go_on()?;
+            match to.execute(sql, []).map_err(failed) {
+                Err(Error::Diverging(why)) => {
+                    tracing::debug!(why, "the mirror omits an index or a view")
+                }
+                made => drop(made?),
+            }
+        }
+        // With the cookie of its former file, an open client would keep that one's schema.
+        let last = format!(
+            "PRAGMA schema_version = {}; PRAGMA journal_mode = WAL",
+            generations.current
+        );
+        to.execute_batch(&last).map_err(failed)?;
+        drop(sqlite);
+        let state = State {
+            files: Files::new(dir, generations)?,
+            frames: 0,
+        };
+        Ok(Self {
+            sqlite: None,
+            state,
+            position,
+            schema,
+            schema_version,
+            tables,
+        })
+    }
+
+    /// Takes it to the head, and if asked compares all its rows there. [`Error::SnapshotRequired`] says that it is due to be
+    /// replaced.
+    pub fn advance(
+        mut self,
+        Job {
+            engine,
+            settings,
+            may_go_on,
+        }: Job<'_>,
+        compares: bool,
+    ) -> Result<Self> {
+        let (mut reader, gate) = (engine.store().kept_reader()?, engine.store().gate());
+        let is_long =
+            compares || engine.head().borrow().seq.get() > self.position.get() + SHORT_STEP_MAX;
+        let mut view = if is_long {
+            ReadView::begin_long(&mut reader, gate)
+        } else {
+            ReadView::begin(&mut reader, gate)
+        }?;
+        if let Some(why) = self.outdated(&mut view)? {
+            return Err(Error::SnapshotRequired(why.to_owned()));
+        }
+        let touched = view.touched(self.position, view.head())?;
+        let mut changed: BTreeMap<_, _> = touched
+            .into_iter()
+            .map(|(name, keys)| (name, rows::ranges(&keys)))
+            .collect();
+        changed.extend(
+            view.redefined(self.position)?
+                .into_iter()
+                .map(|name| (name, vec![None])),
+        );
+
+        if compares {
+            // Clients get the files, not the page cache.
+            self.rest();
+        }
+        let open = || Sqlite::open(&self.state.files.base_path(), settings, CACHE_BYTES);
+        let mut sqlite = self.sqlite.take().map_or_else(open, Ok)?;
+        let transaction = sqlite.connection.transaction().map_err(failed)?;
+        let mut copying = Copying::new(&mut view, &transaction, may_go_on);
+        for (table, ranges) in changed
+            .iter()
+            .filter_map(|(name, ranges)| Some((self.tables.get(name)?, ranges)))
+        {
+            match copying.replace(table, ranges) {
+                // A new mirror does without the expression or the index that objects.
+                Err(Error::Diverging(why)) => return Err(Error::SnapshotRequired(why)),
+                replaced => replaced?,
+            }
+        }
+        counters::copy(&mut copying, &self.tables)?;
+        if compares {
+            self.tables
+                .values()
+                .try_for_each(|table| copying.compare(table))?;
+        }
+        transaction.commit().map_err(failed)?;
+        self.state.follow_log()?;
+        (self.position, self.sqlite) = (view.head(), Some(sqlite));
+        Ok(self)
+    }
+
+    /// Gives its memory and its open files back until the next step.
+    pub fn rest(&mut self) {
+        self.sqlite = None;
+    }
+
+    fn outdated(&mut self, view: &mut ReadView<'_>) -> Result<Option<&'static str>> {
+        let (version, behind) = (
+            view.schema_version()?,
+            view.head().get().checked_sub(self.position.get()),
+        );
+        Ok(
+            if self.state.frames > self.state.files.base_pages.max(LOG_FRAMES_MIN) {
+                Some("its write-ahead log is long")
+            } else if behind.is_none_or(|it| it > STEP_MAX) || meta::floor(view)? > self.position {
+                Some("it is too far behind")
+            } else if std::mem::replace(&mut self.schema_version, version) != version
+                && Schema::read(view)? != self.schema
+            {
+                Some("the schema has changed")
+            } else {
+                None
+            },
+        )
+    }
+}
+
+/// Creates and fills a table, with the first definition under which SQLite holds exactly its rows.
+fn add_table(copying: &mut Copying<'_, '_>, table: &Table) -> Result<Rows> {
+    let mut objection = String::new();
+    for definition in &table.definitions {
+        let (transaction, rows) = (
+            copying.to.unchecked_transaction().map_err(failed)?,
+            Rows::new(table, definition),
+        );
+        let created = transaction.execute(&definition.sql, []).map_err(failed);
+        match created.and_then(|_| copying.replace(&rows, &[None])) {
+            Ok(()) => return transaction.commit().map(|()| rows).map_err(failed),
+            Err(Error::Diverging(why)) => objection = why,
+            Err(error) => return Err(error),
+        }
+    }
+    let message = format!(
+        "an embedded replica cannot hold the table {}: {objection}. Change or drop that table",
+        table.name
+    );
+    Err(Error::refused("sync", message))
+}
