@@ -94,6 +94,14 @@ impl Client {
         }
     }
 
+    /// The same client, whose URL asks for this level of freshness.
+    pub fn with_freshness(&self, level: &str) -> Self {
+        Self {
+            prefix: format!("{}/fresh/{level}", self.prefix),
+            ..self.clone()
+        }
+    }
+
     /// Address of the client listener.
     pub fn url(&self) -> String {
         format!("http://{}:{}{}", self.host, self.ports[0], self.prefix)

@@ -9,6 +9,7 @@ pub mod checker;
 pub mod client;
 pub mod data;
 pub mod dump;
+pub mod embedded;
 pub mod fleet;
 pub mod history;
 pub mod lab;

@@ -113,13 +113,14 @@ fn routes() -> Result<BTreeMap<String, bool>> {
         ("cluster/src/databases/shards.rs", "fn router"),
         ("cluster/src/compaction.rs", "pub fn router"),
         ("cluster/feed/src/route.rs", "pub fn router"),
+        ("cluster/sync/src/routes.rs", "pub fn router"),
         ("cluster/src/activity.rs", "fn router"),
         ("cluster/src/health/mod.rs", "pub fn shared_routes"),
         ("cluster/src/dashboard.rs", "pub(crate) fn router"),
     ] {
         let source = std::fs::read_to_string(root().join(file))?;
         let (_, part) = source.split_once(from).context(file)?;
-        let (part, _) = part.split_once(".with_state").context(file)?;
+        let part = part.split(".with_state").next().context(file)?;
         for route in part.split(".route(\"").skip(1) {
             let (path, handler) = route.split_once("\", ").context("a route")?;
             routes.insert(path.to_owned(), handler.starts_with("get("));

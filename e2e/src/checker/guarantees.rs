@@ -28,6 +28,19 @@ pub struct Write {
     pub error: String,
 }
 
+/// A read that did not find a row which was acknowledged longer ago than its level of freshness allows.
+#[derive(Debug, Clone)]
+pub struct Miss {
+    /// The key of the row.
+    pub key: i64,
+    /// The node that it was sent to.
+    pub via: String,
+    /// What it asked for.
+    pub level: &'static str,
+    /// When it was sent.
+    pub at: Duration,
+}
+
 /// The value of a `tidegate-position` header.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Position {
@@ -73,6 +86,8 @@ pub enum Rule {
     EveryDatabase,
     /// A token sees nothing of a database that it is not for.
     Isolation,
+    /// A read is as fresh as it asked to be (G59).
+    FreshReads,
 }
 
 /// The time for which a machine that was given up stood outside the cluster.
@@ -236,6 +251,23 @@ impl Checker {
         self.was_cast_out(via, sent)
             || self.destroyed.iter().any(is_destroyed)
             || !self.is_synchronous && later.next().is_some()
+    }
+
+    /// The cluster is calm, with these rows. A read may have missed only one that was lost, which other rules judge.
+    pub fn missed(&mut self, misses: &[Miss], keys: &Keys) {
+        let is_stale =
+            |miss: &&Miss| keys.contains(&miss.key) && !self.was_cast_out(&miss.via, miss.at);
+        let stale: Vec<_> = misses.iter().filter(is_stale).collect();
+        if !stale.is_empty() {
+            self.violated(
+                Rule::FreshReads,
+                format!(
+                    "{} reads were too old: {:.1?}",
+                    stale.len(),
+                    &stale[..stale.len().min(8)]
+                ),
+            );
+        }
     }
 
     /// True if the operator had given this machine up at that time.

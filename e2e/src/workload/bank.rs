@@ -16,6 +16,13 @@ use crate::stream::Statement;
 pub const ACCOUNTS: i64 = 64;
 /// What each account holds at first.
 pub const BALANCE: i64 = 1_000;
+
+/// True if each balance is what the transfers make of the first one, and the trigger has counted each once.
+pub(crate) const BALANCED: &str = "SELECT (SELECT transfers FROM bank_counter) = (SELECT count(*) FROM bank_transfers) \
+    AND NOT EXISTS (SELECT 1 FROM bank_accounts a WHERE balance != ? \
+    + (SELECT total(amount) FROM bank_transfers WHERE target = a.id) \
+    - (SELECT total(amount) FROM bank_transfers WHERE source = a.id))";
+
 /// Largest transfer. More than a balance now and then, so that some are refused by a CHECK.
 const AMOUNT_MAX: i64 = 200;
 

@@ -17,14 +17,14 @@ use tidegate_e2e::managed::Managed;
 use crate::{eventually, listed, order, run};
 
 /// `all[0]` is `s1`, with the nodes `s1a`, `s1b` and so on.
-struct Shards {
-    all: Vec<Managed>,
+pub(crate) struct Shards {
+    pub(crate) all: Vec<Managed>,
     dir: TempDir,
 }
 
 impl Shards {
     /// Two of three nodes each. `{dir}` in a flag stands for a shared directory.
-    async fn start(extra: &[&str]) -> Result<Self> {
+    pub(crate) async fn start(extra: &[&str]) -> Result<Self> {
         Self::of(&["s1", "s2"], extra).await
     }
 
@@ -75,7 +75,7 @@ impl Shards {
     }
 
     /// Creates a database with an empty table `t (id INTEGER PRIMARY KEY, v)`, and gives a client of it at its primary.
-    async fn create(&self, name: &str, shard: usize) -> Result<Client> {
+    pub(crate) async fn create(&self, name: &str, shard: usize) -> Result<Client> {
         let body = json!({"name": name, "shard": format!("s{}", shard + 1)});
         order(&self.primary(0).await?, "create", body).await?;
         let client = self.primary(shard).await?.in_database(name);
@@ -84,7 +84,7 @@ impl Shards {
     }
 
     /// Moves a database, and gives a client of it at its new primary.
-    async fn relocate(&self, name: &str, shard: usize) -> Result<Client> {
+    pub(crate) async fn relocate(&self, name: &str, shard: usize) -> Result<Client> {
         let (client, to) = (self.primary(shard).await?, format!("s{}", shard + 1));
         order(&client, "move", json!({"name": name, "to": to})).await?;
         let arrived = wait_on(&client, name, &to).await;

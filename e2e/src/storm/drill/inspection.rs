@@ -14,7 +14,7 @@ use crate::client::Outcome;
 use crate::node::tidegate;
 use crate::paths::text;
 use crate::wire::Wire;
-use crate::workload::bank::BALANCE;
+use crate::workload::bank::{BALANCE, BALANCED};
 
 const WELL_MAX: Duration = Duration::from_secs(75);
 /// The operator looks why there is no primary after this time.
@@ -24,12 +24,6 @@ const ARCHIVING_MAX: Duration = Duration::from_secs(18);
 const PERIOD: Duration = Duration::from_millis(250);
 /// So many of the latest restores are repeated each time, and one earlier one.
 const REPEATED: usize = 3;
-/// True if each balance is what the transfers make of the first one, and the trigger has counted each once.
-const BALANCED: &str = "SELECT (SELECT transfers FROM bank_counter) = (SELECT count(*) FROM bank_transfers) \
-    AND NOT EXISTS (SELECT 1 FROM bank_accounts a WHERE balance != ? \
-    + (SELECT total(amount) FROM bank_transfers WHERE target = a.id) \
-    - (SELECT total(amount) FROM bank_transfers WHERE source = a.id))";
-
 /// The rows of a plain SQLite file.
 struct Rows {
     ledger: Keys,
@@ -45,10 +39,15 @@ impl Drill {
         }
         self.wait_until_well().await?;
         let held = self.load.hold().await;
+        let mut writes = self.load.writes.records();
+        self.load
+            .syncers
+            .judge(&mut self.checker, &mut writes, |write| Some(write.key));
         let (rows, history) = self.read_cluster().await?;
         self.audit_tenants(&history).await?;
         self.checker
-            .live(&self.load.writes.records(), &rows.all, &history);
+            .missed(&self.load.readers.take_misses(), &rows.ledger);
+        self.checker.live(&writes, &rows.all, &history);
         let deadline = Instant::now() + ARCHIVING_MAX;
         while !self.load.consumer.keys().is_superset(&rows.ledger) && Instant::now() < deadline {
             tokio::time::sleep(PERIOD).await;
@@ -65,6 +64,7 @@ impl Drill {
             );
         }
         self.check_staging().await?;
+        self.check_keyed().await?;
         for node in [self.site.with_rows(), self.site.others.clone()].concat() {
             for what in self.over_mysql(Some(&node), receipts::violations).await? {
                 self.checker

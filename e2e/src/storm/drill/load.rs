@@ -7,8 +7,10 @@ use anyhow::Result;
 use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
 
 use super::consumer::Consumer;
+use super::readers::Readers;
 use super::receipts;
 use super::site::{MYSQL_PORT, Targets};
+use super::syncers::Syncers;
 use crate::checker::guarantees::{Position, Write};
 use crate::client::{Client, Outcome, as_integer};
 use crate::history::{Fate, History};
@@ -33,6 +35,8 @@ const BEGINNINGS: [&[&str]; 6] = [
 /// See the module's head.
 pub(super) struct Load {
     pub writes: Arc<History<Write>>,
+    pub readers: Readers,
+    pub syncers: Syncers,
     pub consumer: Consumer,
     pub staging_consumer: Consumer,
     targets: Targets,
@@ -62,6 +66,8 @@ impl Load {
     pub fn new(targets: Targets, began: Instant) -> Self {
         Self {
             writes: Arc::new(History::new(began)),
+            readers: Readers::new(None, "ledger", began),
+            syncers: Syncers::default(),
             consumer: Consumer::default(),
             staging_consumer: Consumer::default(),
             targets,
@@ -81,6 +87,7 @@ impl Load {
         let consumer = self.staging_consumer.clone();
         tokio::spawn(consumer.follow(String::new(), "staging", targets.clone(), !seed));
         tokio::spawn(fill_and_clear(targets.clone(), turn.clone(), seed));
+        let readers = self.readers.clone();
         tokio::spawn(async move {
             let mut rng = Rng::new(seed);
             for key in 1.. {
@@ -91,10 +98,15 @@ impl Load {
                     continue;
                 };
                 let (writes, rng) = (writes.clone(), Rng::new(rng.next_u64()));
+                let (readers, targets) = (readers.clone(), targets.clone());
                 tokio::spawn(async move {
                     let started = Instant::now();
                     let (outcome, position) = write(key, &via, &client, rng).await;
                     let fate = Fate::from(&outcome);
+                    // Only a row of the ledger has a position.
+                    if fate == Fate::Acknowledged && position.is_some() {
+                        readers.look_for(key, &targets);
+                    }
                     let error = outcome
                         .rows()
                         .err()

@@ -8,7 +8,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `site` | machines, processes and the store |
-//! | `load`, `receipts`, `consumer` | the clients |
+//! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
 //! | `faults` | what strikes, and how it ends |
@@ -19,11 +19,14 @@ mod consumer;
 mod emergencies;
 mod faults;
 mod inspection;
+mod keyed;
 mod load;
 mod procedures;
+mod readers;
 mod receipts;
 mod shards;
 mod site;
+mod syncers;
 mod tenants;
 
 use std::collections::BTreeMap;
@@ -47,6 +50,7 @@ const EPISODES: u64 = 5;
 struct Drill {
     site: Site,
     load: Load,
+    keyed: Option<keyed::Keyed>,
     tenants: Option<Arc<Tenants>>,
     checker: Checker,
     /// Of the present episode, so that timing in one does not change the choices of the next.
@@ -94,6 +98,7 @@ fn play_as(
     let mut seeds = Rng::new(seed);
     let shape = choose(&mut seeds).with_options(seed)?;
     let mut drill = runtime.block_on(Drill::new(dir, shape))?;
+    drill.keyed = keyed::Keyed::choose(seed)?;
     if let Err(error) = runtime.block_on(drill.run(&mut seeds)) {
         let account = runtime.block_on(drill.site.account());
         drill
@@ -111,6 +116,12 @@ fn play_as(
         "\n  faults and procedures: {}",
         serde_json::json!(drill.counts)
     );
+    summary += &format!(
+        "\n  {}; {}",
+        drill.load.readers.summary(),
+        drill.load.syncers.summary()
+    );
+    summary += &format!("\n  {}", drill.site.summary());
     if let Some(tenants) = &drill.tenants {
         summary += &format!("\n  {}", tenants.summary());
         drill.step("the end");
@@ -146,6 +157,7 @@ impl Drill {
         let site = Site::new(dir, shape)?;
         Ok(Self {
             load: Load::new(site.targets(), began),
+            keyed: None,
             tenants,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
@@ -166,6 +178,7 @@ impl Drill {
             self.over_mysql(None, async |wire| wire.run(sql).await)
                 .await?;
         }
+        self.start_keyed().await?;
         for sql in load::setup() {
             self.execute(&sql).await?;
         }
@@ -186,6 +199,16 @@ impl Drill {
                 self.wait_for_shards().await?;
             }
             tenants.start(&self.site.targets(), &self.load.turn, seed);
+        }
+        if self.site.shape.syncs {
+            self.load
+                .syncers
+                .start(&self.load.readers, &self.site.targets(), seed)?;
+            if let Some(tenants) = &self.tenants {
+                tenants
+                    .syncers
+                    .start(&tenants.readers, &self.site.targets(), seed)?;
+            }
         }
         self.settle().await?;
         let episodes = number("TIDEGATE_DRILL_EPISODES", EPISODES);

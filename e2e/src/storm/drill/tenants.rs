@@ -24,7 +24,9 @@ use serde_json::{Value, json};
 use tokio::sync::RwLock;
 
 use super::consumer::Consumer;
+use super::readers::Readers;
 use super::site::{TOKENS_FILE, Targets};
+use super::syncers::Syncers;
 use crate::checker::databases::{Act, Kind, Lives};
 use crate::checker::guarantees::Position;
 use crate::client::{Outcome, failure_of, outcome_of};
@@ -52,6 +54,9 @@ pub(super) struct Tenants {
     has_shards: bool,
     /// With shards: of the lasting database.
     consumer: Consumer,
+    /// Of the lasting database.
+    pub readers: Readers,
+    pub syncers: Syncers,
     /// An SQLite file with an empty table.
     import: Vec<u8>,
 }
@@ -120,6 +125,8 @@ impl Tenants {
             notes,
             has_shards,
             consumer: Consumer::default(),
+            readers: Readers::new(Some(LASTING), "items", began),
+            syncers: Syncers::default(),
             import: std::fs::read(file)?,
         }))
     }
@@ -169,10 +176,12 @@ impl Tenants {
             ..
         } = &notes.lives;
         format!(
-            "named databases: rows confirmed {}, rows lost {}, rows confirmed in copies {inherited}, {}",
+            "named databases: rows confirmed {}, rows lost {}, rows confirmed in copies {inherited}, {}\n  {}; {}",
             confirmed.len(),
             lost.len(),
-            counts.join(", ")
+            counts.join(", "),
+            self.readers.summary(),
+            self.syncers.summary()
         )
     }
 

@@ -4,59 +4,18 @@ use std::cell::Cell;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
-use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::{certs, tokens};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
-use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
 
 use super::{Shards, shard_order};
+use crate::socket::Socket;
 use crate::{LIMIT, eventually, number, run};
 
 const INSERT: &str = "INSERT INTO t (v) VALUES ('row')";
+const LEVEL: &str = "PRAGMA tidegate_freshness";
 const COUNT: &str = "SELECT count(*) FROM t";
-
-/// A WebSocket with one stream.
-struct Socket(WebSocketStream<MaybeTlsStream<TcpStream>>);
-
-impl Socket {
-    async fn open(client: &Client, token: Option<&str>) -> Result<Self> {
-        let url = url(client, "/").replace("http:", "ws:");
-        let mut socket = Self(tokio_tungstenite::connect_async(url).await?.0);
-        socket.say(json!({"type": "hello", "jwt": token})).await?;
-        socket
-            .ask(json!({"type": "open_stream", "stream_id": 1}))
-            .await?;
-        Ok(socket)
-    }
-
-    async fn run(&mut self, sql: &str) -> Result<String> {
-        self.ask(json!({"type": "execute", "stream_id": 1, "stmt": {"sql": sql}}))
-            .await
-    }
-
-    async fn ask(&mut self, request: Value) -> Result<String> {
-        self.say(json!({"type": "request", "request_id": 7, "request": request}))
-            .await
-    }
-
-    async fn say(&mut self, message: Value) -> Result<String> {
-        self.0.send(message.to_string().into()).await?;
-        self.hear().await
-    }
-
-    async fn hear(&mut self) -> Result<String> {
-        let text = timeout(LIMIT, self.0.next())
-            .await?
-            .context("closed")??
-            .to_string();
-        ensure!(text.contains("_ok\""), "{text}");
-        Ok(text)
-    }
-}
 
 fn url(client: &Client, path: &str) -> String {
     format!("{}{path}", client.url().trim_end_matches('/'))
@@ -142,6 +101,12 @@ async fn check_routes(entry: &Client, reader: &str) -> Result<()> {
             "\"s2b\"",
         ),
         ("/db/shop/ui/api/nodes/s1b/read", select(), 200, "\"row\""),
+        (
+            "/db/shop/fresh/linearizable/v2/pipeline",
+            Some(hrana(LEVEL)),
+            200,
+            "linearizable",
+        ),
         ("/db/shoe/v2/pipeline", select(), 404, "UNKNOWN_DATABASE"),
         ("/db/blog/v2/pipeline", select(), 403, "FORBIDDEN"),
         ("/v1/namespaces/blog/stats", None, 403, "FORBIDDEN"),
@@ -162,6 +127,12 @@ async fn check_routes(entry: &Client, reader: &str) -> Result<()> {
             .iter()
             .map(|path| (path.as_str(), select(), 200, "\"row\"")),
     );
+    let mut socket = Socket::open(
+        &entry.in_database("shop").with_freshness("5s"),
+        Some(reader),
+    )
+    .await?;
+    ensure!(socket.run(LEVEL).await?.contains("5000ms"));
     let of_admin = [
         ("/shard/s2/status", None, 200, "\"s2a\""),
         ("/shard/s1/db/shop/v2/pipeline", select(), 200, "\"row\""),

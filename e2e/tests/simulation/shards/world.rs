@@ -154,6 +154,7 @@ impl World {
                         name: name.clone(),
                         state: State::Live,
                         size_limit: None,
+                        sync: None,
                         created_ms: ms,
                         dropped_ms: None,
                         travel: Travel::default(),

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
 
 use super::{LASTING, NAMES, Tenants, Visit};
-use crate::checker::databases::{Act, Found, late_owner};
+use crate::checker::databases::{Act, Found, Kind, late_owner};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer};
 use crate::history::Record;
@@ -33,7 +33,21 @@ impl Drill {
         if let Some(leak) = tenants.notes().leak.take() {
             self.checker.violated(Rule::Isolation, leak);
         }
+        let key_of = |act: &Act| {
+            if let Kind::Write(key) = act.kind {
+                Some(key)
+            } else {
+                None
+            }
+        };
+        tenants
+            .syncers
+            .judge(&mut self.checker, &mut tenants.notes().acts, key_of);
         let found = eventually(async || self.agreed_contents(&tenants).await).await?;
+        if let Some(lasting) = &found[LASTING] {
+            self.checker
+                .missed(&tenants.readers.take_misses(), &lasting.keys);
+        }
         let homes = eventually(async || self.homes(&tenants).await).await?;
         if tenants.has_shards {
             self.audit_feed(&tenants, found[LASTING].as_ref()).await;

@@ -37,8 +37,9 @@ impl Tenants {
                 let again = self
                     .visit(visit.name, &targets, &mut rng)
                     .filter(|it| self.has_shards && it.name == LASTING && rng.percent(40));
+                let targets = targets.clone();
                 tokio::spawn(async move {
-                    visit.write(key, again).await;
+                    visit.write(key, again, &targets).await;
                     drop((turn, place));
                 });
             }
@@ -47,7 +48,7 @@ impl Tenants {
 }
 
 impl Visit {
-    async fn write(mut self, key: i64, again: Option<Self>) {
+    async fn write(mut self, key: i64, again: Option<Self>, targets: &Targets) {
         let (name, started) = (self.name, self.tenants.began.elapsed());
         let sql = format!("INSERT INTO items SELECT {key}, 'row_of_{name}' AS text_of_{name}");
         let (what, (outcome, position)) = match again {
@@ -57,6 +58,9 @@ impl Visit {
             }
             None => ("writes over HTTP", self.execute(&sql).await),
         };
+        if name == LASTING && outcome.is_acknowledged() {
+            self.tenants.readers.look_for(key, targets);
+        }
         let (id, epoch) = position.map(|at| (at.cluster, at.epoch)).unzip();
         self.note(
             what,
