@@ -70,7 +70,7 @@ spec:
             failureThreshold: 3
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?service
               port: health
             periodSeconds: 2
             timeoutSeconds: 2

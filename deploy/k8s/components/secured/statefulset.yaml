@@ -34,9 +34,12 @@ spec:
         - name: peer
           secret:
             secretName: tidegate-peer
+            defaultMode: 0440
         - name: client
           secret:
             secretName: tidegate-client
+            defaultMode: 0440
         - name: tokens
           secret:
             secretName: tidegate-tokens
+            defaultMode: 0440

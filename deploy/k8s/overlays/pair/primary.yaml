@@ -1,7 +1,5 @@
-# The primary, for clients that want to avoid forwarding through a replica. After a promotion, point it at the
-# new primary:
-#   kubectl patch service tidegate-primary -p \
-#     '{"spec":{"selector":{"statefulset.kubernetes.io/pod-name":"tidegate-1"}}}'
+# The primary, for clients that want to avoid forwarding through a replica. After a promotion, name the new primary
+# in this file and apply the overlay. The next `kubectl apply` would undo a `kubectl patch`.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,0 +1,41 @@
+{{/* tidegate.toml. Takes the root and a shard. It lists only the founders, so scaling restarts no pod. */}}
+{{- define "tidegate.config" }}
+{{- $values := (first .).Values }}
+{{- $shard := last . }}
+{{- $peers := list }}
+{{- range until (int (min 3 $values.replicas)) }}
+  {{- $peers = append $peers (printf "%s-%d=http://%s-%d.%s:9070" $shard.name . $shard.name . $shard.peers) }}
+{{- end }}
+{{- $cluster := dict "mode" "managed" "ack" 1 "ack_when_alone" "go_on" "peers" $peers }}
+{{- if eq (int $values.replicas) 2 }}
+  {{- $cluster = dict "role" "ordinal" "peers" $peers }}
+{{- end }}
+{{- $listen := dict "client" "[::]:8080" "peer" "[::]:9070" "health" "[::]:7071" "insecure" (not $values.security.enabled) }}
+{{- $config := dict "cluster" $cluster "listen" $listen }}
+{{- if $values.security.enabled }}
+  {{- $tls := dict "peer_ca" "/secrets/peer/ca.crt" }}
+  {{- range list "peer" "client" }}
+    {{- $_ := set $tls (print . "_cert") (printf "/secrets/%s/tls.crt" .) }}
+    {{- $_ = set $tls (print . "_key") (printf "/secrets/%s/tls.key" .) }}
+  {{- end }}
+  {{- $_ := set $config "tls" $tls }}
+  {{- $_ = set $config "auth" (dict "tokens_file" "/secrets/tokens/tokens") }}
+{{- end }}
+{{- if $values.mysql.enabled }}
+  {{- $_ := set $listen "mysql" "[::]:3306" }}
+  {{- $_ = set $config "sql" (dict "transactions" "concurrent") }}
+{{- end }}
+{{- if $values.backup.enabled }}
+  {{- $backup := dict "to" ($values.backup.s3.url | default "/var/backups/tidegate") }}
+  {{- with $values.backup.s3.endpoint }}{{ $_ := set $backup "endpoint" . }}{{ end }}
+  {{- if $values.backup.s3.credentialsSecret }}{{ $_ := set $backup "credentials_file" "/secrets/store/credentials" }}{{ end }}
+  {{- if $values.backup.keySecret }}{{ $_ := set $backup "key_file" "/secrets/backup/key" }}{{ end }}
+  {{- $_ := set $config "backup" $backup }}
+{{- end }}
+{{- range $section, $keys := mergeOverwrite $config (deepCopy $values.config) }}
+[{{ $section }}]
+{{- range $key, $value := $keys }}
+{{ $key }} = {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,16 @@
+{{- if .Values.monitoring.enabled }}
+{{- range include "tidegate.shards" . | fromYamlArray }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ .name }}
+  labels: {{ merge (dict "app.kubernetes.io/name" .name) $.Values.monitoring.labels | toJson }}
+spec:
+  jobLabel: app.kubernetes.io/name
+  selector:
+    matchLabels: {app.kubernetes.io/name: {{ .name }}, app.kubernetes.io/component: peers}
+  endpoints:
+    - {port: health, path: /metrics, interval: 15s}
+{{- end }}
+{{- end }}

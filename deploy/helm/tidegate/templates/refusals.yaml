@@ -1,0 +1,54 @@
+{{- /* Rejects what the schema cannot explain. Renders nothing. */}}
+{{- $name := include "tidegate.name" . }}
+{{- $isPair := eq (int .Values.replicas) 2 }}
+{{- $ack := int (dig "cluster" "ack" 1 .Values.config) }}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,34}[a-z0-9])?$" $name) }}
+  {{- fail "set `name` to at most 36 lower-case letters, digits and hyphens that begin with a letter" }}
+{{- end }}
+{{- if and $isPair (gt (int .Values.shards) 1) }}
+  {{- fail "shards need 3 or more replicas" }}
+{{- end }}
+{{- if and (not $isPair) (ne (int .Values.pair.primary) 0) }}
+  {{- fail "pair.primary needs replicas = 2: more pods elect their primary" }}
+{{- end }}
+{{- if ge $ack (int .Values.replicas) }}
+  {{- fail "config.cluster.ack must be less than replicas" }}
+{{- end }}
+{{- if and (lt $ack 1) (gt (int .Values.shards) 1) }}
+  {{- fail "shards need config.cluster.ack of 1 or more" }}
+{{- end }}
+{{- range list "node.id" "node.data_dir" "cluster.mode" "cluster.role" "cluster.peers" "backup.to" "backup.endpoint" }}
+  {{- $key := splitList "." . }}
+  {{- if hasKey (get $.Values.config (first $key) | default dict) (last $key) }}
+    {{- fail (printf "config.%s follows from the other values, and cannot be set" .) }}
+  {{- end }}
+{{- end }}
+{{- with .Values.backup }}
+  {{- if and (not .s3.url) (or .s3.endpoint .s3.credentialsSecret) }}
+    {{- fail "backup.s3 needs its url" }}
+  {{- end }}
+  {{- if gt (len (compact (list .s3.url .volume.existingClaim .volume.class))) 1 }}
+    {{- fail "set only one of backup.s3.url, backup.volume.existingClaim and backup.volume.class" }}
+  {{- end }}
+{{- end }}
+{{- with .Values.security }}
+  {{- if and .hosts (eq .certificates "existing") }}
+    {{- fail "security.hosts cannot be added to existing certificates" }}
+  {{- end }}
+  {{- if and .existingTokens (omit .tokens "app") }}
+    {{- fail "security.tokens cannot be added to existing tokens" }}
+  {{- end }}
+{{- end }}
+{{- /* It could give votes to a majority of pods between the hook that removes members and their stop. */}}
+{{- if ge (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int) (mul 2 .Values.replicas) }}
+  {{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
+    {{- if and (hasPrefix (print $name "-grow-") .metadata.name) (not (dig "status" "conditions" list .)) }}
+      {{- fail (printf "the Job %s is still adding members: wait for it, or delete it" .metadata.name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace $name }}
+  {{- if eq $isPair (contains "mode = \"managed\"" (dig "data" "tidegate.toml" "" .)) }}
+    {{- fail "an upgrade cannot change between a pair (replicas = 2) and a cluster with automatic failover (3 or more)" }}
+  {{- end }}
+{{- end }}
