@@ -2,10 +2,12 @@
 
 mod generations;
 mod objects;
+mod portable;
 
 pub use generations::Generations;
 pub(crate) use generations::TABLE as GENERATIONS_TABLE;
-pub use objects::{Definition, Schema, Table};
+pub use objects::{Schema, Table};
+pub use portable::Definition;
 
 use crate::batch::finals::{self, HeaderValues, Sequence};
 use crate::change::Seq;

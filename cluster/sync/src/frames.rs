@@ -96,8 +96,8 @@ pub(crate) async fn pull(
     .await
 }
 
-/// Changes nothing. A client that was killed before it could note what it had pulled takes those frames for its own, and
-/// syncs no more until they are confirmed.
+/// Changes nothing. An `offline` client that was killed before it could note what it had pulled takes those frames for its
+/// own, and syncs no more until they are confirmed.
 pub(crate) async fn push(
     keeper: &Arc<Keeper>,
     generation: u32,

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use tidegate_engine::mirror::Generations;
 use tidegate_engine::{Engine, Error, Role, Seq};
 use tidegate_front::error::WireError;
 use tidegate_front::{Frontend, closed};
@@ -24,8 +25,10 @@ const REST_FACTOR: u32 = 3;
 const REST_MIN: Duration = Duration::from_millis(10);
 const REST_MAX: Duration = Duration::from_millis(200);
 
-/// A database that cannot be mirrored is not tried again for so many times as long as the attempt took, or a second.
+/// A database that cannot be mirrored is not tried again for so many times as long as the attempt took, within these bounds.
 const RETRY_FACTOR: u32 = 5;
+const RETRY_MIN: Duration = Duration::from_secs(1);
+const RETRY_MAX: Duration = Duration::from_secs(60);
 
 /// A database on this node.
 pub struct Source {
@@ -54,6 +57,8 @@ struct Work {
     mirror: Option<Mirror>,
     /// In which it was built, and the engine that was last seen to be in it.
     tenure: ([u8; 16], Weak<Engine>),
+    /// Of a build that has failed. Clients must walk through each one that is given out.
+    unused: Option<Generations>,
     next_step: Instant,
     compared: Instant,
     /// The answer for all who have asked before this moment.
@@ -66,6 +71,7 @@ impl Keeper {
         let work = Work {
             mirror: None,
             tenure: Default::default(),
+            unused: None,
             next_step: now,
             compared: now,
             answer: None,
@@ -128,7 +134,7 @@ impl Keeper {
         let state = self.refresh(&mut work).await;
         let until = match &state {
             Err(Error::TooLarge(_) | Error::Refused { .. }) => {
-                Instant::now() + (began.elapsed() * RETRY_FACTOR).max(Duration::from_secs(1))
+                Instant::now() + (began.elapsed() * RETRY_FACTOR).clamp(RETRY_MIN, RETRY_MAX)
             }
             _ => began,
         };
@@ -160,6 +166,8 @@ impl Keeper {
         if !present.ptr_eq(&work.tenure.1) {
             let found = blocking(move || tenure(&engine)).await?;
             if std::mem::replace(&mut work.tenure, (found, present)).0 != found {
+                work.unused = None;
+
                 self.keep(work, None);
             }
         }
@@ -201,14 +209,22 @@ impl Keeper {
     }
 
     async fn build(self: &Arc<Self>, work: &mut Work) -> Result<(), Error> {
+        // Before its turn, because this waits for the database's write lock.
+        let generations = match work.unused {
+            Some(unused) => unused,
+            None => {
+                let (engine, node) = (work.engine()?, self.node.frontend.clone());
+                *work.unused.insert(
+                    blocking(move || engine.next_generation(lineage(&engine, &node)?)).await?,
+                )
+            }
+        };
         let _turn = self.node.turn.acquire().await;
-        let (engine, node) = (work.engine()?, self.node.frontend.clone());
+        let engine = work.engine()?;
         self.source
             .followers
             .keep_for_mirror(Some(engine.head().borrow().seq));
-        let build = move |job: Job<'_>| {
-            lineage(&job.engine, &node).and_then(|lineage| Mirror::build(job, lineage))
-        };
+        let build = move |job: Job<'_>| Mirror::build(job, generations);
         let mirror = self
             .run(engine, build)
             .await
@@ -219,12 +235,12 @@ impl Keeper {
             "built a mirror for embedded replicas"
         );
         self.node.builds.fetch_add(1, Ordering::Relaxed);
-        work.compared = Instant::now();
+        (work.compared, work.unused) = (Instant::now(), None);
         self.keep(work, Some(mirror));
         Ok(())
     }
 
-    /// The work ends early when the database closes or the disk fills.
+    /// The work ends early when the database closes, sync is turned off, or the disk fills.
     async fn run(
         self: &Arc<Self>,
         engine: Arc<Engine>,
@@ -236,7 +252,10 @@ impl Keeper {
             work(Job {
                 engine,
                 settings,
-                may_go_on: &|| this.engine().and_then(|_| check_space(settings, 0)),
+                may_go_on: &|| {
+                    (this.source.check)().map_err(|_| Error::Closed)?;
+                    this.engine().and_then(|_| check_space(settings, 0))
+                },
             })
         })
         .await

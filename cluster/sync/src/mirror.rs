@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use tidegate_engine::ddl::fold;
 use tidegate_engine::log::meta;
-use tidegate_engine::mirror::{Schema, Table};
+use tidegate_engine::mirror::{Generations, Schema, Table};
 use tidegate_engine::{Engine, Error, ReadView, Result, Seq, disk};
 
 use crate::node::Settings;
@@ -55,21 +55,21 @@ pub(crate) struct Mirror {
 }
 
 impl Mirror {
-    /// Its position lies behind the commit of its generation. See [`Engine::next_generation`] for `lineage`.
+    /// Its position lies behind the commit of its generation.
     pub fn build(
         Job {
             engine,
             settings,
             may_go_on,
         }: Job<'_>,
-        lineage: String,
+        generations: Generations,
     ) -> Result<Self> {
         disk::create_dir(&settings.dir)?;
         check_space(
             settings,
             engine.stats().database_bytes.min(settings.bytes_max),
         )?;
-        let generations = engine.next_generation(lineage)?;
+
         let dir = tempfile::Builder::new()
             .prefix("")
             .rand_bytes(16)

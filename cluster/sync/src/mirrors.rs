@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use axum::extract::Request;
 use axum::response::Response;
-use futures_util::{StreamExt, stream};
+
 use tidegate_engine::Role;
 use tidegate_front::Frontend;
 use tidegate_front::error::WireError;
 use tidegate_node::tasks::Tasks;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::keeper::{Keeper, Source};
 use crate::node::{DOWNLOADS_MAX, Node, Settings};
@@ -132,10 +132,12 @@ impl Mirrors {
                     .ok();
             }
             let all = Vec::from_iter(lock(&self.keepers).values().cloned());
-            // One of them may be a long comparison.
-            stream::iter(all)
-                .for_each_concurrent(2, Keeper::maintain)
-                .await;
+            for keeper in all {
+                // A long comparison goes on beside the others.
+                timeout(Duration::from_secs(1), tokio::spawn(keeper.maintain()))
+                    .await
+                    .ok();
+            }
         }
     }
 

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use tidegate_sql::markers;
-use turso_parser::ast::{ColumnConstraint, CreateTableBody, Stmt, TableConstraint};
 
+use super::portable::{self, Definition, is_portable};
 use crate::ddl::parse_one;
 use crate::error::Result;
 use crate::known_names::Names;
@@ -31,17 +31,8 @@ pub struct Table {
     pub name: String,
     /// A name for its row id.
     pub rowid: String,
-    /// As it was declared, and then without expressions, which may call functions that SQLite lacks.
+    /// As clients can read it, and then without any expression, in case SQLite objects to one.
     pub definitions: [Definition; 2],
-}
-
-/// One way to create a table.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Definition {
-    /// The statement.
-    pub sql: String,
-    /// The columns whose values it stores.
-    pub columns: Vec<String>,
 }
 
 impl Schema {
@@ -71,29 +62,21 @@ impl Schema {
                 "index"
                     if is_hidden(&object.name)
                         || facts.vector_indexes().any(|it| it == object.name) => {}
-                "index" | "view" => schema.others.push(shown),
+                "index" | "view" => schema.others.extend(portable::other(&shown)),
                 "table" => {
                     let stored = names.spell(&print::as_kept(&object.sql));
                     let marks = defaults.remove(object.name.as_str()).unwrap_or_default();
                     let text = |sql: &str| {
                         markers::with_defaults(&layout::as_virtual(sql), marks.iter().copied())
                     };
-                    let sql = text(if is_without_rowid(&object.sql) {
-                        &stored
-                    } else {
-                        &shown
-                    })?;
-                    let TableShape {
-                        columns,
-                        rowid_alias,
-                        ..
-                    } = TableShape::parse(&object.sql)?;
+                    let is_usable = !is_without_rowid(&object.sql) && parse_one(&shown).is_ok();
+                    let sql = text(if is_usable { &shown } else { &stored })?;
                     schema.tables.push(Table {
                         name: names.table(&object.name).to_owned(),
-                        rowid: rowid_alias,
+                        rowid: TableShape::parse(&object.sql)?.rowid_alias,
                         definitions: [
-                            Definition { sql, columns },
-                            without_expressions(&text(&stored)?)?,
+                            portable::table(&sql, is_portable)?,
+                            portable::table(&text(&stored)?, |_| false)?,
                         ],
                     });
                 }
@@ -102,34 +85,4 @@ impl Schema {
         }
         Ok(schema)
     }
-}
-
-/// It has no CHECK, and its generated columns are ordinary ones.
-fn without_expressions(sql: &str) -> Result<Definition> {
-    let (mut statement, mut names) = (parse_one(sql)?, Vec::new());
-    if let Stmt::CreateTable {
-        body:
-            CreateTableBody::ColumnsAndConstraints {
-                columns,
-                constraints,
-                ..
-            },
-        ..
-    } = &mut statement
-    {
-        constraints.retain(|it| !matches!(it.constraint, TableConstraint::Check { .. }));
-        for column in columns {
-            column.constraints.retain(|it| {
-                !matches!(
-                    it.constraint,
-                    ColumnConstraint::Check { .. } | ColumnConstraint::Generated { .. }
-                )
-            });
-            names.push(column.col_name.as_str().to_owned());
-        }
-    }
-    Ok(Definition {
-        sql: statement.to_string(),
-        columns: names,
-    })
 }
