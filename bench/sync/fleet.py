@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """libSQL clients behind a round-robin balancer, while the primary of a trio is killed again and again.
 
-A writer appends numbered rows. In each round the clients sync, one application is killed during that, and then the
-primary. After each sync SQLite must find the file sound, with a prefix of the database's final rows and no fewer than
-before. A round ends when every file has a row that the new primary has written. The lease is in milliseconds. No round
-begins after `--seconds`.
+Each round appends a row. While the clients fetch it, one application and the primary are killed. The round ends when every
+file has a further row from the new primary. After each sync, also a failed one, SQLite must find the file sound, with a
+prefix of the database's final rows and no fewer than before. The lease is in milliseconds. No round begins after `--seconds`.
 """
 
 import random
@@ -13,17 +12,15 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 
 from mirroring import (
-    FAILURES,
     LIBSQL,
     SYNC,
     Application,
     Balancer,
     ClientError,
     Embedded,
-    Node,
     hosting,
     insist,
     prepare,
@@ -35,20 +32,6 @@ APPEND = "INSERT INTO item (v) VALUES (hex(randomblob(8))) RETURNING id, v"
 ITEMS = "SELECT id, v FROM item ORDER BY id"
 
 
-class Writer:
-    def __init__(self, nodes: list[Node]) -> None:
-        self.nodes, self.done = nodes, threading.Event()
-        self.acknowledged: dict[int, str] = {}
-        self.newest = 0
-
-    def work(self) -> None:
-        while not self.done.wait(0.25):
-            with suppress(*FAILURES):
-                [(key, value)] = run(random.choice(self.nodes), "", APPEND)
-                assert key > self.newest, "an acknowledged row was lost"
-                self.acknowledged[key], self.newest = value, key
-
-
 class Group:
     """The files of one application."""
 
@@ -56,6 +39,7 @@ class Group:
         self.application = application
         self.rows = {Embedded(application, url): 0 for _ in range(size)}
         self.opened: set[Embedded] = set()
+        self.wanted = 0
         self.states: set[tuple[int, int]] = set()
         self.counts: Counter[str] = Counter()
 
@@ -64,8 +48,8 @@ class Group:
             self.sync(replica)
 
     def work(self, done: threading.Event) -> None:
-        while not done.wait(0.5):
-            for replica in self.rows:
+        while not done.wait(0.05):
+            for replica in [it for it, count in self.rows.items() if count < self.wanted]:
                 try:
                     self.sync(replica)
                 except ClientError:
@@ -98,13 +82,20 @@ def main() -> None:
         run(trio.roles()[0], "", "CREATE TABLE item (id INTEGER PRIMARY KEY, v TEXT UNIQUE)")
         applications = [stack.enter_context(Application(LIBSQL[~n % 2])) for n in range(arguments.applications)]
         groups = [Group(it, balancer.url, arguments.replicas) for it in applications]
-        writer, done, began = Writer(trio.nodes), threading.Event(), time.monotonic()
-        pool = stack.enter_context(ThreadPoolExecutor(len(groups) + 1))
+        acknowledged: dict[int, str] = {}
+        done, began = threading.Event(), time.monotonic()
+        pool = stack.enter_context(ThreadPoolExecutor(len(groups)))
         stack.callback(done.set)
-        stack.callback(writer.done.set)
         list(pool.map(Group.fill, groups))
         print(f"first syncs after {time.monotonic() - began:.0f} s", flush=True)
-        tasks = [pool.submit(writer.work), *(pool.submit(group.work, done) for group in groups)]
+        tasks = [pool.submit(group.work, done) for group in groups]
+
+        def append() -> int:
+            [(key, value)] = insist(lambda: run(trio.roles()[0], "", APPEND))
+            assert acknowledged.setdefault(key, value) == value, "an acknowledged row was lost"
+            for group in groups:
+                group.wanted = key
+            return int(key)
 
         def catch_up(count: int) -> None:
             def is_reached() -> bool:
@@ -117,22 +108,22 @@ def main() -> None:
 
         for number in range(1, arguments.failovers + 1):
             primary = trio.wait_well()[0]
+            append()
+            time.sleep(random.uniform(0.05, 0.2))
             random.choice(applications).process.kill()
             primary.kill()
             trio.roles()
             primary.start()
-            catch_up(writer.newest + 1)
+            catch_up(append())
             print(f"failover {number} after {time.monotonic() - began:.0f} s", flush=True)
             if time.monotonic() - began > arguments.seconds:
                 break
-        writer.done.set()
-        tasks[0].result()
         final = insist(run, trio.wait_well()[0], "", ITEMS)
-        catch_up(len(final))
+        assert all(it.stored(ITEMS) == final for group in groups for it in group.rows)
         done.set()
         for task in tasks:
             task.result()
-    assert set(writer.acknowledged.items()) <= set(final), "an acknowledged row was lost"
+    assert set(acknowledged.items()) <= set(final), "an acknowledged row was lost"
     assert all(digest == hash(tuple(final[:count])) for group in groups for count, digest in group.states)
     print(f"all files are equal, with {len(final)} rows:", dict(sum((it.counts for it in groups), Counter[str]())))
 

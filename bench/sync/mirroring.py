@@ -15,12 +15,11 @@ from harness import usage
 from harness.hrana import Client
 from harness.servers import Node, single_node
 from harness.waiting import wait_for
-from hosting import FAILURES, hosting, insist, seconds
+from hosting import hosting, insist, seconds
 from syncing import command, order, run
 
 __all__ = [
     "CLIENTS",
-    "FAILURES",
     "LIBSQL",
     "Application",
     "Balancer",

@@ -182,3 +182,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot finish moving a database between shards"
           runbook: docs/monitoring.md#tidegatemoveheldup
+
+      - alert: TidegateMirrorDiffered
+        expr: increase(tidegate_sync_differences_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} had a mirror for embedded replicas that differed from its database"
+          runbook: docs/monitoring.md#tidegatemirrordiffered

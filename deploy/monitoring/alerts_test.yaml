@@ -273,3 +273,19 @@ tests:
             exp_annotations:
               summary: n1 cannot finish moving a database between shards
               runbook: docs/monitoring.md#tidegatemoveheldup
+
+  - name: a mirror has differed from its database
+    interval: 1m
+    input_series:
+      - series: tidegate_sync_differences_total{job="db", instance="n1"}
+        values: 0x5 1x5
+      - series: tidegate_sync_differences_total{job="db", instance="n2"}
+        values: 1x11
+    alert_rule_test:
+      - alertname: TidegateMirrorDiffered
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 had a mirror for embedded replicas that differed from its database
+              runbook: docs/monitoring.md#tidegatemirrordiffered

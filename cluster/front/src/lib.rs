@@ -400,6 +400,7 @@ pub fn router_with(
         .route("/v3/pipeline", post(hrana::pipeline::v3))
         .route("/v3/cursor", post(hrana::cursor::v3))
         .route("/wal_log.ReplicationLog/{call}", any(no_grpc_log))
+        .route("/proxy.Proxy/{call}", any(no_grpc_log))
         .fallback(any(not_found))
         .with_state(frontend.clone());
     guarded(frontend, auth, clients.merge(others))

@@ -55,7 +55,7 @@ impl Mirrors {
     /// Answers `/info`, `/export/…`, `/sync/…` or `/pull-updates` on the primary, for a client that may read the database.
     pub async fn answer(&self, source: Source, request: Request) -> Result<Response, WireError> {
         (source.check)()?;
-        let (keeper, (head, body)) = (self.keeper(source), request.into_parts());
+        let (keeper, (head, body)) = (self.keeper(source)?, request.into_parts());
         let (body, _held) = keeper
             .source
             .frontend
@@ -112,14 +112,18 @@ impl Mirrors {
         }
     }
 
-    fn keeper(&self, source: Source) -> Arc<Keeper> {
+    fn keeper(&self, source: Source) -> Result<Arc<Keeper>, WireError> {
         let id = source.frontend.status.borrow().cluster_id.clone();
+        if id.is_empty() {
+            return Err(tidegate_front::closed());
+        }
+
         let keeper = lock(&self.keepers)
             .entry(id)
             .or_insert_with(|| Keeper::new(self.node.clone(), source))
             .clone();
         *lock(&keeper.used) = Instant::now();
-        keeper
+        Ok(keeper)
     }
 
     async fn maintain(&self) {

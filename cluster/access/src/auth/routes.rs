@@ -26,7 +26,11 @@ pub fn need(path: &str) -> Need {
         "/version" | "/health" | "/readyz" | "/v1" | "/v2" | "/v3" | "/v3-protobuf" => {
             Need::Nothing
         }
-        path if path.starts_with("/wal_log.ReplicationLog/") => Need::Nothing,
+        path if path.starts_with("/wal_log.ReplicationLog/")
+            || path.starts_with("/proxy.Proxy/") =>
+        {
+            Need::Nothing
+        }
         path if path.starts_with("/ui/api/") => Need::Role(Role::Read),
         // The dashboard's files: it asks for the token itself.
         path if path == "/ui" || path.starts_with("/ui/") => Need::Nothing,
