@@ -102,3 +102,14 @@ class Hazards(SyncCase):
             self.assertEqual(replica.stored("SELECT name FROM sqlite_schema WHERE type = 'trigger'"), [])
             self.assertEqual(replica.stored("SELECT count(rowid) FROM keyed"), [(1,)])
             self.assertEqual(replica.stored("PRAGMA user_version"), [(7,)])
+
+    def test_expressions_that_sqlite_lacks(self):
+        self.sql(
+            "CREATE TABLE word (text CHECK (text REGEXP '.'), is_short AS (text REGEXP '^.$'))",
+            "CREATE INDEX matching ON word (text) WHERE text REGEXP 'a'",
+            "INSERT INTO word VALUES ('a')",
+        )
+        replicas = self.synced()
+        self.assert_equal_after_pull(replicas, "SELECT * FROM word")
+        [(definition,)] = replicas[0].stored("SELECT sql FROM sqlite_schema WHERE tbl_name = 'word'")
+        self.assertNotRegex(definition, "CHECK|REGEXP")
