@@ -39,6 +39,9 @@ const PING_MAX: Duration = Duration::from_secs(5);
 /// A connection gets no more tunnels than this in its life: HTTP/2 closes one on which very many streams were reset.
 const USES_MAX: usize = 512;
 
+const EARLIER_VERSION: &str =
+    "the primary runs an earlier version of Tidegate, which cannot answer this request: upgrade it";
+
 /// What is spoken in a tunnel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
@@ -141,10 +144,9 @@ impl Tunnels {
                     route.shard,
                     status.message()
                 );
-if status.code() == Code::Unimplemented {
-let why = "the primary runs an earlier version of Tidegate, which cannot answer this request: upgrade it";
-return WireError::new("TIDEGATE_REFUSED", why);
-}
+                if status.code() == Code::Unimplemented {
+                    return WireError::new("TIDEGATE_REFUSED", EARLIER_VERSION);
+                }
                 if status.code() == Code::ResourceExhausted {
                     return WireError::new("TIDEGATE_OVERLOADED", why);
                 }
