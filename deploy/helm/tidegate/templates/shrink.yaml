@@ -31,6 +31,11 @@ spec:
     spec:
       {{- include "tidegate.adminPod" . | nindent 6 }}
       restartPolicy: Never
+      # An upgrade that is refused for its shards removes no member.
+      initContainers:
+        - name: shards
+          {{- include "tidegate.adminContainer" . | nindent 10 }}
+          args: [shard, list, "--at-most={{ join "," $ids }}"]
       containers:
         {{- range $shards }}
         - name: members-{{ .id }}
@@ -40,7 +45,4 @@ spec:
             - --if-running
             - --timeout={{ $.Values.scaling.timeoutSeconds }}s
         {{- end }}
-        - name: shards
-          {{- include "tidegate.adminContainer" . | nindent 10 }}
-          args: [shard, list, "--at-most={{ join "," $ids }}"]
 {{- end }}
