@@ -359,6 +359,24 @@ mod tests {
     }
 
     #[test]
+    fn a_priority_decides_only_among_the_farthest() {
+        let (now, mut ballot) = (Instant::now(), ballot(&[1, 2, 3], 1));
+        let preferred = [(
+            3,
+            Candidacy {
+                priority: 9,
+                ..Candidacy::default()
+            },
+        )]
+        .into();
+        ballot.answers.insert(2, at(now, 71));
+        for (seq, primary) in [(70, 2), (71, 3)] {
+            ballot.answers.insert(3, at(now, seq));
+            assert_eq!(ballot.choose_by(&preferred).unwrap().grant.primary, primary);
+        }
+    }
+
+    #[test]
     fn too_few_of_those_in_sync_choose_nobody() {
         let now = Instant::now();
         let mut ballot = ballot(&[1, 2], 1);

@@ -10,6 +10,7 @@ use crate::node::signal;
 
 /// Faults that do their harm slowly last at least so long.
 const SLOW: Duration = Duration::from_secs(22);
+const CUT_OFF_MIN: Duration = Duration::from_secs(8);
 const PEER_PORT: u16 = 9070;
 
 /// A fault that has not ended.
@@ -134,6 +135,10 @@ impl Drill {
 
     /// Waits until slow faults have had their time, and looks what they have done.
     pub(super) async fn let_faults_work(&mut self) -> Result<()> {
+                // A former primary can give stale answers only once its successor has taken writes.
+        if let Some(cut) = self.faults.iter().rfind(|it| it.kind == Kind::CutOff) {
+            tokio::time::sleep((cut.since + CUT_OFF_MIN).saturating_sub(self.now())).await;
+        }
         let is_slow = |fault: &&Fault| matches!(fault.kind, Kind::Unreachable | Kind::DisksCrowded);
         let Some(slow) = self.faults.iter().rfind(is_slow).cloned() else {
             return Ok(());
