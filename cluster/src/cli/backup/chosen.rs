@@ -55,7 +55,9 @@ impl Chosen {
                 .problems
                 .extend(catalogs.unreadable.values().map(Error::to_string));
             for (cluster, archived) in &catalogs.all {
-                let added = chosen.add(archived, cluster, one, takes_all);
+                // The catalog of a lost shard never learns that it was replaced.
+                let is_replaced = archived.map.own.is_some() && catalogs.serving(cluster).is_none();
+                let added = chosen.add(archived, (cluster, is_replaced), one, takes_all);
                 chosen.problems.extend(added.err().map(String::from));
             }
         }
@@ -79,7 +81,7 @@ impl Chosen {
     fn add(
         &mut self,
         archived: &Archived,
-        cluster: &str,
+        (cluster, is_replaced): (&str, bool),
         one: Option<&Name>,
         takes_all: bool,
     ) -> Result<(), Error> {
@@ -103,7 +105,7 @@ impl Chosen {
             let folder = archived.folder(row);
             if !folder.is_unfinished()? {
                 self.push(folder, row.name.as_str());
-            } else if row.state == State::Live && archived.map.includes(cluster) {
+            } else if row.state == State::Live && !is_replaced && archived.map.includes(cluster) {
                 self.problems.push(format!(
                     "database `{}` of cluster {cluster} has no backup",
                     row.name

@@ -57,6 +57,28 @@ impl Shards {
 }
 
 #[tokio::test]
+async fn a_database_that_only_a_replaced_shard_had_needs_no_backup() -> Result<()> {
+    let (place, copies) = (Place::new()?, Place::new()?);
+    let mut shards = Shards::before_swap(&[]).await?;
+    let url = shards.primary(0).await?.url();
+    command(&format!("backup {url} --to {}", place.to)).await?;
+    shards.create("late", 1).await?;
+    let (backup, verify) = (
+        format!("backup {url} --to {}", copies.to),
+        format!("backup verify {}", copies.to),
+    );
+    command(&format!("{backup} --database out")).await?;
+    refused(command(&verify).await, "`late` of cluster")?;
+    shards.kill_shard(1)?;
+    shards.all[1] = shards
+        .restored(&format!("{} --shard s2", place.to), &[])
+        .await?;
+    shards.replace(1).await?;
+    eventually(async || command(&backup).await).await?;
+    command(&verify).await.map(drop)
+}
+
+#[tokio::test]
 async fn backup_commands_tell_the_shards_apart() -> Result<()> {
     let (place, copies) = (Place::new()?, Place::new()?);
     let (to, flags) = (&place.to, place.flags("--backup-every 1s"));
