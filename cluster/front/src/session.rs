@@ -289,7 +289,6 @@ impl Session {
             return Ok(());
         }
         self.settle_freshness(None).await?;
-        
 
         if !self.is_script_for_primary(sql)? {
             return Ok(self.local.open()?.execute_script(sql).await?);
@@ -300,7 +299,7 @@ impl Session {
         };
         let statements = self.local.split(sql)?;
         self.note(&statements.iter().map(String::as_str).collect::<Vec<_>>());
-                // It may end in any of its transactions.
+        // It may end in any of its transactions.
         self.wish.only_reads = false;
         match self.forward(Call::Script(sql.to_owned()), stake).await {
             // Clients send ROLLBACK as a script too.

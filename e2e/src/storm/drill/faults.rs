@@ -135,7 +135,7 @@ impl Drill {
 
     /// Waits until slow faults have had their time, and looks what they have done.
     pub(super) async fn let_faults_work(&mut self) -> Result<()> {
-                // A former primary can give stale answers only once its successor has taken writes.
+        // A former primary can give stale answers only once its successor has taken writes.
         if let Some(cut) = self.faults.iter().rfind(|it| it.kind == Kind::CutOff) {
             tokio::time::sleep((cut.since + CUT_OFF_MIN).saturating_sub(self.now())).await;
         }
