@@ -9,13 +9,14 @@
 //! | `duplicates` | unique indexes in which rows now collide |
 //! | `keys`, `weights` | the same step for the keys and words of collations |
 //! | `primary` | when a primary takes the step |
-//! | `recheck` | a database that an earlier release has written after the step |
+//! | `recheck`, `rounding` | a database that another machine has written, or an earlier release after the step |
 //! | `tables` | definitions with an arrow that the engine misreads |
 
 mod duplicates;
 mod keys;
 pub(crate) mod primary;
 pub(crate) mod recheck;
+mod rounding;
 mod tables;
 pub(crate) mod weights;
 

@@ -315,8 +315,8 @@ impl Store {
         }
     }
 
-    /// Rebuilds what an earlier release has written into indexes. If that fails for an index on an expression, the rows
-    /// can still be read, and the next start tries again.
+    /// Rebuilds what an earlier release or another machine has written into indexes. If that fails for an index on an
+    /// expression, the rows can still be read, and the next start tries again.
     fn with_right_indexes(mut self, mut connection: Connection, previous: &str) -> Result<Self> {
         corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
@@ -336,7 +336,7 @@ impl Store {
         match finished {
             Err(error @ Error::Io(_)) => return Err(error),
             Err(error) => {
-                tracing::warn!(%error, "indexes on expressions could not be checked; if an earlier release has written this database, drop them and create them again")
+                tracing::warn!(%error, "indexes on expressions could not be checked; if an earlier release or another machine has written this database, drop them and create them again")
             }
             Ok(()) => {}
         }

@@ -27,6 +27,7 @@ SQLITE_SCHEMA = (
     "CREATE VIRTUAL TABLE parts USING fts5(text, tokenize = 'trigram')",
     f"CREATE TABLE point (id INTEGER PRIMARY KEY, v F32_BLOB({DIMENSIONS}))",
     "CREATE INDEX point_near ON point (libsql_vector_idx(v))",
+    f"CREATE INDEX point_angle ON point (vector_distance_cos(v, vector32('{list(range(DIMENSIONS))}')))",
 )
 MYSQL_SCHEMA = (
     "CREATE TABLE word (id INT PRIMARY KEY, "

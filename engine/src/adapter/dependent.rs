@@ -47,7 +47,7 @@ impl Connection {
         contain(|| self.inner.with_schema_mut(set))
     }
 
-    fn indexes_calling(&self, is_it: fn(&str) -> bool) -> Vec<(String, String)> {
+    pub(crate) fn indexes_calling(&self, is_it: fn(&str) -> bool) -> Vec<(String, String)> {
         let schema = self.inner.current_schema();
         let mut found: Vec<_> = (schema.all_indexes())
             .filter(|index| (held::indexed_by(&schema, index).iter()).any(|name| is_it(name)))

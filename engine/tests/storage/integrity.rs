@@ -45,3 +45,36 @@ fn a_healthy_file_has_no_problems() {
     let found = integrity::check(&mut store.reader().unwrap()).unwrap();
     assert_eq!(found.summary(), "ok");
 }
+
+#[test]
+fn an_index_from_a_machine_that_rounds_differently_is_rebuilt() {
+    let dir = tempfile::tempdir().unwrap();
+    let behind_its_back = |sql: &str| {
+        let sqlite = rusqlite::Connection::open(dir.path().join("tidegate.db")).unwrap();
+        sqlite.execute_batch(sql).unwrap();
+    };
+    let opens_sound = || {
+        let store = Store::open(dir.path()).unwrap();
+        integrity::check(&mut store.reader().unwrap())
+            .unwrap()
+            .is_ok()
+    };
+    assert!(opens_sound());
+    behind_its_back(
+        "CREATE TABLE t (v); INSERT INTO t VALUES (1), (2), (3); CREATE INDEX i ON t (sin(v))",
+    );
+    assert!(opens_sound());
+    behind_its_back(
+        "DROP INDEX i; CREATE INDEX i ON t (sin(v) + 2e-16);
+         PRAGMA writable_schema = 1;
+         UPDATE sqlite_schema SET sql = 'CREATE INDEX i ON t (sin(v))' WHERE name = 'i'",
+    );
+    assert!(
+        !opens_sound(),
+        "on the same machine, a start reads no table"
+    );
+    behind_its_back(
+        "UPDATE _tidegate_meta SET value = substr(value, 1, instr(value, ' ')) || '0' WHERE key = 'indexes_checked'",
+    );
+    assert!(opens_sound());
+}
