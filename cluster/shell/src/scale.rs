@@ -11,7 +11,9 @@ use clap::Args;
 use serde_json::{Value, json};
 use tidegate_node::config::units;
 use tidegate_node::error::Exit;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
 
 use crate::{Failure, Output, write_out};
 use set::{Numbered, Set, SetArgs, View};
@@ -40,14 +42,14 @@ pub struct ScaleArgs {
 
 struct Scaling {
     set: Set,
-    deadline: Instant,
+    end: CancellationToken,
 }
 
 /// Exit code 1 when the members are not as requested in time.
 pub async fn run(args: ScaleArgs, output: Output) -> Result<Exit, Failure> {
     let scaling = Scaling {
         set: Set::open(&args.set, args.count.into())?,
-        deadline: Instant::now() + args.timeout,
+        end: end_after(args.timeout)?,
     };
     let view = scaling.persist(|| scaling.set.view()).await?;
     let (kept, surplus) = scaling.set.split();
@@ -95,12 +97,19 @@ impl Scaling {
     }
 
     async fn shrink(&self, leaving: &[&Numbered], drain: Duration) -> Result<(), Failure> {
-        self.persist(|| self.prepare_removal()).await?;
+        let before = self.persist(|| self.prepare_removal()).await?;
         set_draining(leaving, true).await;
-        drop(timeout_at(self.deadline, sleep(drain)).await);
+        self.end.run_until_cancelled(sleep(drain)).await;
         for (done, node) in leaving.iter().enumerate() {
             if let Err(failure) = self.persist(|| self.remove(node)).await {
                 set_draining(&leaving[done..], false).await;
+                // The first step of a removal.
+                let unmark = json!({"action": "never_primary", "node": node.name, "off": true});
+                if !before.has(node, "never_primary")
+                    && let Err(why) = before.via.order("members", &unmark).await
+                {
+                    eprintln!("warning: {why}");
+                }
                 return Err(failure);
             }
         }
@@ -160,11 +169,11 @@ impl Scaling {
     where
         F: Future<Output = Result<T, String>>,
     {
-        let mut last = "a node has not answered".to_owned();
-        while Instant::now() < self.deadline {
-            match timeout_at(self.deadline, step()).await {
-                Ok(Ok(done)) => return Ok(done),
-                Ok(Err(why)) if why != last => {
+        let mut last = "a step remains".to_owned();
+        while let Some(outcome) = self.end.run_until_cancelled(step()).await {
+            match outcome {
+                Ok(done) => return Ok(done),
+                Err(why) if why != last => {
                     eprintln!("waiting: {why}");
                     last = why;
                 }
@@ -173,10 +182,30 @@ impl Scaling {
             sleep(PAUSE).await;
         }
         Err(Failure::failed(format!(
-            "not finished within --timeout: {last}.\nStop no node that `tidegate members` lists. Repeat the \
+            "interrupted, or not finished within --timeout: {last}.\nStop no node that `tidegate members` lists. Repeat the \
              command to continue, or with the former number to go back"
         )))
     }
+}
+
+/// A signal counts as the timeout, so that it leaves no member drained.
+fn end_after(timeout: Duration) -> Result<CancellationToken, Failure> {
+    let listen = |kind| signal(kind).map_err(Failure::failed);
+    let (mut interrupt, mut terminate) = (
+        listen(SignalKind::interrupt())?,
+        listen(SignalKind::terminate())?,
+    );
+    let end = CancellationToken::new();
+    let same = end.clone();
+    tokio::spawn(async move {
+        tokio::select! {
+            () = sleep(timeout) => {}
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+        same.cancel();
+    });
+    Ok(end)
 }
 
 async fn all_running(nodes: &[&Numbered]) -> Result<(), String> {

@@ -24,10 +24,13 @@ class Scale(unittest.TestCase):
             stack.push(node)
         self.patterns = "--name=n{}", f"--peer-url=http://{peer}", f"--client-url=unix:{links}/{{}}/local.sock"
 
+    def command(self, count, *options):
+        return [self.nodes[0].command[0], "members", "scale", str(count), *self.patterns, *options]
+
     def scale(self, count, *options):
         """What was changed, or the exit code and the messages."""
-        command = [self.nodes[0].command[0], "members", "scale", str(count), *self.patterns, *options]
-        ran = subprocess.run([*command, "--drain=0s", "--output=json"], capture_output=True, text=True, check=False)
+        command = self.command(count, *options, "--drain=0s", "--output=json")
+        ran = subprocess.run(command, capture_output=True, text=True, check=False)
         return f"{ran.returncode}: {ran.stderr}" if ran.returncode else json.loads(ran.stdout)
 
     def test_members_follow_the_number_unless_one_that_stays_is_down(self):
@@ -48,6 +51,13 @@ class Scale(unittest.TestCase):
         self.assertFalse(n3.status()["draining"])
 
         n1.start()
+        with subprocess.Popen(self.command(3, patient, "--drain=1h"), stderr=subprocess.PIPE, text=True) as interrupted:
+            wait_for("the drain", lambda: n3.status()["draining"] and n4.status()["draining"])
+            interrupted.terminate()
+            self.assertIn("n4 can become the primary", interrupted.communicate()[1])
+        self.assertEqual(interrupted.returncode, 1)
+        self.assertFalse(n3.status()["draining"] or n4.status()["draining"])
+
         self.assertEqual(self.scale(3, patient), {"added": [], "removed": ["n4", "n3"]})
         self.assertEqual(self.scale(3, patient), {"added": [], "removed": []})
         wait_for("a write", lambda: n0.execute("INSERT INTO t VALUES (1)")[0] == 200)
