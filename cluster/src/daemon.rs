@@ -85,6 +85,10 @@ pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> 
 
 /// The same, with the settings beside [`Config`].
 pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) -> Result<(), Error> {
+    if extra.sync_enabled {
+        tidegate_sync::check_build()
+            .map_err(|why| Error::Unsupported(format!("sync.enabled is set, but {why}")))?;
+    }
     tidegate_engine::activity::slow_log::set_threshold(Some(extra.slow_statement));
     tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;

@@ -14,8 +14,8 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::lineage::{lineage, tenure};
 use crate::lock;
-use crate::mirror::{Job, Mirror, check_space};
-use crate::node::Node;
+use crate::mirror::Mirror;
+use crate::node::{Job, Node, check_space};
 use crate::pages::State;
 use crate::rounds::Rounds;
 

@@ -9,17 +9,15 @@ mod sqlite;
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::sync::Arc;
 
 use tidegate_engine::ddl::fold;
 use tidegate_engine::log::meta;
 use tidegate_engine::mirror::{Generations, Schema, Table};
-use tidegate_engine::{Engine, Error, ReadView, Result, Seq, disk};
+use tidegate_engine::{Error, ReadView, Result, Seq, disk};
 
-use crate::node::Settings;
+use crate::node::{Job, check_space};
 use crate::pages::{BASE_FILE, Files, State};
 use rows::{Copying, Rows};
-pub(crate) use sqlite::check_space;
 use sqlite::{Sqlite, failed};
 
 /// The page cache while it is built, and afterwards.
@@ -32,14 +30,6 @@ const LOG_FRAMES_MIN: u32 = 16_384;
 /// More changes than this are a long read, and far more are not worth a step.
 const SHORT_STEP_MAX: u64 = 10_000;
 const STEP_MAX: u64 = 2_000_000;
-
-/// What work on a mirror needs.
-pub(crate) struct Job<'a> {
-    pub engine: Arc<Engine>,
-    pub settings: &'a Settings,
-    /// An error ends the work.
-    pub may_go_on: &'a dyn Fn() -> Result<()>,
-}
 
 /// See the module's head.
 pub(crate) struct Mirror {

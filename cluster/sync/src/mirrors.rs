@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::keeper::{Keeper, Source};
 use crate::node::{DOWNLOADS_MAX, Node, Settings};
 use crate::report::{MirrorReport, Report};
-use crate::{frames, lock, updates};
+use crate::{check_build, frames, lock, updates};
 
 /// Mirrors are advanced this often without a request.
 const PERIOD: Duration = Duration::from_secs(10);
@@ -54,6 +54,7 @@ impl Mirrors {
 
     /// Answers `/info`, `/export/…`, `/sync/…` or `/pull-updates` on the primary, for a client that may read the database.
     pub async fn answer(&self, source: Source, request: Request) -> Result<Response, WireError> {
+        check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;
         (source.check)()?;
         let (keeper, (head, body)) = (self.keeper(source)?, request.into_parts());
         let (body, _held) = keeper

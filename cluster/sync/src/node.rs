@@ -5,11 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
+use tidegate_engine::{Engine, Error, Result, disk};
 use tidegate_front::Frontend;
 use tokio::sync::Semaphore;
 
 /// Large responses that a node sends at a time.
 pub(crate) const DOWNLOADS_MAX: usize = 4;
+
+/// Mirrors leave this much free, beside the disk's reserve.
+const MARGIN_BYTES: u64 = 64 << 20;
 
 /// A node's settings for mirrors.
 #[derive(Debug, Clone)]
@@ -47,5 +51,27 @@ impl Node {
             differences: 0.into(),
             sent_bytes: 0.into(),
         }
+    }
+}
+
+/// What work on a mirror needs.
+pub(crate) struct Job<'a> {
+    pub engine: Arc<Engine>,
+    pub settings: &'a Settings,
+    /// An error ends the work.
+    pub may_go_on: &'a dyn Fn() -> Result<()>,
+}
+
+/// An error unless so many more bytes fit.
+pub(crate) fn check_space(settings: &Settings, bytes: u64) -> Result<()> {
+    let (free, needed) = (
+        disk::space(&settings.dir)?.free_bytes >> 20,
+        (bytes + MARGIN_BYTES) >> 20,
+    );
+    match free < needed {
+        true => Err(Error::NoSpace(format!(
+            "a mirror for embedded replicas needs {needed} MiB free on the primary, which has {free} MiB"
+        ))),
+        false => Ok(()),
     }
 }

@@ -5,13 +5,10 @@ use std::path::Path;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 use tidegate_engine::memory::Reservation;
-use tidegate_engine::{Error, Result, disk};
+use tidegate_engine::{Error, Result};
 
 use crate::node::Settings;
 use crate::pages::PAGE_BYTES;
-
-/// Mirrors leave this much free, beside the disk's reserve.
-const MARGIN_BYTES: u64 = 64 << 20;
 
 /// All connections together may take this part of the node's memory.
 const MEMORY_DIVISOR: u64 = 4;
@@ -47,20 +44,6 @@ impl Sqlite {
             connection,
             _memory: memory,
         })
-    }
-}
-
-/// An error unless so many more bytes fit.
-pub(crate) fn check_space(settings: &Settings, bytes: u64) -> Result<()> {
-    let (free, needed) = (
-        disk::space(&settings.dir)?.free_bytes >> 20,
-        (bytes + MARGIN_BYTES) >> 20,
-    );
-    match free < needed {
-        true => Err(Error::NoSpace(format!(
-            "a mirror for embedded replicas needs {needed} MiB free on the primary, which has {free} MiB"
-        ))),
-        false => Ok(()),
     }
 }
 
