@@ -109,6 +109,11 @@ impl SchemaFacts {
         matches!(parse(sql), Ok(Stmt::CreateIndex { columns, .. }) if columns.iter().any(is_declaration))
     }
 
+    /// Whether the condition of a stored index makes it a vector index.
+    pub fn is_vector_condition(condition: &Expr) -> bool {
+        stored(condition).is_some()
+    }
+
     /// The stored form of a CREATE INDEX, if it is a vector index in libSQL's form.
     pub fn stored_vector_index(&self, sql: &str) -> Result<Option<String>> {
         let mut statement = parse(sql)?;

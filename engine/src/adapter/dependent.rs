@@ -1,5 +1,6 @@
 //! What in a connection's schema depends on corrected functions, or on the weights of collations.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tidegate_sql::forms::KEY_FUNCTION;
@@ -8,6 +9,7 @@ use turso_parser::ast::Stmt;
 
 use super::{Connection, contain, held, resolution};
 use crate::error::Result;
+use crate::statement_gate::SchemaFacts;
 use crate::statement_gate::search::SearchTable;
 
 impl Connection {
@@ -57,7 +59,21 @@ impl Connection {
         found
     }
 
-    /// The FTS5 tables whose content may come from one.
+    /// The names of the vector indexes, which have no entries.
+    pub(crate) fn vector_indexes(&self) -> BTreeSet<String> {
+        let schema = self.inner.current_schema();
+        (schema.all_indexes())
+            .filter(|index| {
+                index
+                    .where_clause
+                    .as_deref()
+                    .is_some_and(SchemaFacts::is_vector_condition)
+            })
+            .map(|index| index.name.clone())
+            .collect()
+    }
+
+    /// The FTS5 tables whose content may come from a corrected function.
     pub(crate) fn dependent_searches(&self) -> Vec<SearchTable> {
         let schema = self.inner.current_schema();
         let mut found: Vec<_> = held::searched_in(&schema)

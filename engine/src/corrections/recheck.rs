@@ -46,6 +46,8 @@ impl Recheck {
     pub(crate) fn of(connection: &mut Connection, previous: &str) -> Result<Option<Self>> {
         let noted = meta::indexes_checked(connection)?;
         let mut named = BTreeSet::from_iter(connection.indexes_calling(rounding::varies));
+        let empty = connection.vector_indexes();
+        named.retain(|(_, index)| !empty.contains(index));
         let machine = match named.is_empty() {
             true => String::new(),
             false => format!(" {:016x}", rounding::digest(connection)?),
@@ -83,6 +85,10 @@ impl Recheck {
 
     /// Rebuilds those, on this node alone, and notes this opening.
     pub(crate) fn finish(self, connection: &mut Connection, dir: &Path) -> Result<()> {
+        if !self.indexes.is_empty() {
+            // If only some are rebuilt, they are right for no machine.
+            connection.in_transaction(|it| meta::set_indexes_checked(it, "mixed"))?;
+        }
         let mut outcome = Ok(());
         for (index, _) in &self.indexes {
             tracing::info!(index = %index.name, "rebuilding an index that an earlier release or another machine has written");

@@ -78,3 +78,31 @@ fn an_index_from_a_machine_that_rounds_differently_is_rebuilt() {
     );
     assert!(opens_sound());
 }
+
+#[test]
+fn a_vector_index_is_the_same_on_every_machine() {
+    let dir = tempfile::tempdir().unwrap();
+    let notes_machine_after = |sql: &str| {
+        let store = Store::open(dir.path()).unwrap();
+        store.internal().unwrap().execute(sql, &[]).unwrap();
+        drop(store);
+        let store = Store::open(dir.path()).unwrap();
+        let note =
+            "SELECT 1 FROM _tidegate_meta WHERE key = 'indexes_checked' AND value LIKE '% %'";
+        !store
+            .reader()
+            .unwrap()
+            .query_all(note, &[])
+            .unwrap()
+            .is_empty()
+    };
+    assert!(!notes_machine_after("CREATE TABLE t (e F32_BLOB(3))"));
+    assert!(!notes_machine_after(
+        "CREATE INDEX i ON t (e) WHERE
+         CASE WHEN e IS NOT NULL THEN vector_distance_cos(e, vector32(zeroblob(12))) IS 'vector index' END"
+    ));
+    assert!(notes_machine_after(
+        "CREATE INDEX j ON t (vector_distance_cos(e, vector32('[1, 2, 3]')))"
+    ));
+    assert!(!notes_machine_after("DROP INDEX j"));
+}
