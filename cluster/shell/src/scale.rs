@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tidegate_node::config::units;
 use tidegate_node::error::Exit;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::{Failure, Output, write_out};
@@ -20,6 +20,8 @@ use set::{Numbered, Set, SetArgs, View};
 
 /// Between two attempts at a step.
 const PAUSE: Duration = Duration::from_millis(500);
+/// Less than the grace period of the Helm chart's Jobs.
+const UNDO_MAX: Duration = Duration::from_secs(12);
 
 /// How many of which nodes.
 #[derive(Args)]
@@ -98,22 +100,33 @@ impl Scaling {
 
     async fn shrink(&self, leaving: &[&Numbered], drain: Duration) -> Result<(), Failure> {
         let before = self.persist(|| self.prepare_removal()).await?;
-        set_draining(leaving, true).await;
+        self.end
+            .run_until_cancelled(set_draining(leaving, true))
+            .await;
         self.end.run_until_cancelled(sleep(drain)).await;
         for (done, node) in leaving.iter().enumerate() {
             if let Err(failure) = self.persist(|| self.remove(node)).await {
-                set_draining(&leaving[done..], false).await;
-                // The first step of a removal.
-                let unmark = json!({"action": "never_primary", "node": node.name, "off": true});
-                if !before.has(node, "never_primary")
-                    && let Err(why) = before.via.order("members", &unmark).await
-                {
+                let undone = timeout(UNDO_MAX, self.undo(&leaving[done..], &before)).await;
+                if let Err(why) = undone.unwrap_or_else(|_| {
+                    Err("a node has not answered, and may still be drained".to_owned())
+                }) {
                     eprintln!("warning: {why}");
                 }
                 return Err(failure);
             }
         }
         Ok(())
+    }
+
+    /// Takes back what a run with the former number could not tell from an operator's choice: the drain, and the mark
+    /// with which the first one's removal may have begun.
+    async fn undo(&self, leaving: &[&Numbered], before: &View<'_>) -> Result<(), String> {
+        set_draining(leaving, false).await;
+        if before.has(leaving[0], "never_primary") {
+            return Ok(());
+        }
+        let unmark = json!({"action": "never_primary", "node": leaving[0].name, "off": true});
+        self.set.view().await?.via.order("members", &unmark).await
     }
 
     /// Succeeds when all nodes that stay are sound, and no node that leaves is the primary. The cluster alone would
@@ -215,9 +228,9 @@ async fn all_running(nodes: &[&Numbered]) -> Result<(), String> {
     Ok(())
 }
 
-/// A node that is down has no clients, and can be removed all the same.
+/// A node that is down has no clients, and can be removed all the same. Such nodes stand first, and are asked last.
 async fn set_draining(nodes: &[&Numbered], drains: bool) {
-    for node in nodes {
+    for node in nodes.iter().rev() {
         if let Err(why) = node.set_draining(drains).await {
             eprintln!("warning: {why}");
         }

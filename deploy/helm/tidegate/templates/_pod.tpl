@@ -34,7 +34,7 @@ securityContext:
 {{/* The pod of a Job that administers the cluster. */}}
 {{- define "tidegate.adminPod" -}}
 {{ include "tidegate.pod" . }}
-terminationGracePeriodSeconds: 1
+terminationGracePeriodSeconds: 15
 {{- if .Values.security.enabled }}
 volumes:
   - name: admin
