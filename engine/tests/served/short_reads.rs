@@ -14,8 +14,13 @@ async fn node_with_rows(rows: usize) -> Node {
     let node = Node::start();
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t(id INTEGER PRIMARY KEY, a)").await;
-    let fill = format!("INSERT INTO t SELECT value, value FROM generate_series(1, {rows})");
-    ok(&mut session, &fill).await;
+    // In parts, which a busy machine finishes within a statement's time limit.
+    for before in (0..rows).step_by(30_000) {
+        let last = rows.min(before + 30_000);
+        let fill =
+            format!("INSERT INTO t SELECT value, value FROM generate_series({before} + 1, {last})");
+        ok(&mut session, &fill).await;
+    }
     node
 }
 

@@ -272,8 +272,9 @@ async fn a_replica_feeds_another() {
 async fn a_replica_applies_a_schema_change_that_is_larger_than_its_memory() {
     let dir = tempfile::tempdir().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
-    let rows = "INSERT INTO t SELECT hex(randomblob(350)), value FROM generate_series(1, 24000)";
-    primary.run(&["CREATE TABLE t (a, b)", rows]).await;
+    let rows = "INSERT INTO t SELECT hex(randomblob(350)), value FROM generate_series(1, 3000)";
+    primary.run(&["CREATE TABLE t (a, b)"]).await;
+    primary.run(&[rows; 8]).await;
     let replica = Replica::with_transaction_limit(4 << 20, &dir.path().join("n2"), &primary.url());
     let before = replica.until_level(&primary).await.snapshots;
     for change in ["CREATE INDEX i ON t (a)", "ALTER TABLE t DROP COLUMN b"] {
