@@ -5,6 +5,7 @@
 //! no keys. It goes on when nobody waits for the answer any more.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Response, header};
@@ -30,6 +31,8 @@ pub use crate::released::answer;
 const CHUNKS_MAX: usize = 4;
 /// A copy takes as much space as the database while it is read.
 static ONE_AT_A_TIME: Semaphore = Semaphore::const_new(1);
+/// A client's next request can arrive before the node has noticed the end of its last download.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Why there is none: a sentence for people.
 #[derive(Debug)]
@@ -199,19 +202,22 @@ fn require_ready(status: &NodeStatus) -> Result<(), Error> {
 /// Reads pages and rows of what is committed now.
 async fn take(slot: &EngineSlot) -> Result<(SemaphorePermit<'static>, Reading), Error> {
     let unavailable = |why: &str| Error::Unavailable(why.to_owned());
-    let permit = ONE_AT_A_TIME.try_acquire();
-    let permit = permit
-        .map_err(|_| unavailable("another backup is in progress; try again when it is done"))?;
+    let Ok(Ok(permit)) = tokio::time::timeout(TURN_WAIT_MAX, ONE_AT_A_TIME.acquire()).await else {
+        return Err(unavailable(
+            "another backup is in progress; try again when it is done",
+        ));
+    };
     let engine = slot
         .get()
         .ok_or_else(|| unavailable("this node has no database open at the moment"))?;
     let open = slot.clone();
     // A caller that wants to close the database waits for its holders.
     let is_closing = move || open.get().is_none();
-    let taking = move || Reader::first(engine.store(), &is_closing);
+    // It goes on if the client leaves, so it holds the permit.
+    let taking =
+        move || Reader::first(engine.store(), &is_closing).map(|reading| (permit, reading));
     let taken = tokio::task::spawn_blocking(taking).await;
-    let reading = taken
+    taken
         .map_err(Error::failed)?
-        .map_err(|error| Error::failed(error).within("the backup failed"))?;
-    Ok((permit, reading))
+        .map_err(|error| Error::failed(error).within("the backup failed"))
 }

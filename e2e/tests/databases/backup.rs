@@ -11,6 +11,8 @@ use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, tidegate};
 use tidegate_e2e::s3::Store;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::time::sleep;
 
 use crate::{
@@ -157,6 +159,36 @@ async fn a_replica_takes_imports_and_forks() -> Result<()> {
     .await?;
     let said = command(&format!("backup {url} --file {}", place.path("default.db"))).await?;
     ensure!(said.contains("only `default`"), "{said}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_backup_waits_a_moment_for_the_one_before() -> Result<()> {
+    let (node, _dir) = lone(&[]).await?;
+    let (root, large) = (node.client(), create(&node.client(), "a").await?);
+    // More than the sockets hold, so that the download stalls.
+    run(&large, "CREATE TABLE blobs (v)").await?;
+    for _ in 0..16 {
+        run(&large, "INSERT INTO blobs VALUES (zeroblob(1000000))").await?;
+    }
+    let mut stalled = TcpStream::connect(root.url().trim_start_matches("http://")).await?;
+    stalled
+        .write_all(b"GET /db/a/admin/v1/copy HTTP/1.1\r\nhost: localhost\r\n\r\n")
+        .await?;
+    stalled.read_u8().await?;
+
+    let patient = root.with_patience(LIMIT);
+    let (status, said) = patient.get("/admin/v1/copy").await?;
+    ensure!(
+        status == 503 && said.contains("another backup is in progress"),
+        "{status}"
+    );
+    let (next, ()) = tokio::join!(patient.get("/admin/v1/copy"), async {
+        sleep(Duration::from_millis(200)).await;
+        drop(stalled);
+    });
+    let (status, said) = next?;
+    ensure!(status == 200, "{said}");
     Ok(())
 }
 
