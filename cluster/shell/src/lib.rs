@@ -6,6 +6,7 @@ pub mod address;
 pub mod database;
 pub mod http;
 pub mod scale;
+pub mod signals;
 pub mod sql;
 pub mod terminal;
 pub mod text;

@@ -5,16 +5,17 @@
 
 mod set;
 
+use std::io::Write;
 use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
 use tidegate_node::config::units;
 use tidegate_node::error::Exit;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::signals::EndSignals;
 use crate::{Failure, Output, write_out};
 use set::{Numbered, Set, SetArgs, View};
 
@@ -110,7 +111,7 @@ impl Scaling {
                 if let Err(why) = undone.unwrap_or_else(|_| {
                     Err("a node has not answered, and may still be drained".to_owned())
                 }) {
-                    eprintln!("warning: {why}");
+                    report(&format!("warning: {why}"));
                 }
                 return Err(failure);
             }
@@ -187,7 +188,7 @@ impl Scaling {
             match outcome {
                 Ok(done) => return Ok(done),
                 Err(why) if why != last => {
-                    eprintln!("waiting: {why}");
+                    report(&format!("waiting: {why}"));
                     last = why;
                 }
                 _ => {}
@@ -203,22 +204,22 @@ impl Scaling {
 
 /// A signal counts as the timeout, so that it leaves no member drained.
 fn end_after(timeout: Duration) -> Result<CancellationToken, Failure> {
-    let listen = |kind| signal(kind).map_err(Failure::failed);
-    let (mut interrupt, mut terminate) = (
-        listen(SignalKind::interrupt())?,
-        listen(SignalKind::terminate())?,
-    );
+    let mut signals = EndSignals::listen()?;
     let end = CancellationToken::new();
     let same = end.clone();
     tokio::spawn(async move {
         tokio::select! {
             () = sleep(timeout) => {}
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
+            _ = signals.recv() => {}
         }
         same.cancel();
     });
     Ok(end)
+}
+
+/// After SIGHUP the terminal is gone, and the drain must be undone all the same.
+fn report(line: &str) {
+    writeln!(std::io::stderr(), "{line}").ok();
 }
 
 async fn all_running(nodes: &[&Numbered]) -> Result<(), String> {
@@ -232,7 +233,7 @@ async fn all_running(nodes: &[&Numbered]) -> Result<(), String> {
 async fn set_draining(nodes: &[&Numbered], drains: bool) {
     for node in nodes.iter().rev() {
         if let Err(why) = node.set_draining(drains).await {
-            eprintln!("warning: {why}");
+            report(&format!("warning: {why}"));
         }
     }
 }

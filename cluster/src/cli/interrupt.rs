@@ -3,10 +3,9 @@
 //! Such commands block their only thread for long, so a thread of its own listens.
 
 use std::sync::OnceLock;
-use std::task::Poll;
 use std::time::Duration;
 
-use tokio::signal::unix::{SignalKind, signal};
+use tidegate_shell::signals::EndSignals;
 use tokio::sync::watch;
 
 use super::Failure;
@@ -28,28 +27,14 @@ impl Interrupt {
             .enable_all()
             .build();
         let runtime = runtime.map_err(Failure::failed)?;
-        let (mut signals, ignored) = (Vec::new(), ignored_signals());
-        for kind in [
-            SignalKind::interrupt(),
-            SignalKind::terminate(),
-            SignalKind::hangup(),
-        ] {
-            let (number, _entered) = (kind.as_raw_value(), runtime.enter());
-            if ignored & (1 << (number - 1)) == 0 {
-                signals.push((number, signal(kind).map_err(Failure::failed)?));
-            }
-        }
+        let mut signals = {
+            let _entered = runtime.enter();
+            EndSignals::listen()?
+        };
         let interrupted = watch::Sender::new(false);
         let sender = interrupted.clone();
         let listening = async move {
-            let number = std::future::poll_fn(|context| {
-                let mut all = signals.iter_mut();
-                let came = all.find_map(|(number, signal)| {
-                    signal.poll_recv(context).is_ready().then_some(*number)
-                });
-                came.map_or(Poll::Pending, Poll::Ready)
-            });
-            let code = 128 + number.await;
+            let code = 128 + signals.recv().await;
             CODE.get_or_init(|| code);
             sender.send_replace(true);
             if sender.receiver_count() > 0 {
@@ -72,12 +57,4 @@ pub fn exit_if_interrupted() {
     if let Some(code) = CODE.get() {
         scratch::exit(*code);
     }
-}
-
-/// The mask of the signals that the parent wants ignored, as `nohup` does.
-fn ignored_signals() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
-        .unwrap_or(0)
 }

@@ -36,6 +36,7 @@ mod status;
 mod store;
 mod token;
 
+use std::io::Write;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
@@ -187,7 +188,8 @@ pub fn main() -> ExitCode {
         Ok(exit) => exit.into(),
         Err(failure) => {
             let message = terminal::inert(&failure.message, &std::io::stderr());
-            eprintln!("tidegate: {message}");
+            // The terminal may be gone.
+            writeln!(std::io::stderr(), "tidegate: {message}").ok();
             interrupt::exit_if_interrupted();
             failure.exit.into()
         }

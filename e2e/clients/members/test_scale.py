@@ -1,6 +1,7 @@
 """`tidegate members scale` on nodes that differ only in a number, as the pods of a StatefulSet do."""
 
 import json
+import signal
 import subprocess
 import unittest
 from contextlib import ExitStack
@@ -56,6 +57,15 @@ class Scale(unittest.TestCase):
             interrupted.terminate()
             self.assertIn("n4 can become the primary", interrupted.communicate()[1])
         self.assertEqual(interrupted.returncode, 1)
+        self.assertFalse(n3.status()["draining"] or n4.status()["draining"])
+
+        # The terminal is closed. `env` undoes a `nohup` of the tests.
+        command = ["env", "--default-signal=HUP", *self.command(3, patient, "--drain=1h")]
+        with subprocess.Popen(command, stderr=subprocess.PIPE) as hung_up:
+            wait_for("the drain", lambda: n3.status()["draining"] and n4.status()["draining"])
+            hung_up.stderr.close()
+            hung_up.send_signal(signal.SIGHUP)
+        self.assertEqual(hung_up.returncode, 1)
         self.assertFalse(n3.status()["draining"] or n4.status()["draining"])
 
         self.assertEqual(self.scale(3, patient), {"added": [], "removed": ["n4", "n3"]})

@@ -147,7 +147,7 @@ impl Numbered {
         if status != 200 {
             return Err(message.to_owned());
         }
-        eprintln!("{message}");
+        super::report(message);
         Ok(())
     }
 }

@@ -14,6 +14,7 @@ use super::cells::{BOLD, Line, RED, YELLOW};
 use super::screen::View;
 use super::{Session, Sort, TopArgs, fetch, read};
 use crate::address::Node;
+use crate::signals::EndSignals;
 use crate::{Failure, write_out};
 
 /// The alternate screen, without cursor and without wrapping.
@@ -46,12 +47,8 @@ pub async fn run(
     args: &TopArgs,
     has_color: bool,
 ) -> Result<(), Failure> {
-    let listen = |kind| signal(kind).map_err(Failure::failed);
-    let mut resized = listen(SignalKind::window_change())?;
-    let (mut ended, mut interrupted) = (
-        listen(SignalKind::terminate())?,
-        listen(SignalKind::interrupt())?,
-    );
+    let mut resized = signal(SignalKind::window_change()).map_err(Failure::failed)?;
+    let mut ended = EndSignals::listen()?;
     let _terminal = Terminal::enter()?;
     let mut keys = keys();
     let mut next = Box::pin(sample(node, args.interval, view.sort, args.limit));
@@ -70,7 +67,6 @@ pub async fn run(
             }
             _ = resized.recv() => continue,
             _ = ended.recv() => Key::Quit,
-            _ = interrupted.recv() => Key::Quit,
             key = keys.recv() => key.unwrap_or(Key::Quit),
         };
         view.notice = None;
