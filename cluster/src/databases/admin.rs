@@ -175,6 +175,9 @@ async fn set(State(databases): Shared, body: Bytes) -> Answer {
         size_limit,
         sync,
     } = parse(&body)?;
+    if matches!(sync, Some(Given(Some(true)))) {
+        tidegate_sync::check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;
+    }
     let order = match (size_limit, sync) {
         (Some(Given(limit)), None) => Order::Limit(name, limit),
         (None, Some(Given(sync))) => Order::Sync(name, sync),
