@@ -8,12 +8,14 @@
 //! |---|---|
 //! | `duplicates` | unique indexes in which rows now collide |
 //! | `keys`, `weights` | the same step for the keys and words of collations |
+//! | `local` | a rebuild that is not replicated |
 //! | `primary` | when a primary takes the step |
 //! | `recheck`, `rounding` | a database that another machine has written, or an earlier release after the step |
 //! | `tables` | definitions with an arrow that the engine misreads |
 
 mod duplicates;
 mod keys;
+pub(crate) mod local;
 pub(crate) mod primary;
 pub(crate) mod recheck;
 mod rounding;
@@ -99,6 +101,13 @@ pub(crate) fn export(connection: &mut Connection) -> Result<()> {
     if !connection.held_functions().is_empty() {
         let corrected = connection.in_transaction(|connection| correct(connection, texts::run))?;
         for duplicates in corrected.duplicates {
+            tracing::warn!("{duplicates}");
+        }
+    }
+    if !meta::colliding(connection)?.is_empty() {
+        for duplicates in
+            connection.in_transaction(|it| local::replace_colliding(it, texts::run))?
+        {
             tracing::warn!("{duplicates}");
         }
     }

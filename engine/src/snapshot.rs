@@ -28,6 +28,7 @@ use crate::adapter::{Connection, Reads};
 use crate::change::Seq;
 use crate::checks::file_check;
 use crate::checks::integrity::Integrity;
+use crate::corrections::local::check_for_replica;
 use crate::disk::{self, EarlySync};
 use crate::error::{Error, Result};
 use crate::log::view::{ReadView, read_head};
@@ -339,6 +340,7 @@ impl Checked {
 fn make_replica(store: Store, staging: &Staging, progress: &Progress) -> Result<Seq> {
     let mut connection = store.internal()?;
     let position = read_head(&mut connection)?;
+    check_for_replica(&mut connection)?;
     connection.in_transaction(|connection| {
         triggers::put_to_sleep(connection)?;
         let forget_followers = format!("DELETE FROM {}", names::SLOTS_TABLE);

@@ -315,8 +315,7 @@ impl Store {
         }
     }
 
-    /// Rebuilds what an earlier release or another machine has written into indexes. If that fails for an index on an
-    /// expression, the rows can still be read, and the next start tries again.
+    /// Rebuilds what an earlier release or another machine has written into indexes.
     fn with_right_indexes(mut self, mut connection: Connection, previous: &str) -> Result<Self> {
         corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
@@ -328,8 +327,9 @@ impl Store {
                     drop(self.database);
                     recheck.compare(&path)?;
                     self.database = Database::open(&path)?;
+                    recheck.rebuild(|| self.internal())?;
                 }
-                recheck.finish(&mut self.internal()?, &self.dir)
+                recheck.note(&mut self.internal()?, &self.dir)
             }
             other => other.map(drop),
         };

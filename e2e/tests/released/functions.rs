@@ -92,10 +92,11 @@ async fn indexes_of_wrong_functions_are_rebuilt_once_every_member_is_upgraded() 
     let Some(release) = Release::find(THIRD)? else {
         return Ok(());
     };
-    for first in [0, 1] {
+    for (first, key) in [(0, "INTEGER"), (1, "TEXT")] {
         let dir = TempDir::new()?;
         let mut pair = pair_of(&release.program, dir.path()).await?;
-        run(&pair[0], &SCHEMA).await?;
+        run(&pair[0], &[&SCHEMA[0].replace("INTEGER", key)]).await?;
+        run(&pair[0], &SCHEMA[1..]).await?;
         update(&mut pair[first]).await?;
         let mixed = [
             "UPDATE doc SET body = '[4,8]' WHERE id = 4",
@@ -124,6 +125,7 @@ async fn indexes_of_wrong_functions_are_rebuilt_once_every_member_is_upgraded() 
         let after = [
             "UPDATE doc SET body = '[0,8]' WHERE id = 2",
             "DELETE FROM doc WHERE id = 4",
+            "INSERT INTO doc VALUES (7, '[7,7]')",
         ];
         run(&pair[0], &after).await?;
         is_sound(&mut pair).await?;

@@ -1,14 +1,14 @@
 //! What in a connection's schema depends on corrected functions, or on the weights of collations.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tidegate_sql::forms::KEY_FUNCTION;
-use turso_core::schema::Schema;
+use turso_core::schema::{Index, Schema};
 use turso_parser::ast::Stmt;
 
 use super::{Connection, contain, held, resolution};
 use crate::error::Result;
+use crate::names;
 use crate::statement_gate::SchemaFacts;
 use crate::statement_gate::search::SearchTable;
 
@@ -42,35 +42,37 @@ impl Connection {
     pub(crate) fn set_unique(&mut self, name: &str, is_unique: bool) -> Result<()> {
         self.clear_statements();
         let set = |schema: &mut Schema| {
-            for index in schema.all_indexes_mut().filter(|index| index.name == name) {
+            for index in schema
+                .all_indexes_mut()
+                .filter(|index| names::same(&index.name, name))
+            {
                 Arc::make_mut(index).unique = is_unique;
             }
         };
         contain(|| self.inner.with_schema_mut(set))
     }
 
+    /// Vector indexes have no entries, and are left out.
     pub(crate) fn indexes_calling(&self, is_it: fn(&str) -> bool) -> Vec<(String, String)> {
+        self.indexes_where(|schema, index| {
+            !(index.where_clause.as_deref()).is_some_and(SchemaFacts::is_vector_condition)
+                && (held::indexed_by(schema, index).iter()).any(|name| is_it(name))
+        })
+    }
+
+    /// Those of these indexes that exist.
+    pub(crate) fn indexes_named(&self, wanted: &[String]) -> Vec<(String, String)> {
+        self.indexes_where(|_, index| wanted.iter().any(|it| names::same(it, &index.name)))
+    }
+
+    fn indexes_where(&self, is_it: impl Fn(&Schema, &Index) -> bool) -> Vec<(String, String)> {
         let schema = self.inner.current_schema();
         let mut found: Vec<_> = (schema.all_indexes())
-            .filter(|index| (held::indexed_by(&schema, index).iter()).any(|name| is_it(name)))
+            .filter(|index| is_it(&schema, index))
             .map(|index| (index.table_name.clone(), index.name.clone()))
             .collect();
         found.sort();
         found
-    }
-
-    /// The names of the vector indexes, which have no entries.
-    pub(crate) fn vector_indexes(&self) -> BTreeSet<String> {
-        let schema = self.inner.current_schema();
-        (schema.all_indexes())
-            .filter(|index| {
-                index
-                    .where_clause
-                    .as_deref()
-                    .is_some_and(SchemaFacts::is_vector_condition)
-            })
-            .map(|index| index.name.clone())
-            .collect()
     }
 
     /// The FTS5 tables whose content may come from a corrected function.

@@ -11,7 +11,7 @@ use crate::error::{Error, Result};
 use crate::names;
 use crate::schema::{TableShape, parse_one};
 
-/// With more surplus rows the index is not rebuilt: each write would compare its row id with all of them.
+/// With more surplus rows the index is not rebuilt: each write would compare its key with all of them.
 const SURPLUS_MAX: usize = 1_000;
 /// Rows that a message names.
 const NAMED_MAX: usize = 100;
@@ -50,7 +50,7 @@ impl Duplicates<'_> {
             .index
             .sql
             .as_deref()
-            .filter(|_| self.pairs.len() <= SURPLUS_MAX);
+            .filter(|_| self.pairs.len() <= SURPLUS_MAX && !self.table.primary_key.is_empty());
         let Some(Stmt::CreateIndex {
             idx_name,
             tbl_name,
@@ -59,34 +59,56 @@ impl Duplicates<'_> {
             ..
         }) = stored.map(parse_one).transpose()?
         else {
-            return Err(Error::Sql {
-                code: "SQLITE_CONSTRAINT_UNIQUE",
-                message: format!("{self}; change or delete one row of each pair"),
-            });
+            return Err(self.refusal());
         };
         let keys = Vec::from_iter(columns.iter().map(ToString::to_string)).join(", ");
-        let ids = Vec::from_iter(self.pairs.iter().map(|(_, id)| id.to_string())).join(", ");
+        let others = self.other_rows(connection)?;
         let (filter, also) = where_clause.map_or_else(Default::default, |filter| {
             (format!(" WHERE {filter}"), format!("({filter}) AND "))
         });
         let guard = names::quote(&format!("{name}_except_duplicates"));
-        let key = self
-            .table
-            .integer_primary_key
-            .map(|at| &self.table.columns[at]);
-        let id = names::quote(key.unwrap_or(&self.table.rowid_alias));
         for sql in [
             format!("DROP INDEX {idx_name}"),
             format!("CREATE INDEX {idx_name} ON {tbl_name} ({keys}){filter}"),
-            format!(
-                "CREATE UNIQUE INDEX {guard} ON {tbl_name} ({keys}) WHERE {also}{id} NOT IN ({ids})"
-            ),
+            format!("CREATE UNIQUE INDEX {guard} ON {tbl_name} ({keys}) WHERE {also}{others}"),
         ] {
             run(connection, &sql)?;
         }
         Ok(format!(
             "{self}. All rows were kept, and {guard} now enforces the key for the others: see docs/upgrading.md"
         ))
+    }
+
+    /// For a caller that cannot keep them.
+    pub(super) fn refusal(&self) -> Error {
+        Error::Sql {
+            code: "SQLITE_CONSTRAINT_UNIQUE",
+            message: format!("{self}; change or delete one row of each pair"),
+        }
+    }
+
+    /// A condition for all rows but the surplus ones. It names their primary keys: with `rowid` in it, the engine would
+    /// create the index, and then fail each INSERT.
+    fn other_rows(&self, connection: &mut Connection) -> Result<String> {
+        let table = self.table;
+        let columns = table.primary_key.iter().map(|it| names::quote(it));
+        let key = match table.integer_primary_key {
+            Some(_) => String::from_iter(columns),
+            None => Vec::from_iter(columns.map(|it| format!("quote({it})"))).join(" || ',' || "),
+        };
+        let sql = format!(
+            "SELECT CAST(quote({key}) AS TEXT) FROM {} WHERE {} = ?",
+            table.quoted_name(),
+            names::quote(&table.rowid_alias)
+        );
+        let mut surplus = Vec::new();
+        for &(_, id) in &self.pairs {
+            connection.query(&sql, &[id.into()], |row| {
+                surplus.push(row.text(0)?.to_owned());
+                Ok(())
+            })?;
+        }
+        Ok(format!("{key} NOT IN ({})", surplus.join(", ")))
     }
 }
 
@@ -99,7 +121,7 @@ impl std::fmt::Display for Duplicates<'_> {
         }
         write!(
             f,
-            "as this version computes them, rows of table {} have equal keys in the unique index {}: row ids {}",
+            "as this node computes them, rows of table {} have equal keys in the unique index {}: row ids {}",
             self.table.name,
             self.index.name,
             named.join(", ")

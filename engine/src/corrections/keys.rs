@@ -4,7 +4,7 @@
 //! each node rebuilds them as it opens its copy. What is replicated waits until all members have one fingerprint: the
 //! words of FULLTEXT keys, and the definition of a unique index in which rows collide.
 
-use super::{Corrected, duplicates, with_tables};
+use super::{Corrected, local::replace_colliding};
 use crate::adapter::Connection;
 use crate::engine::Engine;
 use crate::error::Result;
@@ -87,17 +87,10 @@ fn renew(connection: &mut Connection, shared: &Shared) -> Result<Corrected> {
     if !others.is_empty() {
         return Err(unsupported_by("this version's collation data", &others));
     }
-    let mut corrected = Corrected::default();
-    let (colliding, mut keyed) = (meta::colliding(connection)?, connection.keyed_indexes());
-    keyed.retain(|(_, name)| colliding.contains(name));
-    for (table, index) in with_tables(connection, keyed)? {
-        if let Some(found) = duplicates::find(connection, &table, &index)? {
-            corrected.duplicates.push(found.keep(connection, LOGGED)?);
-        }
-    }
-    for index in colliding {
-        meta::set_colliding(connection, &index, false)?;
-    }
+    let mut corrected = Corrected {
+        duplicates: replace_colliding(connection, LOGGED)?,
+        ..Corrected::default()
+    };
     let changes = Changes::of(connection, shared.facts.get().of_gate(), Making::Renewed)?;
     changes.run(connection, LOGGED)?;
     corrected.rebuilt.extend(changes.made.iter().map(described));

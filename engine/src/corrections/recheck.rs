@@ -9,21 +9,27 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use super::{reindex, rounding, with_tables};
+use super::{local::rebuild_locally, rounding, with_tables};
 use crate::adapter::{Connection, table_exists};
 use crate::checks::index_check::{Index, Sum};
 use crate::disk::{LOCK_FILE, node_of};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::log::meta;
 use crate::names::CORRECTED_TABLE;
 use crate::progress::Progress;
+use crate::schema::TableShape;
 use crate::sqlite_file::Pages;
 use crate::sqlite_file::walk::Seen;
+
+/// The note while some indexes may be another machine's.
+const MIXED: &str = "mixed";
 
 /// What an opening has to compare.
 pub(crate) struct Recheck {
     /// Indexes in doubt, each with the entries that it should have.
-    indexes: Vec<(Index, Sum)>,
+    indexes: Vec<(TableShape, Index, Sum)>,
+    /// An index is left as it is, so the next opening must compare again.
+    has_skipped: bool,
     /// The end of the note; empty if no index depends on the machine.
     machine: String,
 }
@@ -46,8 +52,6 @@ impl Recheck {
     pub(crate) fn of(connection: &mut Connection, previous: &str) -> Result<Option<Self>> {
         let noted = meta::indexes_checked(connection)?;
         let mut named = BTreeSet::from_iter(connection.indexes_calling(rounding::varies));
-        let empty = connection.vector_indexes();
-        named.retain(|(_, index)| !empty.contains(index));
         let machine = match named.is_empty() {
             true => String::new(),
             false => format!(" {:016x}", rounding::digest(connection)?),
@@ -56,17 +60,23 @@ impl Recheck {
         if !is_corrected && named.is_empty() && noted.is_none() {
             return Ok(None);
         }
-        let mut indexes = Vec::new();
+        let (mut indexes, mut has_skipped) = (Vec::new(), false);
         if noted != Some(format!("{previous}{machine}")) {
             if is_corrected {
                 named.extend(connection.dependent_indexes());
             }
-            for (_, index) in with_tables(connection, Vec::from_iter(named))? {
-                let entries = index.ask(connection)?;
-                indexes.push((index, entries));
+            for (table, index) in with_tables(connection, Vec::from_iter(named))? {
+                match unless_faulty(&index, index.ask(connection))? {
+                    Some(entries) => indexes.push((table, index, entries)),
+                    None => has_skipped = true,
+                }
             }
         }
-        Ok(Some(Self { indexes, machine }))
+        Ok(Some(Self {
+            indexes,
+            has_skipped,
+            machine,
+        }))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -79,26 +89,53 @@ impl Recheck {
         let (pages, progress) = (Pages::open(database)?, Progress::default());
         let seen = Seen::new(&pages, &progress);
         self.indexes
-            .retain(|(index, entries)| index.read(&pages, &seen).is_ok_and(|it| it != *entries));
+            .retain(|(_, index, entries)| index.read(&pages, &seen).is_ok_and(|it| it != *entries));
         Ok(())
     }
 
-    /// Rebuilds those, on this node alone, and notes this opening.
-    pub(crate) fn finish(self, connection: &mut Connection, dir: &Path) -> Result<()> {
-        if !self.indexes.is_empty() {
-            // If only some are rebuilt, they are right for no machine.
-            connection.in_transaction(|it| meta::set_indexes_checked(it, "mixed"))?;
-        }
-        let mut outcome = Ok(());
-        for (index, _) in &self.indexes {
+    /// Rebuilds those, on this node alone. After an error the database must not be used.
+    pub(crate) fn rebuild(&mut self, connect: impl Fn() -> Result<Connection>) -> Result<()> {
+        for (table, index, _) in &self.indexes {
             tracing::info!(index = %index.name, "rebuilding an index that an earlier release or another machine has written");
-            outcome = outcome.and(connection.execute(&reindex(index), &[]).map(drop));
+            // A failure can leave a connection unusable.
+            let connection = &mut connect()?;
+            let rebuilt = set_note(connection, MIXED)
+                .and_then(|()| rebuild_locally(connection, table, index));
+            self.has_skipped |= unless_faulty(index, rebuilt)?.is_none();
         }
-        outcome?;
-        let opening = last_opening(dir) + &self.machine;
-        if meta::indexes_checked(connection)?.as_deref() == Some(opening.as_str()) {
-            return Ok(());
+        Ok(())
+    }
+
+    /// Notes this opening. After an error the next one compares again.
+    pub(crate) fn note(self, connection: &mut Connection, dir: &Path) -> Result<()> {
+        match self.has_skipped {
+            true => set_note(connection, MIXED),
+            false => set_note(connection, &(last_opening(dir) + &self.machine)),
         }
-        connection.in_transaction(|it| meta::set_indexes_checked(it, &opening))
+    }
+}
+
+fn set_note(connection: &mut Connection, note: &str) -> Result<()> {
+    if meta::indexes_checked(connection)?.as_deref() == Some(note) {
+        return Ok(());
+    }
+    connection.in_transaction(|it| meta::set_indexes_checked(it, note))
+}
+
+/// `None` if the index or its rows are at fault, and not the machine: the database has to open for them to be corrected.
+fn unless_faulty<T>(index: &Index, outcome: Result<T>) -> Result<Option<T>> {
+    match outcome {
+        Ok(done) => Ok(Some(done)),
+        Err(error @ (Error::Io(_) | Error::Fatal(_) | Error::Busy | Error::TooLarge(_))) => {
+            Err(error)
+        }
+        Err(Error::NoSpace(why)) => Err(Error::NoSpace(format!(
+            "index {} comes from another machine or release, and must be rebuilt before the database opens: free some space, and restart the node ({why})",
+            index.name
+        ))),
+        Err(error) => {
+            tracing::warn!(index = %index.name, %error, "an index cannot be computed, and queries that use it may miss rows: drop it, correct the rows, and create it again");
+            Ok(None)
+        }
     }
 }

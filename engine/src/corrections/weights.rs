@@ -2,7 +2,7 @@
 
 use tidegate_sql::forms::{FIRST_WEIGHTS, WEIGHTS};
 
-use super::{duplicates, reindex, with_tables};
+use super::{local::rebuild_locally, with_tables};
 use crate::adapter::Connection;
 use crate::error::Result;
 use crate::log::meta;
@@ -22,16 +22,7 @@ pub(crate) fn adopt_weights(connection: &mut Connection) -> Result<()> {
     // A crash half-way leaves the indexes of two builds, so the next one must rebuild whichever it is.
     connection.in_transaction(|it| meta::set_weights(it, "mixed"))?;
     for (table, index) in with_tables(connection, connection.keyed_indexes())? {
-        connection.in_transaction(|connection| {
-            let Some(found) = duplicates::find(connection, &table, &index)? else {
-                return connection.execute(&reindex(&index), &[]).map(drop);
-            };
-            tracing::warn!("{found}. All rows are kept: see docs/upgrading.md");
-            meta::set_colliding(connection, &index.name, true)?;
-            connection.set_unique(&index.name, false)?;
-            connection.execute(&reindex(&index), &[])?;
-            connection.set_unique(&index.name, true)
-        })?;
+        rebuild_locally(connection, &table, &index)?;
     }
     connection.in_transaction(|it| meta::set_weights(it, WEIGHTS))
 }

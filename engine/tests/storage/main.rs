@@ -7,6 +7,7 @@ mod durability;
 mod faulty_disk;
 mod integrity;
 mod logged;
+mod processors;
 mod snapshot;
 mod store;
 mod support;

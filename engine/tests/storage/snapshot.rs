@@ -47,7 +47,7 @@ fn source(dir: &Path) -> Store {
     store
 }
 
-fn send(snapshot: &Snapshot, data_dir: &Path) -> Result<Installer> {
+pub fn send(snapshot: &Snapshot, data_dir: &Path) -> Result<Installer> {
     let mut installer = Installer::begin(data_dir, snapshot.content().bytes)?;
     let mut chunk = vec![0; 10_000];
     loop {
