@@ -10,9 +10,12 @@ use crate::checks::index_check::Index;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::schema::{TableShape, parse_one};
+use crate::value::ValueRef;
 
 /// With more surplus rows the index is not rebuilt: each write would compare its key with all of them.
 const SURPLUS_MAX: usize = 1_000;
+/// The same for the text of a condition that names them.
+const CONDITION_BYTES_MAX: usize = 128 << 10;
 /// Rows that a message names.
 const NAMED_MAX: usize = 100;
 
@@ -50,7 +53,7 @@ impl Duplicates<'_> {
             .index
             .sql
             .as_deref()
-            .filter(|_| self.pairs.len() <= SURPLUS_MAX && !self.table.primary_key.is_empty());
+            .filter(|_| self.pairs.len() <= SURPLUS_MAX);
         let Some(Stmt::CreateIndex {
             idx_name,
             tbl_name,
@@ -62,7 +65,7 @@ impl Duplicates<'_> {
             return Err(self.refusal());
         };
         let keys = Vec::from_iter(columns.iter().map(ToString::to_string)).join(", ");
-        let others = self.other_rows(connection)?;
+        let others = self.other_rows(connection)?.ok_or_else(|| self.refusal())?;
         let (filter, also) = where_clause.map_or_else(Default::default, |filter| {
             (format!(" WHERE {filter}"), format!("({filter}) AND "))
         });
@@ -87,28 +90,56 @@ impl Duplicates<'_> {
         }
     }
 
-    /// A condition for all rows but the surplus ones. It names their primary keys: with `rowid` in it, the engine would
-    /// create the index, and then fail each INSERT.
-    fn other_rows(&self, connection: &mut Connection) -> Result<String> {
+    /// A condition for all rows but the surplus ones, if their primary keys can name them. With `rowid` in it, the engine
+    /// would create the index, and then fail each INSERT.
+    fn other_rows(&self, connection: &mut Connection) -> Result<Option<String>> {
         let table = self.table;
-        let columns = table.primary_key.iter().map(|it| names::quote(it));
-        let key = match table.integer_primary_key {
-            Some(_) => String::from_iter(columns),
-            None => Vec::from_iter(columns.map(|it| format!("quote({it})"))).join(" || ',' || "),
-        };
+        if let Some(at) = table.integer_primary_key {
+            let ids = Vec::from_iter(self.pairs.iter().map(|(_, id)| id.to_string())).join(", ");
+            return Ok(Some(format!(
+                "{} NOT IN ({ids})",
+                names::quote(&table.columns[at])
+            )));
+        }
+        let key = Vec::from_iter(table.primary_key.iter().map(|it| names::quote(it)));
+        if key.is_empty() {
+            return Ok(None);
+        }
         let sql = format!(
-            "SELECT CAST(quote({key}) AS TEXT) FROM {} WHERE {} = ?",
+            "SELECT {} FROM {} WHERE {} = ?",
+            key.join(", "),
             table.quoted_name(),
             names::quote(&table.rowid_alias)
         );
-        let mut surplus = Vec::new();
+        // Unlike a chain of OR, this does not nest.
+        let mut condition = "CASE".to_owned();
         for &(_, id) in &self.pairs {
-            connection.query(&sql, &[id.into()], |row| {
-                surplus.push(row.text(0)?.to_owned());
-                Ok(())
-            })?;
+            let row = connection.query_all(&sql, &[id.into()])?.concat();
+            let equal = (key.iter().zip(&row)).map(|(column, value)| {
+                Some(format!("{column} = {}", exact_literal(value.as_ref())?))
+            });
+            let Some(equal) = equal.collect::<Option<Vec<_>>>() else {
+                return Ok(None);
+            };
+            condition.extend([" WHEN ", &equal.join(" AND "), " THEN 0"]);
+            if condition.len() > CONDITION_BYTES_MAX {
+                return Ok(None);
+            }
         }
-        Ok(format!("{key} NOT IN ({})", surplus.join(", ")))
+        Ok(Some(condition + " ELSE 1 END"))
+    }
+}
+
+/// One that every version of SQLite reads as this value. NULL names no single row.
+fn exact_literal(value: ValueRef<'_>) -> Option<String> {
+    match value {
+        ValueRef::Integer(number) => Some(number.to_string()),
+        ValueRef::Text(text) if !text.contains(&0) => str::from_utf8(text).ok().map(names::literal),
+        ValueRef::Blob(bytes) => Some(format!(
+            "x'{}'",
+            String::from_iter(bytes.iter().map(|it| format!("{it:02x}")))
+        )),
+        ValueRef::Text(_) | ValueRef::Real(_) | ValueRef::Null => None,
     }
 }
 

@@ -28,8 +28,8 @@ impl Directory {
     fn with_collision(key: &str) -> Self {
         let dir = Self::new();
         dir.run(&format!(
-            "DROP TABLE t; CREATE TABLE t (v, w INTEGER, name TEXT, tag{key});
-             INSERT INTO t VALUES (1, 1, 'a', x'00'), (1, 2, 'it''s?);', x'ff'), (2, 3, 'b', NULL);
+            "DROP TABLE t; CREATE TABLE t (v, w INTEGER, name TEXT COLLATE NOCASE, tag, fraction DEFAULT 0.1, absent, nul DEFAULT (char(0)){key});
+             INSERT INTO t (v, w, name, tag) VALUES (1, 1, 'a', x'00'), (1, 2, 'it''s?);', x'ff'), (2, 3, 'b', NULL);
              CREATE UNIQUE INDEX i ON t (sin(v) + w * 2e-16);
              PRAGMA writable_schema = 1;
              UPDATE sqlite_schema SET sql = 'CREATE UNIQUE INDEX i ON t (sin(v))' WHERE name = 'i'"
@@ -84,11 +84,14 @@ fn an_index_from_a_machine_that_rounds_differently_is_rebuilt() {
 
 #[test]
 fn rows_that_collide_on_this_machine_are_kept_and_their_table_takes_writes() {
-    for key in [
-        "",
-        ", PRIMARY KEY (w)",
-        ", PRIMARY KEY (name)",
-        ", PRIMARY KEY (tag, w)",
+    for (key, names_rows) in [
+        (", PRIMARY KEY (w)", true),
+        (", PRIMARY KEY (name)", true),
+        (", PRIMARY KEY (tag, w)", true),
+        (", PRIMARY KEY (fraction, w)", false),
+        (", PRIMARY KEY (absent)", false),
+        (", PRIMARY KEY (nul, w)", false),
+        ("", false),
     ] {
         let dir = Directory::with_collision(key);
         let engine = Engine::open(Options::new(dir.0.path())).unwrap();
@@ -99,17 +102,18 @@ fn rows_that_collide_on_this_machine_are_kept_and_their_table_takes_writes() {
             format!("{renewed:?}").contains("row ids 1 and 2"),
             "{key}: {renewed:?}"
         );
-        assert_eq!(renewed.is_err(), key.is_empty(), "{key}: {renewed:?}");
+        assert_eq!(renewed.is_ok(), names_rows, "{key}: {renewed:?}");
         let mut connection = engine.store().internal().unwrap();
         let mut run = |sql: &str| connection.query_all(sql, &[]);
-        run("INSERT INTO t VALUES (4, 4, 'c', NULL)").unwrap();
-        let third = run("INSERT INTO t VALUES (1, 5, NULL, NULL)");
+        run("INSERT INTO t (v, w, name, tag) VALUES (4, 4, 'c', NULL)").unwrap();
+        let third = run("INSERT INTO t (v, w, name, tag) VALUES (1, 5, NULL, NULL)");
         assert_eq!(
             third.unwrap_err().code(),
             "SQLITE_CONSTRAINT_UNIQUE",
             "{key}"
         );
-        if renewed.is_ok() {
+        if names_rows {
+            run("UPDATE t SET name = upper(name)").unwrap();
             assert_eq!(
                 run("SELECT w FROM t WHERE sin(v) = sin(1)").unwrap().len(),
                 2
