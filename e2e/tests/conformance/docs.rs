@@ -76,6 +76,8 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
   - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
   - Months added to a time that has a zone and no date, such as `00:00+02:00`. Store the date too.
   - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.
+- Do not name `rowid` in the condition of a partial index; name the INTEGER PRIMARY KEY. With such an index INSERT fails, and an
+  UPDATE stalls the replicas. Drop the index, with `ack` at 0 if they have stalled, and restart them.
 - An UPDATE that searches a partial index by an expression also computes it for rows that leave the index, which can fail with
   `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.
 - An upsert or INSERT OR IGNORE into a STRICT table fails for a value of the wrong type, also in a row whose id exists.
