@@ -100,7 +100,7 @@ class Hosting:
         return sorted(self.nodes, key=lambda node: node is not primary)
 
     def is_well(self) -> bool:
-        members = self.roles()[0].status().get("control", {}).get("members", [])
+        members = (self.roles()[0].status().get("control") or {}).get("members", [])
         return [it["in_sync"] and it["votes"] for it in members] == [True] * 3 and all(map(Node.is_ready, self.nodes))
 
     def wait_until(self, condition: Callable[[], bool]) -> None:

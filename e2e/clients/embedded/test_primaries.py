@@ -11,7 +11,7 @@ def find_primary(nodes):
     """Moves it to the front, once all of these nodes are in sync."""
 
     def settled(node):
-        members = node.status().get("control", {}).get("members", [])
+        members = (node.status().get("control") or {}).get("members", [])
         in_sync = {it["node"] for it in members if it["in_sync"] and it["votes"]}
         return node.is_primary() and in_sync >= {it.name for it in nodes} and all(map(Node.is_ready, nodes))
 
