@@ -93,6 +93,11 @@ impl Embedded {
         }
     }
 
+    /// True for libSQL's protocol, in which a sync takes several requests.
+    pub fn pulls_frames(&self) -> bool {
+        matches!(self.place, Place::Frames { .. })
+    }
+
     /// Has C SQLite read the file. An error unless that finds it sound, and it has nothing internal.
     pub fn read<T>(&self, read: impl FnOnce(&Connection) -> Result<T>) -> Result<T> {
         let text = String::from_utf8_lossy(&self.file);

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rusqlite::Connection;
@@ -19,6 +19,8 @@ use crate::rng::Rng;
 use crate::workload::bank::{BALANCE, BALANCED};
 
 const PAUSE_MS_MAX: u64 = 1_500;
+/// A libSQL sync so soon after a failed one owes only what that one did (docs/embedded-replicas.md).
+const CONTINUED_WITHIN: Duration = Duration::from_secs(2);
 
 /// Those of one database. Clones are the same.
 #[derive(Clone, Default)]
@@ -74,7 +76,7 @@ impl Syncers {
     }
 
     async fn keep_syncing(self, empty: Embedded, readers: Readers, targets: Targets, mut rng: Rng) {
-        let mut replica = empty.clone();
+        let (mut replica, mut failed) = (empty.clone(), None::<(Instant, Keys)>);
         loop {
             tokio::time::sleep(Duration::from_millis(rng.below(PAUSE_MS_MAX))).await;
             let all: Vec<_> = targets.borrow().clone().into_iter().collect();
@@ -82,7 +84,15 @@ impl Syncers {
                 continue;
             };
             let (at, due) = readers.acknowledged();
-            let outcome = match replica.sync(&readers.select(&client).url()).await {
+            let continued = failed
+                .take()
+                .filter(|(ended, _)| ended.elapsed() < CONTINUED_WITHIN);
+            let due = continued.map_or(due, |(_, earlier)| earlier);
+            let synced = replica.sync(&readers.select(&client).url()).await;
+            if synced.is_err() && replica.pulls_frames() {
+                failed = Some((Instant::now(), due.clone()));
+            }
+            let outcome = match synced {
                 Ok(()) => {
                     match replica.read(keys_of) {
                         Ok(keys) => {
