@@ -135,10 +135,7 @@ fn exact_literal(value: ValueRef<'_>) -> Option<String> {
     match value {
         ValueRef::Integer(number) => Some(number.to_string()),
         ValueRef::Text(text) if !text.contains(&0) => str::from_utf8(text).ok().map(names::literal),
-        ValueRef::Blob(bytes) => Some(format!(
-            "x'{}'",
-            String::from_iter(bytes.iter().map(|it| format!("{it:02x}")))
-        )),
+        ValueRef::Blob(bytes) => Some(format!("x'{}'", hex::encode(bytes))),
         ValueRef::Text(_) | ValueRef::Real(_) | ValueRef::Null => None,
     }
 }
