@@ -17,6 +17,9 @@ use crate::names;
 use crate::schema::spelling;
 use crate::schema::triggers;
 
+/// After a recovery or a reclaim, epochs go on from a later multiple of this.
+pub const EPOCHS_APART: u64 = 1_000_000;
+
 /// One opening.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Opening {

@@ -6,7 +6,8 @@ use crate::disk::nonce;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::log::logged::{self, Ledger};
-use crate::log::{meta, openings};
+use crate::log::meta;
+use crate::log::openings::{self, EPOCHS_APART};
 use crate::threads::commit::{CommitFailure, commit};
 use crate::threads::members;
 use crate::value::Value;
@@ -53,6 +54,16 @@ impl Engine {
     }
 }
 
+/// Passes the numbers that may have been used and lost between two epochs.
+fn skip(then: u64, epoch: u64, random: u64) -> u64 {
+    // What those give up may have had a skip of its own from the same row, and mirrors behind it.
+    let given_up = match epoch / EPOCHS_APART > then / EPOCHS_APART {
+        true => SKIPS_MAX + 2,
+        false => 0,
+    };
+    SKIP * (given_up + epoch.saturating_sub(then).clamp(1, SKIPS_MAX)) + random % SKIP
+}
+
 fn advance(connection: &mut Connection, lineage: &str) -> Result<Generations> {
     let owner: Value = meta::cluster_id(connection)?
         .ok_or(Error::Closed)?
@@ -68,10 +79,7 @@ fn advance(connection: &mut Connection, lineage: &str) -> Result<Generations> {
     });
     let (first, last) = match stored {
         Some([1, _, first, last]) => (first, last),
-        Some([_, then, first, last]) => (
-            first,
-            last + SKIP * epoch.saturating_sub(then).clamp(1, SKIPS_MAX) + random % SKIP,
-        ),
+        Some([_, then, first, last]) => (first, last + skip(then, epoch, random)),
         None => (1 + random % FIRST_MAX, random % FIRST_MAX),
     };
     let [epoch, first, current] = [epoch, first, last + 2].map(u64::cast_signed);
@@ -96,4 +104,17 @@ fn advance(connection: &mut Connection, lineage: &str) -> Result<Generations> {
         first: small(first)?,
         current: small(current)?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reclaim_passes_the_skip_of_the_lost_shard_and_a_hundred_mirrors() {
+        for (then, lost) in [(1, 2), (1, 4), (5, 900)] {
+            let used = skip(then, lost, SKIP - 1) + 2 * 100;
+            assert!(skip(then, EPOCHS_APART, 0) > used);
+        }
+    }
 }

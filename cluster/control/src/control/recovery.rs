@@ -21,6 +21,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tidegate_engine::clock;
+use tidegate_engine::log::openings::EPOCHS_APART;
 use tidegate_node::error::Error;
 
 pub use plan::Archived;
@@ -31,7 +32,7 @@ use super::wire::{Greeting, Question};
 use super::{ANSWER_MAX, Identity, Links, control_error, store};
 
 /// Epochs in a generation.
-pub const GENERATION: u64 = 1_000_000;
+pub const GENERATION: u64 = EPOCHS_APART;
 /// The reason in an epoch record of a managed cluster, or its beginning.
 pub(crate) const ELECTED: &str = "elected by the members";
 /// The files of an [`Intention`], and of the epoch that has outranked this member.
