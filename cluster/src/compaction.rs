@@ -123,8 +123,7 @@ async fn start(
 }
 
 fn is_running(slot: &EngineSlot) -> bool {
-    let report = slot.get().and_then(|engine| engine.compaction());
-    report.is_some_and(|it| it.error.is_none() && it.step != Step::Done)
+    slot.get().is_some_and(|engine| engine.is_compacting())
 }
 
 /// The database that is being compacted.

@@ -66,6 +66,12 @@ impl Engine {
         self.shared().compaction.lock().clone()
     }
 
+    /// True while a compaction runs.
+    pub fn is_compacting(&self) -> bool {
+        let report = self.shared().compaction.lock();
+        report.as_ref().is_some_and(Report::is_running)
+    }
+
     /// The seconds of each time that a compaction has paused writes.
     pub fn compaction_pauses(&self) -> Histogram {
         self.shared().counters.compaction_pause_seconds.snapshot()
@@ -97,8 +103,7 @@ impl Engine {
             ..Report::default()
         };
         let mut latest = self.shared().compaction.lock();
-        let is_running = |report: &Report| !matches!(report.step, Step::Done | Step::Failed);
-        if latest.as_ref().is_some_and(is_running) {
+        if latest.as_ref().is_some_and(Report::is_running) {
             return Err(refused(
                 "a compaction is already running on this node".into(),
             ));

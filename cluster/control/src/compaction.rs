@@ -7,8 +7,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::Engine;
-use tidegate_engine::compaction::{Limits, Step};
+use tidegate_engine::compaction::Limits;
 use tidegate_node::blocking::blocking;
 use tidegate_node::config::CompactionConfig;
 use tidegate_node::mounted::EngineSlot;
@@ -131,7 +130,7 @@ impl Compactor {
         let engine = slot.get().ok_or(CLOSED)?;
         let started = blocking(move || engine.start_compaction(Limits::default())).await;
         started.map_err(|error| error.to_string())?;
-        while slot.get().is_some_and(|engine| is_running(&engine)) {
+        while slot.get().is_some_and(|engine| engine.is_compacting()) {
             tokio::time::sleep(PERIOD / 10).await;
         }
         let report = slot.get().and_then(|engine| engine.compaction());
@@ -144,7 +143,7 @@ impl Compactor {
             .engines()
             .into_iter()
             .chain(self.engine.get());
-        all.any(|engine| is_running(&engine))
+        all.any(|engine| engine.is_compacting())
     }
 
     async fn renew(&self) -> Infallible {
@@ -169,11 +168,6 @@ impl Compactor {
             .await
             .unwrap_or(false)
     }
-}
-
-fn is_running(engine: &Engine) -> bool {
-    let report = engine.compaction();
-    report.is_some_and(|it| !matches!(it.step, Step::Done | Step::Failed))
 }
 
 /// [`Compactable::usage`] from the header of a database file that no engine has open. Blocks.

@@ -113,6 +113,12 @@ pub struct Report {
     pub error: Option<String>,
 }
 
+impl Report {
+    pub(super) fn is_running(&self) -> bool {
+        !matches!(self.step, Step::Done | Step::Failed)
+    }
+}
+
 /// The running or the last compaction of an engine, and its last measured usage.
 #[derive(Default)]
 pub(crate) struct Latest {

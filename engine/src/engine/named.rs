@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::Engine;
-use crate::compaction::Step;
 use crate::error::Result;
 use crate::fence::Fence;
 use crate::log::meta;
@@ -67,11 +66,10 @@ impl Engine {
     /// Closing would end a write, a transaction, a lock or a compaction.
     pub fn is_busy(&self) -> bool {
         let shared = &self.shared;
-        let compacts = || {
-            self.compaction()
-                .is_some_and(|it| it.error.is_none() && it.step != Step::Done)
-        };
-        self.owes_answers() || shared.transactions.len() > 0 || shared.locks.is_used() || compacts()
+        self.owes_answers()
+            || shared.transactions.len() > 0
+            || shared.locks.is_used()
+            || self.is_compacting()
     }
 
     /// Lets no write and no transaction begin any more. False, and nothing changes, if it [is busy](Self::is_busy).

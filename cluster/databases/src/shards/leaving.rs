@@ -145,6 +145,11 @@ impl Databases {
         let database = self.get(id);
         let _open = Box::pin(database.stream()).await?;
         let offer = Box::pin(self.copy_to(id, to)).await?;
+        // Each attempt would hold up the clients, and fail.
+        while (database.demand.engine.get()).is_some_and(|it| it.is_compacting()) {
+            self.note_step(id, "waiting for its compaction".to_owned());
+            sleep(OFFER_EVERY).await;
+        }
         self.note_step(id, "handing over".to_owned());
         let began = Instant::now();
         let outcome = Box::pin(self.hand_over(term, &database, to, offer)).await;

@@ -410,3 +410,29 @@ async fn a_replica_joins_while_a_database_cannot_arrive() -> Result<()> {
         .try_for_each(std::fs::remove_dir)?;
     shards.expect("shop", 0, 1).await
 }
+
+#[tokio::test]
+async fn a_move_waits_for_a_compaction_without_pausing_clients() -> Result<()> {
+    let shards = with_shop().await?;
+    let client = shards.primary(0).await?;
+    let shop = client.in_database("shop");
+    // A read keeps the compaction from replacing the file.
+    let mut reading = shop.stream();
+    for sql in ["BEGIN READONLY", "SELECT * FROM t"] {
+        reading.execute(sql, &[]).await.rows()?;
+    }
+    let patient = json!({"wait_ms": 600_000});
+    let (status, said) = shop.post("/admin/v1/compact", &patient).await?;
+    ensure!(status == 202, "{said}");
+    begin_move(&client, 1).await?;
+    eventually(async || {
+        let entry = listed(&client, "shop").await?;
+        let is_waiting = entry["progress"]["step"] == "waiting for its compaction";
+        ensure!(is_waiting, "{entry}");
+        Ok(())
+    })
+    .await?;
+    run(&shop, "INSERT INTO t VALUES (2, 'right')").await?;
+    reading.close().await;
+    shards.expect("shop", 1, 2).await
+}
