@@ -447,6 +447,7 @@ impl Node {
                 ForwardLimits::default(),
                 self.tasks.stopping(),
             )
+            .in_cluster(&self.config.cluster)
             .with_transactions(self.transactions),
         )
     }

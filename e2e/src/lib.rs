@@ -22,6 +22,7 @@ pub mod paths;
 pub mod place;
 pub mod plant;
 pub mod proxy;
+pub mod pushing;
 pub mod readiness;
 pub mod released;
 pub mod rng;

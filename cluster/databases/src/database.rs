@@ -112,7 +112,8 @@ impl Database {
                 parts.settings,
                 limits,
                 node.stopping.clone(),
-            );
+            )
+            .in_cluster(&parts.config.cluster);
             let frontend = Frontend {
                 engine,
                 forwarder: Some(Arc::new(forwarder.with_transactions(node.transactions()))),

@@ -22,6 +22,7 @@ mod handover;
 mod local;
 mod locks;
 mod membership;
+mod moment;
 mod place;
 mod samples;
 mod schema;
@@ -349,6 +350,14 @@ impl Session {
         match self.forward(call, Stake::Nothing).await? {
             Answer::Description(described) => Ok(described),
             _ => Err(unexpected()),
+        }
+    }
+
+    /// Ends its transaction, if it has one. That fails only where the transaction is lost anyway.
+    pub(crate) async fn roll_back(&mut self) {
+        if !self.is_autocommit() {
+            let outcome = self.execute("ROLLBACK", Params::default(), false).await;
+            outcome.ok();
         }
     }
 

@@ -21,6 +21,7 @@ class Balancer(ThreadingTCPServer):
         self.nodes, self.turns = nodes, itertools.count()
         self.url = f"http://{HOST}:{self.server_address[1]}"
         self.requested = threading.Event()
+        self.requests = bytearray()
         # Bytes that clients have received.
         self.delivered = 0
         # Each response ends after so many bytes of its body.
@@ -50,6 +51,7 @@ class Balancer(ThreadingTCPServer):
             if source is client:
                 is_lost |= self.unanswered is not None and self.unanswered in data
                 offset = None
+                self.requests += data
                 server.sendall(data)
                 self.requested.set()
                 continue

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from embedding import CLIENTS, HERE, PYTHON, Application, ClientError, Embedded
+from embedding import CLIENTS, HERE, PYTHON, TURSO, Application, ClientError, Embedded
 from harness.ports import HOST
 from harness.servers import PATIENT, pair
 from harness.waiting import DEADLINE_SECONDS
@@ -58,6 +58,17 @@ class Secured(unittest.TestCase):
                     self.assertRaises(ClientError, lambda it: it.write(new_note()).push(), reader)
                     self.assertEqual(len(writer.pull().stored(AUDIT)), notes)
                     self.assertRaises(ClientError, lambda it: it.write("CREATE TABLE t (a)").push(), writer)
+
+    def test_rows_wait_for_a_table_that_their_token_may_not_create(self):
+        for number, client in enumerate(TURSO):
+            url = self.replica + self.create(f"waiting{number}")
+            writer = Embedded(self.enterContext(Application(client, **self.trust)), url, self.tokens["write"])
+            writer.open().pull().write(SCHEMA[0], new_note())
+            for _ in range(2):
+                self.assertRaisesRegex(ClientError, "schema", writer.push)
+            self.order("sql", url, "-c", SCHEMA[0])
+            self.assertRaisesRegex(ClientError, "schema", writer.push)
+            self.assertEqual(len(writer.push().pull().stored(NOTES)), 1)
 
     def test_the_examples_of_the_manual(self):
         page, prefix = PAGE.read_text(), self.create("notes")

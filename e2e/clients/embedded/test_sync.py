@@ -1,12 +1,13 @@
 """What the clients get from a pair, through its replica."""
 
+import re
 import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from balancer import Balancer
-from embedding import CLIENTS, LIBSQL, TURSO, ClientError
+from embedding import CLIENTS, HERE, LIBSQL, TURSO, ClientError
 from harness.hrana import Client
 from harness.servers import pair
 from harness.waiting import wait_for
@@ -149,6 +150,16 @@ class Sync(SyncCase):
         with Client(self.nodes[0].client_port) as client:
             client.connection.request("GET" if body is None else "POST", self.prefix + path, body)
             return client.connection.getresponse().read()
+
+    def test_a_push_has_the_texts_by_which_the_server_recognizes_it(self):
+        source = (HERE.parents[2] / "cluster/front/src/hrana/push.rs").read_text()
+        texts = re.findall(r'const \w+_MARKERS?: &str =\s+(".*");', source)
+        self.assertEqual(len(texts), 3)
+        for client in TURSO:
+            with Balancer(self.nodes[-1]) as balancer:
+                self.synced([client], balancer.url)[0].write(new_note()).push()
+                for text in texts:
+                    self.assertIn(text.encode(), balancer.requests)
 
     def test_offline_writes_are_refused(self):
         for client in LIBSQL:

@@ -19,17 +19,17 @@ const INSERT: &str = "INSERT INTO t (v) VALUES (1)";
 const COUNT: &str = "SELECT count(*) FROM t";
 
 /// A static pair whose replica reaches its primary through a proxy.
-struct Distant {
-    primary: Node,
-    replica: Node,
-    link: Proxy,
+pub(crate) struct Distant {
+    pub primary: Node,
+    pub replica: Node,
+    pub link: Proxy,
     /// Of `app`, with the level `0ms`.
-    token: String,
+    pub token: String,
     dir: TempDir,
 }
 
 impl Distant {
-    async fn start(extra: &[&str]) -> Result<Self> {
+    pub async fn start(extra: &[&str]) -> Result<Self> {
         let dir = TempDir::new()?;
         let path = dir.path().display();
         let command = [
@@ -74,7 +74,7 @@ impl Distant {
         })
     }
 
-    async fn mysql(&self, token: &str) -> Result<Connection> {
+    pub async fn mysql(&self, token: &str) -> Result<Connection> {
         Connection::open(&self.dir.path().join("sock"), ("app", token), "").await
     }
 }

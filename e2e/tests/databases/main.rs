@@ -9,6 +9,7 @@ mod http;
 mod limits;
 mod mysql;
 mod operating;
+mod pushes;
 mod shards;
 mod socket;
 mod sync;

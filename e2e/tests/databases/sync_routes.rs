@@ -10,6 +10,7 @@ use tidegate_e2e::client::Client;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::Pair;
+use tidegate_e2e::pushing::CREATE_MARKERS;
 use tidegate_e2e::tokens;
 use tokio::task::JoinHandle;
 
@@ -19,7 +20,6 @@ use crate::{LIMIT, create, eventually, listed, number, order, pair, run};
 const ON: &str = "--sync-enabled=true";
 const TABLE: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY, v)";
 const INSERT: &str = "INSERT INTO t (v) VALUES ('row')";
-const PUSH_TABLE: &str = "CREATE TABLE IF NOT EXISTS turso_sync_last_change_id (client_id TEXT PRIMARY KEY, pull_gen INTEGER, change_id INTEGER)";
 
 fn request(client: &Client, method: &str, path: &str) -> Result<RequestBuilder> {
     let http = reqwest::Client::builder()
@@ -212,19 +212,19 @@ async fn the_role_write_may_create_the_table_of_a_push_and_no_other() -> Result<
     let pair = Pair::start(&[], &[ON, "--tokens-file", &file]).await?;
     let (insert, other) = (
         "INSERT INTO turso_sync_last_change_id VALUES (hex(randomblob(8)), 0, 1)",
-        PUSH_TABLE.replace("pull_gen", "other"),
+        CREATE_MARKERS.replace("pull_gen", "other"),
     );
     let mut generations = Vec::new();
     for node in [&pair.replica, &pair.primary, &pair.replica] {
         ensure!(
-            run(&node.client().with_token(&reader), PUSH_TABLE)
+            run(&node.client().with_token(&reader), CREATE_MARKERS)
                 .await
                 .is_err()
         );
         let mut steps = vec![json!({"stmt": {"sql": "BEGIN IMMEDIATE"}})];
         let within = json!({"type": "not", "cond": {"type": "is_autocommit"}});
         steps.extend(
-            [PUSH_TABLE, &other, insert, "COMMIT"]
+            [CREATE_MARKERS, &other, insert, "COMMIT"]
                 .map(|sql| json!({"stmt": {"sql": sql}, "condition": within})),
         );
         let (client, push) = (

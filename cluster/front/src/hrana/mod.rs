@@ -27,6 +27,7 @@ pub mod condition;
 pub mod cursor;
 pub mod error;
 pub mod pipeline;
+mod push;
 pub mod request;
 pub mod response;
 pub mod stream;

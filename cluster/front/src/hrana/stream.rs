@@ -18,6 +18,7 @@ use tidegate_replica::wire::Step as Ahead;
 use super::Dialect;
 use super::baton::Holds;
 use super::condition::Condition;
+use super::push::{Exception, Push};
 use super::request::{Batch, Request, Sql, Statement, Step};
 use super::response;
 use crate::authentication::note_refused;
@@ -34,25 +35,6 @@ const STORED_SQL_BYTES_MAX: usize = 16 << 20;
 const AHEAD_STEPS_MAX: usize = 500;
 /// and most bytes of them.
 const AHEAD_BYTES_MAX: usize = 1 << 20;
-
-/// Turso's embedded replicas begin each push with exactly this, so the role `write` may run it.
-const PUSH_TABLE: &str = "CREATE TABLE IF NOT EXISTS turso_sync_last_change_id (client_id TEXT PRIMARY KEY, pull_gen INTEGER, change_id INTEGER)";
-
-/// A session of the role `write` that may change the schema until this is dropped.
-struct Exempted<'a>(&'a mut Session);
-
-impl<'a> Exempted<'a> {
-    fn new(session: &'a mut Session) -> Self {
-        session.set_rights(Rights::Schema);
-        Self(session)
-    }
-}
-
-impl Drop for Exempted<'_> {
-    fn drop(&mut self) {
-        self.0.set_rights(Rights::Write);
-    }
-}
 
 /// Texts stored by number.
 #[derive(Debug, Default)]
@@ -319,24 +301,16 @@ impl Stream {
             positional: statement.args,
             named: statement.named_args,
         };
-        let outcome = if self.is_exempt(sql) {
-            let exempted = Exempted::new(&mut self.session);
-            Box::pin(
-                exempted
-                    .0
-                    .execute_patiently(sql, params, statement.want_rows),
-            )
-            .await
-        } else {
-            self.session
-                .execute_patiently(sql, params, statement.want_rows)
-                .await
+        let (session, wants_rows) = (&mut self.session, statement.want_rows);
+        let outcome = match Exception::of(sql, self.rights) {
+            Some(it) => Box::pin(it.execute(session, sql, params, wants_rows)).await,
+            None => session.execute_patiently(sql, params, wants_rows).await,
         };
         self.note(outcome, reply)
     }
 
     fn is_exempt(&self, sql: &str) -> bool {
-        self.rights == Some(Rights::Write) && sql == PUSH_TABLE
+        Exception::of(sql, self.rights) == Some(Exception::CreateMarkers)
     }
 
     /// What an answer says of the whole reply.
@@ -421,6 +395,7 @@ impl Stream {
         let mut succeeded = Vec::with_capacity(batch.steps.len());
         let mut errors = Vec::new();
         let forbidden = self.forbidden(&batch.steps);
+        let (mut push, mut given_up) = (Push::guard(&mut batch.steps), None);
         let mut steps: VecDeque<Step> = batch.steps.into();
         let mut ahead = VecDeque::new();
         reply.out.extend_from_slice(br#"{"step_results":["#);
@@ -430,7 +405,8 @@ impl Stream {
                 reply.out.push(b',');
                 errors.push(b',');
             }
-            let runs = forbidden.is_none_or(|only| only == index)
+            let runs = given_up.is_none()
+                && forbidden.is_none_or(|only| only == index)
                 && step
                     .condition
                     .is_none_or(|c| c.holds(&succeeded, self.is_autocommit()));
@@ -441,8 +417,15 @@ impl Stream {
             let outcome = match (runs, ahead.pop_front()) {
                 (true, Some(outcome)) => Some(self.note(outcome, reply)),
                 (true, None) => Some(self.execute(step.statement, reply).await),
-                (false, _) => None,
+                // The client overlooks the errors of some steps, but not of its COMMIT.
+                (false, _) => given_up.take_if(|_| steps.is_empty()).map(Err),
             };
+            if let (true, Some(push), Some(outcome)) = (runs, &mut push, &outcome)
+                && let Err(error) = push.check(index, outcome, !self.is_autocommit())
+            {
+                Box::pin(self.session.roll_back()).await;
+                given_up = Some(error);
+            }
             succeeded.push(matches!(outcome, Some(Ok(_))));
             match &outcome {
                 Some(Ok(result)) => {

@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Params, Role, Seq};
-use tidegate_node::config::Transactions;
+use tidegate_engine::{Freshness, Params, Role, Seq};
+use tidegate_node::config::{ClusterConfig, Mode, Transactions};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
@@ -71,6 +71,8 @@ pub struct Forwarder {
     pub(super) limits: ForwardLimits,
     /// What the sessions begin with.
     pub(crate) transactions: Transactions,
+    /// The strictest level that the cluster can give whenever it accepts writes.
+    pub(super) newest: Freshness,
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
@@ -105,6 +107,7 @@ impl Forwarder {
             settings,
             limits,
             transactions: Transactions::default(),
+            newest: Freshness::WithinMs(0),
             stopping,
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
@@ -123,6 +126,15 @@ impl Forwarder {
             transactions,
             ..self
         }
+    }
+
+    /// The same for a node of this cluster.
+    #[must_use]
+    pub fn in_cluster(mut self, cluster: &ClusterConfig) -> Self {
+        if cluster.mode == Mode::Managed && cluster.ack > 0 && !cluster.goes_on {
+            self.newest = Freshness::Linearizable;
+        }
+        self
     }
 
     /// This node does not write itself: it is a replica, or closes its database.

@@ -19,7 +19,7 @@ const CATCH_UP_MAX: Duration = Duration::from_millis(20);
 #[derive(Default)]
 pub(super) struct Wish {
     /// See [`Session::set_freshness`].
-    given: Freshness,
+    pub(super) given: Freshness,
     /// By a Hrana stream's PRAGMA.
     pub(super) own: Freshness,
     /// When the open transaction began.

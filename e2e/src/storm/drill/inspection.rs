@@ -65,6 +65,7 @@ impl Drill {
         }
         self.check_staging().await?;
         self.check_keyed().await?;
+        self.check_pusher().await?;
         for node in [self.site.with_rows(), self.site.others.clone()].concat() {
             for what in self.over_mysql(Some(&node), receipts::violations).await? {
                 self.checker

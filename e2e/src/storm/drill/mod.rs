@@ -8,7 +8,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `site` | machines, processes and the store |
-//! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers` | the clients |
+//! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
 //! | `faults` | what strikes, and how it ends |
@@ -22,6 +22,7 @@ mod inspection;
 mod keyed;
 mod load;
 mod procedures;
+mod pusher;
 mod readers;
 mod receipts;
 mod shards;
@@ -51,6 +52,7 @@ struct Drill {
     site: Site,
     load: Load,
     keyed: Option<keyed::Keyed>,
+    pusher: pusher::Pusher,
     tenants: Option<Arc<Tenants>>,
     checker: Checker,
     /// Of the present episode, so that timing in one does not change the choices of the next.
@@ -158,6 +160,7 @@ impl Drill {
         Ok(Self {
             load: Load::new(site.targets(), began),
             keyed: None,
+            pusher: pusher::Pusher::default(),
             tenants,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
@@ -201,6 +204,7 @@ impl Drill {
             tenants.start(&self.site.targets(), &self.load.turn, seed);
         }
         if self.site.shape.syncs {
+            self.start_pusher(seed).await?;
             self.load
                 .syncers
                 .start(&self.load.readers, &self.site.targets(), seed)?;
