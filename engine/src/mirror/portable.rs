@@ -3,8 +3,8 @@
 
 use tidegate_sql::shape::is_quoted_integer;
 use turso_parser::ast::{
-    ColumnConstraint, ColumnDefinition, CreateTableBody, Expr, NamedTableConstraint, SortedColumn,
-    Stmt, TableConstraint,
+    ColumnConstraint, ColumnDefinition, CreateTableBody, Expr, NamedTableConstraint, SortOrder,
+    SortedColumn, Stmt, TableConstraint,
 };
 use turso_parser::token::TokenType as T;
 
@@ -100,17 +100,7 @@ pub(super) fn table(sql: &str, keeps: fn(&Expr) -> bool) -> Result<Definition> {
             {
                 stored.push(column.col_name.as_str().to_owned());
             }
-            // In these spellings, Turso and SQLite disagree on whether a primary key is the row id.
-            if let Some(kind) = column.col_type.as_mut().filter(|it| {
-                is_quoted_integer(&it.name) || it.size.is_some() && names::same(&it.name, "INTEGER")
-            }) {
-                kind.name = if kind.size.is_some() {
-                    "INT"
-                } else {
-                    "INTEGER"
-                }
-                .to_owned();
-            }
+            respell_integer(column);
         }
     }
     let changed = (statement != written).then(|| statement.to_string());
@@ -118,6 +108,28 @@ pub(super) fn table(sql: &str, keeps: fn(&Expr) -> bool) -> Result<Definition> {
         sql: with_plain_numbers(changed.as_deref().unwrap_or(sql)),
         columns: stored,
     })
+}
+
+/// In some spellings, Turso and SQLite disagree on whether a primary key is the row id.
+fn respell_integer(column: &mut ColumnDefinition) {
+    let is_descending = column.constraints.iter().any(|it| {
+        matches!(
+            it.constraint,
+            ColumnConstraint::PrimaryKey {
+                order: Some(SortOrder::Desc),
+                ..
+            }
+        )
+    });
+    let is_integer = |name: &str| is_quoted_integer(name) || names::same(name, "INTEGER");
+    let Some(kind) = column.col_type.as_mut().filter(|it| is_integer(&it.name)) else {
+        return;
+    };
+    if kind.size.is_some() || is_descending {
+        "INT".clone_into(&mut kind.name);
+    } else if is_quoted_integer(&kind.name) {
+        "INTEGER".clone_into(&mut kind.name);
+    }
 }
 
 /// Turso panics at two keys of the same columns with different collations.
