@@ -44,6 +44,8 @@ enum Place {
 struct Question {
     #[prost(string, tag = "3")]
     revision: String,
+    #[prost(uint32, tag = "4")]
+    poll_ms: u32,
 }
 
 #[derive(Message)]
@@ -153,10 +155,13 @@ impl Embedded {
     }
 
     async fn pull_updates(&mut self, url: &str, revision: String) -> Result<()> {
-        let request = self
-            .http
-            .post(format!("{url}/pull-updates"))
-            .body(Question { revision }.encode_to_vec());
+        let request = self.http.post(format!("{url}/pull-updates")).body(
+            Question {
+                revision,
+                poll_ms: 0,
+            }
+            .encode_to_vec(),
+        );
         let mut rest = &accepted(self.ask(request).await?)?[..];
         let header = Header::decode_length_delimited(&mut rest)?;
         while !rest.is_empty() {
@@ -180,6 +185,12 @@ impl Embedded {
         self.received += body.len();
         Ok((status, body.into()))
     }
+}
+
+/// A request to `/pull-updates` that waits for a change behind this answer, for as long as the primary allows.
+pub fn long_poll_behind(answer: &[u8]) -> Result<Vec<u8>> {
+    let (revision, poll_ms) = (Header::decode_length_delimited(answer)?.revision, u32::MAX);
+    Ok(Question { revision, poll_ms }.encode_to_vec())
 }
 
 fn accepted((status, body): (u16, Vec<u8>)) -> Result<Vec<u8>> {

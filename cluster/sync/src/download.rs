@@ -166,7 +166,14 @@ pub(crate) fn forbid_caching(response: &mut Response) {
 
 /// For a client whose file no page of this database fits.
 pub(crate) fn foreign() -> Response {
-    let why = "the local file is a copy of another database, or of this one before a restore: delete it together with the \
-               files whose names begin like its own, and sync again";
+    refusal(
+        "the local file is a copy of another database, or of this one before a restore: delete it",
+    )
+}
+
+/// For a file that cannot be synced any more. `advice` ends with deleting it.
+pub(crate) fn refusal(advice: &str) -> Response {
+    let why =
+        format!("{advice} together with the files whose names begin like its own, and sync again");
     json_reply(409, WireError::new("TIDEGATE_REFUSED", why).body())
 }

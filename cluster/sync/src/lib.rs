@@ -15,6 +15,7 @@
 
 #![cfg_attr(not(feature = "sqlite"), allow(dead_code))]
 
+mod columns;
 mod download;
 mod frames;
 mod keeper;

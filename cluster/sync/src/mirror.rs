@@ -15,6 +15,7 @@ use tidegate_engine::log::meta;
 use tidegate_engine::mirror::{Generations, Schema, Table};
 use tidegate_engine::{Error, ReadView, Result, Seq, disk};
 
+use crate::columns::Columns;
 use crate::node::{Job, check_space};
 use crate::pages::{BASE_FILE, Files, State};
 use rows::{Copying, Rows};
@@ -103,9 +104,10 @@ impl Mirror {
             generations.current
         );
         to.execute_batch(&last).map_err(failed)?;
+        let columns = read_columns(to, &schema).map_err(failed)?;
         drop(sqlite);
         let state = State {
-            files: Files::new(dir, generations)?,
+            files: Files::new(dir, generations, columns)?,
             frames: 0,
         };
         Ok(Self {
@@ -205,6 +207,17 @@ impl Mirror {
             },
         )
     }
+}
+
+/// With the generated ones.
+fn read_columns(mirror: &rusqlite::Connection, schema: &Schema) -> rusqlite::Result<Columns> {
+    let mut select = mirror.prepare("SELECT name FROM pragma_table_xinfo(?) ORDER BY cid")?;
+    let mut columns = Columns::default();
+    for table in &schema.tables {
+        let names = select.query_map([&table.name], |row| row.get(0))?;
+        columns.add_table(&table.name, &names.collect::<Result<Vec<_>, _>>()?);
+    }
+    Ok(columns)
 }
 
 /// Creates and fills a table, with the first definition under which SQLite holds exactly its rows.

@@ -10,8 +10,9 @@ use std::time::Duration;
 use axum::extract::Request;
 use axum::response::Response;
 
-use tidegate_engine::Role;
+use tidegate_engine::{Rights, Role};
 use tidegate_front::Frontend;
+use tidegate_front::authentication::sender;
 use tidegate_front::error::WireError;
 use tidegate_node::tasks::Tasks;
 use tokio::time::{Instant, sleep, timeout};
@@ -86,7 +87,10 @@ impl Mirrors {
             ("POST", ["sync", generation, from, ..]) => {
                 frames::push(&keeper, number(generation)?, before(from)?, body).await
             }
-            ("POST", ["pull-updates"]) => updates::pull(&keeper, body).await,
+            ("POST", ["pull-updates"]) => {
+                let may_push = sender(&head.extensions)?.role.rights() > Rights::Read;
+                updates::pull(&keeper, body, may_push).await
+            }
             _ => Err(unknown()),
         }
     }

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::mirror::Generations;
 
+use crate::columns::Columns;
 use crate::lock;
 
 /// Both protocols fix it.
@@ -26,6 +27,7 @@ const LOG_FILE: &str = "mirror.db-wal";
 pub(crate) struct Files {
     dir: TempDir,
     pub generations: Generations,
+    pub columns: Columns,
     pub base_pages: u32,
     log: Mutex<(Vec<Page>, Reservation)>,
 }
@@ -49,12 +51,13 @@ pub(crate) struct State {
 
 impl Files {
     /// The base must be complete.
-    pub fn new(dir: TempDir, generations: Generations) -> io::Result<Arc<Self>> {
+    pub fn new(dir: TempDir, generations: Generations, columns: Columns) -> io::Result<Arc<Self>> {
         let pages = dir.path().join(BASE_FILE).metadata()?.len() / PAGE_BYTES as u64;
         let base_pages = pages.try_into().map_err(io::Error::other)?;
         Ok(Arc::new(Self {
             dir,
             generations,
+            columns,
             base_pages,
             log: Mutex::default(),
         }))

@@ -1,6 +1,6 @@
 //! Turso's protocol: a header and then pages, each a protobuf message behind its length.
 //!
-//! A client remembers a **revision**, here `DATABASE:MIRROR:FRAMES`.
+//! A client remembers a **revision**, here `DATABASE:MIRROR:FRAMES:COLUMNS`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, k
 use tidegate_front::error::WireError;
 use tokio::time::{Instant, timeout_at};
 
-use crate::download::{Download, foreign};
+use crate::download::{Download, foreign, refusal};
 use crate::keeper::Keeper;
 use crate::pages::{PAGE_BYTES, Page};
 
@@ -49,7 +49,11 @@ struct Header {
     protocol: i32,
 }
 
-pub(crate) async fn pull(keeper: &Arc<Keeper>, body: Bytes) -> Result<Response, WireError> {
+pub(crate) async fn pull(
+    keeper: &Arc<Keeper>,
+    body: Bytes,
+    may_push: bool,
+) -> Result<Response, WireError> {
     let question = Question::decode(body).map_err(|error| {
         WireError::new(
             "TIDEGATE_MALFORMED",
@@ -68,19 +72,28 @@ pub(crate) async fn pull(keeper: &Arc<Keeper>, body: Bytes) -> Result<Response, 
     if !question.revision.is_empty() && !question.revision.starts_with(&database) {
         return Ok(foreign());
     }
+    let (place, columns) = question.revision.rsplit_once(':').unwrap_or_default();
     let deadline = Instant::now() + Duration::from_millis(question.poll_ms.into()).min(POLL_MAX);
     loop {
         let changes = frontend.engine.get().map(|engine| engine.head());
         let state = keeper.current().await?;
         let mirror = format!("{database}{}:", state.files.name());
-        let held = question
-            .revision
+        let held = place
             .strip_prefix(&mirror)
             .and_then(|it| it.parse().ok())
             .filter(|it| state.size_after(*it).is_some());
+        if held.is_none()
+            && may_push
+            && let Some(column) = state.files.columns.moved_since(columns)
+        {
+            return Ok(refusal(&format!(
+                "the column {column} has moved within its table, so a pull would put unsent changes into wrong columns. \
+                 Push them first. Then delete the local file"
+            )));
+        }
         if held != Some(state.frames) || Instant::now() >= deadline {
             let header = Header {
-                revision: format!("{mirror}{}", state.frames),
+                revision: format!("{mirror}{}:{}", state.frames, state.files.columns.text),
                 pages: state.size_after(state.frames).unwrap_or(0),
                 uncompressed: Some(()),
                 protocol: PROTOCOL_OF_PAGES,

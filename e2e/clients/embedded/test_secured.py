@@ -70,6 +70,15 @@ class Secured(unittest.TestCase):
             self.assertRaisesRegex(ClientError, "schema", writer.push)
             self.assertEqual(len(writer.push().pull().stored(NOTES)), 1)
 
+    def test_a_reader_follows_a_column_that_has_moved(self):
+        url = self.replica + self.create("moving")
+        self.order("sql", url, "-c", "CREATE TABLE t (a, b); INSERT INTO t VALUES (1, 2)")
+        application = self.enterContext(Application(TURSO[0], **self.trust))
+        reader, writer = (Embedded(application, url, self.tokens[role]).open().pull() for role in ("read", "write"))
+        self.order("sql", url, "-c", "ALTER TABLE t DROP a")
+        self.assertEqual(reader.pull().read("SELECT * FROM t"), [(2,)])
+        self.assertRaisesRegex(ClientError, "t.b has moved", writer.pull)
+
     def test_the_examples_of_the_manual(self):
         page, prefix = PAGE.read_text(), self.create("notes")
         [table] = re.findall(r'-c "(CREATE TABLE .*)"', page)

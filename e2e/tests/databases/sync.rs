@@ -29,7 +29,13 @@ fn texts(replica: &Embedded, sql: &str) -> Result<Vec<String>> {
 /// Syncs, and compares the answers to queries of one text column.
 async fn check_equal(replicas: &mut [Embedded], client: &Client, queries: &[&str]) -> Result<()> {
     for replica in replicas {
-        replica.sync(&client.url()).await?;
+        match replica.sync(&client.url()).await {
+            Err(error) if error.to_string().contains("has moved") => {
+                [_, *replica] = Embedded::both()?;
+                replica.sync(&client.url()).await?;
+            }
+            synced => synced?,
+        }
         for sql in queries {
             let rows = run(client, sql).await?;
             let wanted = Vec::from_iter(

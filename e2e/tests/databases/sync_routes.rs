@@ -7,6 +7,7 @@ use reqwest::{RequestBuilder, Response};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_e2e::client::Client;
+use tidegate_e2e::embedded::long_poll_behind;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::Pair;
@@ -58,9 +59,7 @@ async fn command(words: &str) -> Result<String> {
 async fn long_poll(client: &Client, token: &str) -> Result<JoinHandle<reqwest::Result<Response>>> {
     let pull = || anyhow::Ok(request(client, "POST", "//pull-updates")?.bearer_auth(token));
     let all = pull()?.send().await?.error_for_status()?.bytes().await?;
-    // The header's first field, with its length, becomes field 3. Field 4 is the time to wait.
-    let revision = &all[2..3 + usize::from(all[2])];
-    let body = [&[0x1a], revision, &[0x20, 0xff, 0xff, 0x7f]].concat();
+    let body = long_poll_behind(&all)?;
     let poll = tokio::spawn(pull()?.body(body).send());
     tokio::time::sleep(Duration::from_millis(300)).await;
     ensure!(!poll.is_finished(), "{:?}", poll.await);

@@ -6,6 +6,8 @@
 //!
 //! The protocol has no word for a push. It is recognized by the exact texts of `turso_sync_engine` 0.7 and 0.8.
 
+use std::collections::HashSet;
+
 use tidegate_engine::Rights;
 use tidegate_engine::result::{Params, ResultSet};
 
@@ -37,6 +39,10 @@ pub(super) struct Push {
     marker_at: Option<usize>,
     /// A statement was not allowed, so the server may lack a table or a column that later rows need.
     lacks_schema: bool,
+    /// It drops a table or a column, whose rows the other changes may be meant to save.
+    drops: bool,
+    /// The step that drops a column behind changes of its table. The client has named their columns as they stand after it.
+    misnames_at: Option<usize>,
 }
 
 impl Exception {
@@ -67,15 +73,35 @@ impl Exception {
 impl Push {
     /// `None` for any other batch. Otherwise its marker can only advance from now on.
     pub fn guard(steps: &mut [Step]) -> Option<Self> {
-        let is = |step: &Step, sql: &str| matches!(&step.statement.sql, Sql::Text(text) if &**text == sql);
-        steps.get(1).filter(|step| is(step, CREATE_MARKERS))?;
-        let marker_at = steps.iter().rposition(|step| is(step, SET_MARKER));
+        steps.get(1).filter(|step| text(step) == CREATE_MARKERS)?;
+        let marker_at = steps.iter().rposition(|step| text(step) == SET_MARKER);
         if let Some(at) = marker_at {
             steps[at].statement.sql = Sql::Text([SET_MARKER, IF_IT_ADVANCES].concat().into());
+        }
+        let (mut drops, mut misnames_at, mut written) = (false, None, HashSet::new());
+        for (at, sql) in steps.iter().map(text).enumerate() {
+            let words = Vec::from_iter(sql.split_whitespace().take(4).map(plain));
+            match &Vec::from_iter(words.iter().map(String::as_str))[..] {
+                ["update", table, ..] | ["insert" | "delete", _, table, ..] => {
+                    written.insert((*table).to_owned());
+                }
+                ["drop", "table", ..] => drops = true,
+                ["alter", "table", table, ..]
+                    if sql
+                        .split_whitespace()
+                        .any(|it| it.eq_ignore_ascii_case("drop")) =>
+                {
+                    drops = true;
+                    misnames_at = misnames_at.or(written.contains(*table).then_some(at));
+                }
+                _ => {}
+            }
         }
         Some(Self {
             marker_at,
             lacks_schema: false,
+            drops,
+            misnames_at,
         })
     }
 
@@ -93,11 +119,16 @@ impl Push {
                 let message = "another request has applied this push meanwhile: push again";
                 return Err(WireError::new("SQLITE_BUSY_SNAPSHOT", message));
             }
+            Ok(_) if self.misnames_at == Some(index) => {
+                let message = "this push drops a column behind changes of its table, which the client has sent for wrong \
+                               columns. Save its rows, delete the local files, and drop the column on the server";
+                return Err(WireError::new("TIDEGATE_REFUSED", message));
+            }
             Ok(_) => return Ok(()),
             Err(error) => error,
         };
         let is_final = match &*error.code {
-            _ if !is_open || self.marker_at.is_some_and(|at| at <= index) => false,
+            _ if !is_open || self.drops || self.marker_at.is_some_and(|at| at <= index) => false,
             "TIDEGATE_FORBIDDEN" | "TIDEGATE_REFUSED" => {
                 self.lacks_schema = true;
                 true
@@ -112,4 +143,20 @@ impl Push {
             false => Err(error.clone()),
         }
     }
+}
+
+fn text(step: &Step) -> &str {
+    match &step.statement.sql {
+        Sql::Text(text) => text,
+        Sql::Stored(_) => "",
+    }
+}
+
+/// A keyword, or the first word of a table's name, in lower case and without its schema, quotes or list of columns.
+fn plain(word: &str) -> String {
+    let name = word.split('(').next().and_then(|it| it.rsplit('.').next());
+    let name = name
+        .unwrap_or(word)
+        .trim_matches(['"', '\'', '`', '[', ']']);
+    name.to_ascii_lowercase()
 }
