@@ -145,11 +145,6 @@ impl Databases {
         let database = self.get(id);
         let _open = Box::pin(database.stream()).await?;
         let offer = Box::pin(self.copy_to(id, to)).await?;
-        // Each attempt would hold up the clients, and fail.
-        while (database.demand.engine.get()).is_some_and(|it| it.is_compacting()) {
-            self.note_step(id, "waiting for its compaction".to_owned());
-            sleep(OFFER_EVERY).await;
-        }
         self.note_step(id, "handing over".to_owned());
         let began = Instant::now();
         let outcome = Box::pin(self.hand_over(term, &database, to, offer)).await;
@@ -165,7 +160,7 @@ impl Databases {
         outcome
     }
 
-    /// Returns when every in-sync node of the target has a copy that is proven equal, and near.
+    /// Returns when every in-sync node of the target has a copy that is proven equal, and near, and no compaction runs.
     async fn copy_to(&self, id: Id, to: &Name) -> Result<Offer> {
         let own = self
             .own_nodes()
@@ -192,8 +187,15 @@ impl Databases {
             if !intake.is_proven {
                 lock(&self.host.shards.progress).remove(&id);
             }
-            self.note_step(id, intake.detail);
-            if intake.is_proven && intake.position >= goal {
+            // Meanwhile each attempt at a hand-over would hold up the clients, and fail.
+            let engine = self.get(id).demand.engine.get();
+            let compacts = engine.is_some_and(|it| it.is_compacting());
+            let step = match intake.is_proven && compacts {
+                true => "waiting for its compaction".to_owned(),
+                false => intake.detail,
+            };
+            self.note_step(id, step);
+            if intake.is_proven && intake.position >= goal && !compacts {
                 if std::mem::replace(&mut is_archived, true) {
                     return Ok(offer);
                 }
