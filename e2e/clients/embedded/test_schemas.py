@@ -55,7 +55,8 @@ class Schemas(SyncCase):
     def test_a_client_destroys_no_rows_with_half_of_its_migration(self):
         self.sql("CREATE TABLE t (id TEXT PRIMARY KEY, a, b)", "INSERT INTO t VALUES ('1', 'a', 'b')")
         rebuild = ["CREATE TABLE n (id TEXT PRIMARY KEY, a, b)", "INSERT INTO n SELECT * FROM t", "DROP TABLE t"]
-        migrations = ([*rebuild, "ALTER TABLE n RENAME TO t"], ["UPDATE t SET a = 'A'", "ALTER TABLE t DROP COLUMN a"])
+        drops = ("ALTER TABLE t DROP COLUMN a", '-- step 3\nalter table main.[T] /* now */ drop"a"')
+        migrations = ([*rebuild, "ALTER TABLE n RENAME TO t"], *(["UPDATE t SET a = 'A'", drop] for drop in drops))
         for migration in migrations:
             for replica in self.synced(TURSO):
                 replica.write(*migration)
@@ -63,4 +64,5 @@ class Schemas(SyncCase):
                     self.assertRaises(ClientError, replica.push)
                 self.assertEqual(self.sql("SELECT * FROM t"), [("1", "a", "b")])
         self.synced(TURSO)[0].write(new_note(), "ALTER TABLE t DROP COLUMN a").push()
-        self.assertEqual(self.sql("SELECT * FROM t"), [("1", "b")])
+        self.synced(TURSO)[0].write("UPDATE t SET b = 'B'", "ALTER TABLE t ADD hint DEFAULT 'or drop it'").push()
+        self.assertEqual(self.sql("SELECT * FROM t"), [("1", "B", "or drop it")])

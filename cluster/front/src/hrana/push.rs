@@ -9,7 +9,9 @@
 use std::collections::HashSet;
 
 use tidegate_engine::Rights;
+use tidegate_engine::ddl::fold;
 use tidegate_engine::result::{Params, ResultSet};
+use tidegate_sql::stored_text::{unquoted, words};
 
 use super::request::{Sql, Step};
 use crate::error::WireError;
@@ -80,19 +82,15 @@ impl Push {
         }
         let (mut drops, mut misnames_at, mut written) = (false, None, HashSet::new());
         for (at, sql) in steps.iter().map(text).enumerate() {
-            let words = Vec::from_iter(sql.split_whitespace().take(4).map(plain));
-            match &Vec::from_iter(words.iter().map(String::as_str))[..] {
+            match Vec::from_iter(head(sql).iter().map(String::as_str))[..] {
                 ["update", table, ..] | ["insert" | "delete", _, table, ..] => {
-                    written.insert((*table).to_owned());
+                    written.insert(table.to_owned());
                 }
                 ["drop", "table", ..] => drops = true,
-                ["alter", "table", table, ..]
-                    if sql
-                        .split_whitespace()
-                        .any(|it| it.eq_ignore_ascii_case("drop")) =>
-                {
+                ["alter", "table", table, "drop", ..]
+                | ["alter", "table", _, ".", table, "drop"] => {
                     drops = true;
-                    misnames_at = misnames_at.or(written.contains(*table).then_some(at));
+                    misnames_at = misnames_at.or(written.contains(table).then_some(at));
                 }
                 _ => {}
             }
@@ -152,11 +150,8 @@ fn text(step: &Step) -> &str {
     }
 }
 
-/// A keyword, or the first word of a table's name, in lower case and without its schema, quotes or list of columns.
-fn plain(word: &str) -> String {
-    let name = word.split('(').next().and_then(|it| it.rsplit('.').next());
-    let name = name
-        .unwrap_or(word)
-        .trim_matches(['"', '\'', '`', '[', ']']);
-    name.to_ascii_lowercase()
+/// The first tokens, in lower case and without quotes. The client sends an ALTER as it was typed, with its comments.
+fn head(sql: &str) -> Vec<String> {
+    let tokens = words(sql).take(6);
+    Vec::from_iter(tokens.map(|(_, place)| fold(&unquoted(&sql[place]))))
 }
