@@ -103,13 +103,15 @@ impl Databases {
 
     /// An error if the primary has named databases, or may have. Call it on a replica that knows of none.
     pub async fn check_none_at_primary(&self) -> Result<()> {
+        // The request would wait for the cluster that it joins. And the last primary may have lost its disk as well.
+        if self.parts().frontend.status.borrow().cluster_id.is_empty() {
+            return Err(not_ready("this node has not joined its cluster yet").into());
+        }
         let asking = async { self.host.peers.inventory(&self.primary_url()?).await };
         let answer = tokio::time::timeout(ASKING_MAX, asking).await;
-        let front = &self.parts().frontend;
         let has_catalog = match answer {
             Ok(Ok(all)) => all.get(Id::CATALOG).mark.is_some(),
-            // Without a cluster it could answer nothing now, and the request would wait for the cluster that it joins.
-            _ => self.is_announced() || front.status.borrow().cluster_id.is_empty(),
+            _ => self.is_announced(),
         };
         match has_catalog || self.is_enabled() {
             true => Err(not_ready("this node has not copied the list of databases yet").into()),

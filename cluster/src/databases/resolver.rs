@@ -250,7 +250,8 @@ impl Resolver {
             .as_ref()
             .is_some_and(|it| it.state.borrow().is_attached());
         // A stream that was cut looks attached for a while.
-        let would_know = is_attached && !self.databases.is_announced()
+        let has_joined = !self.admin.status.borrow().cluster_id.is_empty();
+        let would_know = is_attached && has_joined && !self.databases.is_announced()
             || self.admin.status.borrow().role == Role::Primary;
         if would_know && !self.databases.is_enabled() {
             return Ok(());

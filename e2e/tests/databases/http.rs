@@ -11,7 +11,7 @@ use tidegate_e2e::pair::Pair;
 use tidegate_e2e::proxy::{Conditions, Proxy};
 
 use super::{
-    LIMIT, create, eventually, listed, lone, number, order, pair, run, wait_closed, wait_rows,
+    LIMIT, create, eventually, listed, lone, number, order, pair, run, trio, wait_closed, wait_rows,
 };
 
 type Headers<'a> = &'a [(&'a str, &'a str)];
@@ -481,5 +481,29 @@ async fn a_replica_that_missed_the_enabling_does_not_ignore_the_header() -> Resu
     wait_rows(&replica.client(), 1).await?;
     let answer = read().await?;
     ensure!(answer.0 == 503, "{answer:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn members_that_lost_their_disks_call_no_database_unknown() -> Result<()> {
+    let (mut cluster, _dir) = trio(&[]).await?;
+    let primary = cluster.primary().await?;
+    create(&cluster.nodes[primary].client(), "shop").await?;
+    let wiped = [(primary + 1) % 3, primary];
+    for at in wiped {
+        cluster.nodes[at].kill()?;
+    }
+    for at in wiped {
+        std::fs::remove_dir_all(&cluster.nodes[at].options().data_dir)?;
+        cluster.nodes[at].spawn()?;
+    }
+    // The survivor tells them that one of them is the primary.
+    let body = hrana("SELECT v FROM t");
+    for at in wiped.repeat(20) {
+        let url = format!("{}/db/shop/v2/pipeline", cluster.nodes[at].client().url());
+        let answer = eventually(async || send(Method::POST, url.clone(), &[], &body).await).await?;
+        ensure!(answer.0 == 503, "{answer:?}");
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    }
     Ok(())
 }
