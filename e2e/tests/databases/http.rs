@@ -487,17 +487,25 @@ async fn a_replica_that_missed_the_enabling_does_not_ignore_the_header() -> Resu
 #[tokio::test]
 async fn members_that_lost_their_disks_call_no_database_unknown() -> Result<()> {
     let (mut cluster, _dir) = trio(&[]).await?;
-    let primary = cluster.primary().await?;
-    create(&cluster.nodes[primary].client(), "shop").await?;
-    let wiped = [(primary + 1) % 3, primary];
-    for at in wiped {
+    let client = cluster.nodes[0].client();
+    create(&client, "shop").await?;
+    // The coordinator survives, and tells the others that one of them is the primary.
+    let status = client.health_json("/status").await?;
+    let members = status["control"]["members"].as_array().context("members")?;
+    let coordinator = members.iter().find(|it| it["coordinates"] == true);
+    let coordinator = &coordinator.context("a coordinator")?["node"];
+    let wiped = Vec::from_iter((0..3).filter(|at| *coordinator != format!("n{}", at + 1)));
+    if !wiped.contains(&cluster.primary().await?) {
+        let (code, said) = tidegate(&["switchover", "--url", &client.url()], LIMIT).await?;
+        ensure!(code == 0, "{said}");
+    }
+    for &at in &wiped {
         cluster.nodes[at].kill()?;
     }
-    for at in wiped {
+    for &at in &wiped {
         std::fs::remove_dir_all(&cluster.nodes[at].options().data_dir)?;
         cluster.nodes[at].spawn()?;
     }
-    // The survivor tells them that one of them is the primary.
     let body = hrana("SELECT v FROM t");
     for at in wiped.repeat(20) {
         let url = format!("{}/db/shop/v2/pipeline", cluster.nodes[at].client().url());
