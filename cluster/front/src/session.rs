@@ -95,6 +95,8 @@ pub struct Session {
     /// The PRAGMAs that a Hrana stream has switched on.
     switches: switches::Switches,
     wish: fresh::Wish,
+    /// See [`Self::end_if_it_joins_databases`].
+    began_empty: bool,
 }
 
 /// The transaction at the primary.
@@ -121,6 +123,7 @@ impl Session {
             temporary: None,
             switches: switches::Switches::default(),
             wish: fresh::Wish::default(),
+            began_empty: false,
             local,
             forwarder,
             forwarded: Forwarded::None,

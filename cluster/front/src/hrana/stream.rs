@@ -161,7 +161,8 @@ impl StoredSql {
 
 impl Stream {
     /// Around a fresh session.
-    pub fn new(session: Session) -> Self {
+    pub fn new(mut session: Session) -> Self {
+        session.end_if_it_joins_databases();
         Self {
             initial: session.state(),
             session,

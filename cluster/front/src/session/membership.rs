@@ -73,6 +73,10 @@ impl Forwarder {
             && (self.engine.get()).is_some_and(|engine| engine.head().borrow().seq.get() == 0)
     }
 
+    fn has_databases(&self) -> bool {
+        (self.engine.get()).is_some_and(|engine| *engine.has_databases().borrow())
+    }
+
     fn lock_removal(&self) -> MutexGuard<'_, CancellationToken> {
         self.removal.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -82,9 +86,23 @@ impl Session {
     /// [`Forwarder::require_database`], except that an open transaction may end.
     pub(super) fn require_database(&self) -> Result<(), WireError> {
         match &self.forwarder {
-            Some(way) if self.is_autocommit() => way.require_database(),
+            Some(way) if self.is_autocommit() => way.require_database().and_then(|()| {
+                match self.began_empty && way.has_databases() {
+                    true => Err(WireError::new(
+                        "STREAM_LOST",
+                        "this node has joined its cluster since the stream began. Nothing was run; open a new stream",
+                    )),
+                    false => Ok(()),
+                }
+            }),
             _ => Ok(()),
         }
+    }
+
+    /// A node without data takes `default` for its own. If it then joins a later shard, that one's `default` is no client's.
+    pub(crate) fn end_if_it_joins_databases(&mut self) {
+        let is_empty = |way: &Arc<Forwarder>| has_no_data(&way.status.borrow()) && way.is_needed();
+        self.began_empty = self.forwarder.as_ref().is_some_and(is_empty);
     }
 }
 

@@ -369,3 +369,27 @@ async fn default_is_the_first_shards_and_a_silent_shard_gives_honest_errors() ->
     assert!((3..=5).contains(&rows), "{rows}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_node_that_joins_a_later_shard_never_reads_its_own_default() -> Result<()> {
+    let mut shards = Shards::start(&[]).await?;
+    let first = shards.primary(0).await?;
+    run(&first, "CREATE TABLE t (v)").await?;
+    let second = &mut shards.all[1];
+    let primary = second.primary().await?;
+    let (wiped, others) = ((primary + 1) % 3, [primary, (primary + 2) % 3]);
+    second.nodes[wiped].kill()?;
+    std::fs::remove_dir_all(&second.nodes[wiped].options().data_dir)?;
+    others.iter().try_for_each(|at| second.freeze(*at, true))?;
+    second.nodes[wiped].spawn()?;
+    let client = second.nodes[wiped].client();
+    eventually(async || client.get("/version").await).await?;
+    // The read waits for the node's data.
+    let (read, thawed) = tokio::join!(client.execute(COUNT, &[]), async {
+        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+        others.iter().try_for_each(|at| second.freeze(*at, false))
+    });
+    thawed?;
+    ensure!(!format!("{read:?}").contains("no such table"), "{read:?}");
+    eventually(async || number(&client, COUNT).await.map(drop)).await
+}
