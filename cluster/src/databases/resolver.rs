@@ -249,8 +249,8 @@ impl Resolver {
             .borrow()
             .as_ref()
             .is_some_and(|it| it.state.borrow().is_attached());
-        // A stream that was cut looks attached for a while.
         let has_joined = !self.admin.status.borrow().cluster_id.is_empty();
+        // A stream that was cut looks attached for a while.
         let would_know = is_attached && has_joined && !self.databases.is_announced()
             || self.admin.status.borrow().role == Role::Primary;
         if would_know && !self.databases.is_enabled() {

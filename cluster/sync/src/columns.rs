@@ -21,7 +21,6 @@ pub(crate) struct Columns {
 }
 
 impl Columns {
-    #[cfg_attr(not(feature = "sqlite"), expect(dead_code))]
     pub fn add_table(&mut self, table: &str, columns: &[String]) {
         for (position, column) in columns.iter().enumerate() {
             let name = format!("{table}.{column}");
