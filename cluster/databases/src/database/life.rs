@@ -186,11 +186,14 @@ impl Database {
         true
     }
 
-    /// Its status is the node's, with its own replication.
+    /// Its status is the node's, with its own epoch and replication.
     pub(super) fn show(&self, own: impl FnOnce(&mut NodeStatus)) {
         let node = self.host.parts.frontend.status.borrow().clone();
+        let epoch = (self.host.view.borrow().rows.get(&self.id))
+            .map_or(node.epoch, |row| row.travel.epoch(node.epoch));
         self.status.send_modify(|status| {
             *status = NodeStatus {
+                epoch,
                 cluster_id: std::mem::take(&mut status.cluster_id),
                 backup: status.backup.take(),
                 ..node

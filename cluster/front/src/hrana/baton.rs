@@ -5,8 +5,8 @@
 //! ```
 //!
 //! The ticket is random and good for one use; the other fields only let a node say *why* it
-//! knows no such stream. A baton of an earlier process or epoch of this node is *lost*: its
-//! transaction died uncommitted, so the client may run it again. A baton of another node
+//! knows no such stream. A baton of an earlier process or epoch of this node is *lost*, unless its stream has reached
+//! the present epoch: its transaction died uncommitted, so the client may run it again. A baton of another node
 //! says nothing about its transaction. The kind tells whether there was anything to lose: a stream that
 //! held nothing goes on as a fresh one, on whichever node. What `last_insert_rowid()` and its kin answered
 //! goes with it as three numbers of 8 bytes, where it was known when the baton was given.
@@ -126,6 +126,11 @@ impl Issuer {
 
     /// Reads a baton that a client sent.
     pub fn read(&self, baton: &str, epoch: u64) -> Reading {
+        self.read_in(baton, Some(epoch))
+    }
+
+    /// The same; `None` stands for whichever epoch it was issued in.
+    pub(super) fn read_in(&self, baton: &str, epoch: Option<u64>) -> Reading {
         // A text of another length is no baton; this also bounds the decoding.
         let mut bytes = [0u8; LENGTH + VALUES + 2];
         let length = URL_SAFE_NO_PAD.decode_slice(baton, &mut bytes);
@@ -146,7 +151,8 @@ impl Issuer {
             _ => return Reading::Garbage,
         };
         let is_here = bytes[1..5] == self.node;
-        let is_now = bytes[5..13] == self.process && bytes[13..21] == epoch.to_le_bytes();
+        let is_now = bytes[5..13] == self.process
+            && epoch.is_none_or(|epoch| bytes[13..21] == epoch.to_le_bytes());
         match (is_here, is_now) {
             (true, true) => Reading::Ours(bytes[21..LENGTH].try_into().expect("sixteen bytes")),
             _ if bytes[0] != HOLDING => Reading::Empty(values),

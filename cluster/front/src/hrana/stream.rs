@@ -254,6 +254,11 @@ impl Stream {
         self.session.let_go()
     }
 
+    /// See [`Session::epoch`].
+    pub(crate) fn epoch(&self) -> Option<u64> {
+        self.session.epoch()
+    }
+
     /// See [`Session::pin`].
     pub(crate) fn pin(&mut self) {
         self.session.pin();

@@ -93,7 +93,11 @@ impl Streams {
 
     /// The same for a client of this name, who finds its own streams only.
     pub fn take_for(&self, who: Option<&str>, baton: &str, epoch: u64) -> Result<Found, WireError> {
-        match self.issuer.read(baton, epoch) {
+        let reading = match self.issuer.read(baton, epoch) {
+            Reading::Lost => self.outlasting(who, baton, epoch),
+            reading => reading,
+        };
+        match reading {
             Reading::Ours(ticket) => self.take_ticket(ticket, who),
             Reading::Empty(values) => Ok(Found::Values(values)),
             Reading::Lost => Err(WireError::new(
@@ -222,6 +226,24 @@ impl Streams {
     /// True when there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// A node learns of a new epoch later than a transaction that it has forwarded to the new primary. So the stream
+    /// decides whether a baton of the epoch before is lost. If it is, the stream is closed, as its client will be told.
+    fn outlasting(&self, who: Option<&str>, baton: &str, epoch: u64) -> Reading {
+        let Reading::Ours(ticket) = self.issuer.read_in(baton, None) else {
+            return Reading::Lost;
+        };
+        let mut shelf = self.lock();
+        if let Some(Slot::Idle { stream, .. }) = shelf.slots.get(&ticket) {
+            if stream.owner() != who || stream.epoch() >= Some(epoch) {
+                return Reading::Ours(ticket);
+            }
+            let closed = shelf.slots.remove(&ticket);
+            drop(shelf);
+            drop(closed);
+        }
+        Reading::Lost
     }
 
     fn take_ticket(&self, ticket: Ticket, who: Option<&str>) -> Result<Found, WireError> {

@@ -13,7 +13,7 @@ use tidegate_engine::result::{Params, ResultSet};
 
 use super::local::Local;
 use super::membership::is_removed;
-use super::{Forwarder, Session};
+use super::{Forwarded, Forwarder, Session};
 use crate::error::WireError;
 use tidegate_node::seen::IN_A_MOMENT;
 use tidegate_node::status::Role;
@@ -87,13 +87,12 @@ impl Forwarder {
         true
     }
 
-    /// A transaction that began now would get a baton of the epoch before, which is void in a moment.
+    /// A transaction that began on this node's copy now would get a baton of the epoch before, which is void in a moment.
+    /// The epochs of a named database need not be those of its cluster.
     fn is_between_epochs(&self) -> bool {
         let status = self.status.borrow();
-        status
-            .control
-            .as_ref()
-            .is_some_and(|control| control.epoch > status.epoch)
+        !self.engine.is_on_demand()
+            && (status.control.as_ref()).is_some_and(|control| control.epoch > status.epoch)
     }
 }
 
@@ -110,6 +109,15 @@ impl Session {
             self.local.let_go();
         }
         can
+    }
+
+    /// That of the primary that has its transaction, or else of this node's copy. `None` if it is not known.
+    pub(crate) fn epoch(&self) -> Option<u64> {
+        match &self.forwarded {
+            Forwarded::Open(open) => open.1.opened_extension().epoch,
+            Forwarded::None => self.local.peek().ok().map(|local| local.epoch()),
+            Forwarded::Lost => None,
+        }
     }
 
     /// False once it has let go.

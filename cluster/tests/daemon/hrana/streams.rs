@@ -57,6 +57,33 @@ async fn a_baton_says_why_its_stream_is_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_outlasts_the_news_of_its_own_epoch_only() {
+    let node = Node::start().await;
+    node.run(&["CREATE TABLE t (v)"]).await;
+    let engine = node.engine.upgrade().expect("open");
+    let begin = json!([execute("BEGIN"), execute("INSERT INTO t VALUES (1)")]);
+    let commit = async |begun: &Value| {
+        let body = json!({"baton": begun["baton"], "requests": [execute("COMMIT")]});
+        node.json("/v3/pipeline", body).await
+    };
+
+    engine.set_epoch(2);
+    let begun = node.pipeline(&Value::Null, begin.clone()).await;
+    node.status.send_modify(|status| status.epoch = 2);
+    let (_, reply) = commit(&begun).await;
+    assert_eq!(reply["results"][0]["type"], "ok", "{reply}");
+
+    let begun = node.pipeline(&Value::Null, begin).await;
+    node.status.send_modify(|status| status.epoch = 3);
+    for _ in 0..2 {
+        let (status, reply) = commit(&begun).await;
+        assert_eq!((status, &reply["code"]), (410, &json!("STREAM_LOST")));
+        engine.set_epoch(3);
+    }
+    assert_eq!(node.value("SELECT count(*) FROM t").await, integer(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_cursor_gives_lines_and_its_baton_goes_on_in_a_pipeline() {
     let node = Node::start().await;
     let batch = json!({"steps": [

@@ -86,6 +86,20 @@ fn everywhere(shards: &Shards) -> Vec<Client> {
     nodes.map(|it| it.client().in_database("shop")).collect()
 }
 
+/// Of one of two shards, ordered through the other.
+async fn switch_over(shards: &Shards, shard: usize) -> Result<()> {
+    let cluster = &shards.all[shard];
+    let old = cluster.primary().await?;
+    let to = json!({"to": cluster.nodes[(old + 1) % 3].options().id});
+    let path = format!("/shard/s{}/admin/v1/switchover", shard + 1);
+    let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
+    ensure!(status == 200, "{answer}");
+    cluster
+        .wait_in_sync(cluster.successor(Some(old)).await?, 3)
+        .await?;
+    Ok(())
+}
+
 async fn check_routes(entry: &Client, reader: &str) -> Result<()> {
     let (select, insert) = (|| Some(hrana("SELECT v FROM t")), || Some(hrana(INSERT)));
     let mut cases = vec![
@@ -230,7 +244,8 @@ async fn every_route_is_forwarded_over_tls_with_the_rights_of_its_token() -> Res
 
 #[tokio::test]
 async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()> {
-    let shards = Shards::start(&[]).await?;
+    // The first move waits until the idle transactions have timed out.
+    let shards = Shards::start(&["--transaction-idle=5s"]).await?;
     let shop = shards.create("shop", 0).await?;
     let clients = everywhere(&shards);
     let mut open = Vec::new();
@@ -280,15 +295,7 @@ async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()
     let disturb = async {
         for shard in [0, 1] {
             shards.relocate("shop", shard).await?;
-            let cluster = &shards.all[shard];
-            let old = cluster.primary().await?;
-            let to = json!({"to": cluster.nodes[(old + 1) % 3].options().id});
-            let path = format!("/shard/s{}/admin/v1/switchover", shard + 1);
-            let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
-            ensure!(status == 200, "{answer}");
-            cluster
-                .wait_in_sync(cluster.successor(Some(old)).await?, 3)
-                .await?;
+            switch_over(&shards, shard).await?;
         }
         is_done.set(true);
         Ok(())
@@ -296,6 +303,27 @@ async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()
     tokio::try_join!(try_join_all(clients.iter().map(write)), disturb)
         .with_context(|| shards.logs())?;
     assert_eq!(number(&shop, COUNT).await?, rows.get());
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_database_keeps_its_own_epochs_on_a_shard_that_has_had_more() -> Result<()> {
+    let shards = Shards::start(&[]).await?;
+    shards.create("shop", 0).await?;
+    for _ in 0..3 {
+        switch_over(&shards, 1).await?;
+    }
+    let (_, position) = shards.relocate("shop", 1).await?.execute_at(INSERT).await;
+    let position = position.context("a position")?;
+    assert_eq!(position.split(':').nth(1), Some("2"));
+    let http = reqwest::Client::builder().no_proxy().build()?;
+    for client in everywhere(&shards) {
+        run(&client, INSERT).await?;
+        let asked = http.post(url(&client, "/v3/pipeline")).json(&hrana(COUNT));
+        let asked = asked.header("tidegate-position", position.replace(":2:", ":3:"));
+        let answer = asked.send().await?.text().await?;
+        assert!(answer.contains("in epoch 2"), "{}: {answer}", client.url());
+    }
     Ok(())
 }
 
