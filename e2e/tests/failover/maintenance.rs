@@ -11,6 +11,7 @@ use tidegate_e2e::client::{Client, as_integer};
 use tidegate_e2e::listed::{LIMIT, listed, order, run_soon, started, status, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{free_port, tidegate};
+use tidegate_e2e::proxy::{Conditions, Proxy};
 use tidegate_e2e::released::Release;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -363,6 +364,47 @@ async fn the_preferred_member_leads_again_unless_it_is_drained_or_failover_is_pa
 }
 
 #[tokio::test]
+async fn a_switchover_waits_for_a_target_that_is_far_away() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut all, mut links, mut nodes) = (Vec::new(), Vec::new(), Vec::new());
+    for name in NAMES {
+        let options = NodeOptions::primary(name, &dir.path().join(name))?;
+        links.push(Proxy::start(options.ports[1]).await?);
+        all.push(options);
+    }
+    for mut options in all {
+        options.role = "data".into();
+        options.extra = ["--mode=managed", "--ack=1", "--lease=4s"]
+            .map(String::from)
+            .into();
+        let others = NAMES.iter().zip(&links).filter(|it| *it.0 != options.id);
+        let peers = others.map(|(name, link)| format!("--peer={name}={}", link.url()));
+        let peers = Vec::from_iter(peers);
+        options.extra.extend(peers);
+        nodes.push(Node::start(options)?);
+    }
+    let mut cluster = Managed {
+        nodes,
+        with_rows: 3,
+    };
+    // One of the two is not the coordinator, which would have its own answer at once.
+    for _ in 0..2 {
+        cluster.wait_ready().await?;
+        let old = cluster.primary().await?;
+        cluster.wait_in_sync(old, 3).await?;
+        let next = (old + 1) % 3;
+        links[next].set(Conditions {
+            delay: Duration::from_millis(100),
+            ..Conditions::default()
+        });
+        command(&cluster.nodes[old], &["switchover", "--to", NAMES[next]]).await?;
+        ensure!(cluster.successor(Some(old)).await? == next);
+        links[next].heal();
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_primary_hands_over_to_each_release() -> Result<()> {
     for release in Release::all()? {
         let dir = TempDir::new()?;
@@ -374,8 +416,9 @@ async fn a_primary_hands_over_to_each_release() -> Result<()> {
         for options in &mut all[1..] {
             options.program = Some(release.program.clone());
         }
-        let mut cluster = Managed::of(all, &["--ack=1"]).await?;
+        let mut cluster = Managed::of(all, &["--ack=1", "--lease=4s"]).await?;
         cluster.wait_ready().await?;
+        cluster.wait_in_sync(0, 3).await?;
         let node = &mut cluster.nodes[0];
         run_soon(node, "CREATE TABLE t AS SELECT 1 AS a").await?;
         node.stop_in_order()?;

@@ -29,6 +29,8 @@ use super::{ANSWER_MAX, Control, MOVE_MAX, Members, Wish};
 const STRAGGLERS_MAX: Duration = Duration::from_millis(50);
 /// The same where the new primary would otherwise wait for fewer replicas than it should.
 const LONELY_MAX: Duration = Duration::from_millis(300);
+/// The same for the member that is to lead. It may take a second to apply what it has received.
+const WANTED_MAX: Duration = Duration::from_millis(1500);
 /// A primary that hands over ends writes and has the other one level within this time, or goes on.
 const HAND_OVER_MAX: Duration = Duration::from_secs(8);
 /// When no member could take over from a primary with a full disk, it is left alone for so long.
@@ -351,9 +353,10 @@ impl Coordinator {
                 Ok(choice) if is_over || ballot.is_complete() => due(choice, None),
                 Ok(choice) => {
                     let since = *possible_since.get_or_insert_with(Instant::now);
-                    let others = match choice.is_lowered && ballot.company.is_none() {
-                        true => LONELY_MAX,
-                        false => STRAGGLERS_MAX,
+                    let others = match ballot.wanted {
+                        Some(wanted) if !ballot.answers.contains_key(&wanted) => WANTED_MAX,
+                        _ if choice.is_lowered && ballot.company.is_none() => LONELY_MAX,
+                        _ => STRAGGLERS_MAX,
                     };
                     due(choice, Some(since + others))
                 }
