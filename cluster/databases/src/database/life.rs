@@ -186,14 +186,17 @@ impl Database {
         true
     }
 
-    /// Its status is the node's, with its own epoch and replication.
+    /// Its status is the node's, with its own epochs and replication.
     pub(super) fn show(&self, own: impl FnOnce(&mut NodeStatus)) {
-        let node = self.host.parts.frontend.status.borrow().clone();
-        let epoch = (self.host.view.borrow().rows.get(&self.id))
-            .map_or(node.epoch, |row| row.travel.epoch(node.epoch));
+        let mut node = self.host.parts.frontend.status.borrow().clone();
+        if let Some(row) = self.host.view.borrow().rows.get(&self.id) {
+            node.epoch = row.travel.epoch(node.epoch);
+            if let Some(control) = &mut node.control {
+                control.epoch = row.travel.epoch(control.epoch);
+            }
+        }
         self.status.send_modify(|status| {
             *status = NodeStatus {
-                epoch,
                 cluster_id: std::mem::take(&mut status.cluster_id),
                 backup: status.backup.take(),
                 ..node

@@ -235,14 +235,16 @@ impl Streams {
             return Reading::Lost;
         };
         let mut shelf = self.lock();
-        if let Some(Slot::Idle { stream, .. }) = shelf.slots.get(&ticket) {
-            if stream.owner() != who || stream.epoch() >= Some(epoch) {
-                return Reading::Ours(ticket);
-            }
-            let closed = shelf.slots.remove(&ticket);
-            drop(shelf);
-            drop(closed);
+        let is_lost = |slot: &Slot| match slot {
+            Slot::Idle { stream, .. } => stream.owner() == who && stream.epoch() < Some(epoch),
+            Slot::Busy => false,
+        };
+        if !shelf.slots.get(&ticket).is_none_or(is_lost) {
+            return Reading::Ours(ticket);
         }
+        let closed = shelf.slots.remove(&ticket);
+        drop(shelf);
+        drop(closed);
         Reading::Lost
     }
 

@@ -88,11 +88,12 @@ impl Forwarder {
     }
 
     /// A transaction that began on this node's copy now would get a baton of the epoch before, which is void in a moment.
-    /// The epochs of a named database need not be those of its cluster.
     fn is_between_epochs(&self) -> bool {
         let status = self.status.borrow();
-        !self.engine.is_on_demand()
-            && (status.control.as_ref()).is_some_and(|control| control.epoch > status.epoch)
+        status
+            .control
+            .as_ref()
+            .is_some_and(|control| control.epoch > status.epoch)
     }
 }
 

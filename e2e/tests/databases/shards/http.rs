@@ -92,8 +92,13 @@ async fn switch_over(shards: &Shards, shard: usize) -> Result<()> {
     let old = cluster.primary().await?;
     let to = json!({"to": cluster.nodes[(old + 1) % 3].options().id});
     let path = format!("/shard/s{}/admin/v1/switchover", shard + 1);
-    let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
-    ensure!(status == 200, "{answer}");
+    // It is refused until the target has attached to the primary of the last one.
+    eventually(async || {
+        let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
+        ensure!(status == 200, "{answer}");
+        Ok(())
+    })
+    .await?;
     cluster
         .wait_in_sync(cluster.successor(Some(old)).await?, 3)
         .await?;
