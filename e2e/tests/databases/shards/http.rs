@@ -92,13 +92,8 @@ async fn switch_over(shards: &Shards, shard: usize) -> Result<()> {
     let old = cluster.primary().await?;
     let to = json!({"to": cluster.nodes[(old + 1) % 3].options().id});
     let path = format!("/shard/s{}/admin/v1/switchover", shard + 1);
-    // It is refused until the target has attached to the primary of the last one.
-    eventually(async || {
-        let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
-        ensure!(status == 200, "{answer}");
-        Ok(())
-    })
-    .await?;
+    let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
+    ensure!(status == 200, "{answer}");
     cluster
         .wait_in_sync(cluster.successor(Some(old)).await?, 3)
         .await?;
@@ -316,7 +311,8 @@ async fn a_database_keeps_its_own_epochs_on_a_shard_that_has_had_more() -> Resul
     let shards = Shards::start(&[]).await?;
     shards.create("shop", 0).await?;
     for _ in 0..3 {
-        switch_over(&shards, 1).await?;
+        // It is refused until the target has attached to the primary of the last one.
+        eventually(async || switch_over(&shards, 1).await).await?;
     }
     let (_, position) = shards.relocate("shop", 1).await?.execute_at(INSERT).await;
     let position = position.context("a position")?;
