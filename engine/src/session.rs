@@ -33,6 +33,7 @@ use crate::rights::Rights;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
 use crate::stats::{Asked, Family};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
+use crate::threads::describing;
 use crate::threads::facts::Facts;
 use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
@@ -40,6 +41,7 @@ use crate::threads::jobs::{ReadJob, WriteJob, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::{Class, Known};
 use crate::threads::read_queue::Waiting;
+use crate::threads::rebuilds::Wish;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
@@ -676,13 +678,13 @@ impl Session {
     }
 
     async fn describe_outside(&self, sql: &str) -> Result<(Description, Arc<Known>)> {
-        let inspected = self.inspect(&self.shared().facts.get(), sql)?;
-        if is_control(&inspected.kind) {
-            let nothing = Description {
-                columns: Vec::new(),
-                parameters: Vec::new(),
-            };
-            return Ok((nothing, inspected));
+        let sql = match self.transaction {
+            Some(_) => Wish::sql_for(sql, &self.shared().options.limits),
+            None => sql.into(),
+        };
+        let inspected = self.inspect(&self.shared().facts.get(), &sql)?;
+        if let Some(description) = describing::without_compiling(&inspected.kind) {
+            return Ok((description, inspected));
         }
         let (respond, answer) = oneshot::channel();
         let sql = inspected.sql.clone();
@@ -715,14 +717,6 @@ fn is_not_its_own_doing(error: &Error) -> bool {
             Error::TransactionTimeout(_) | Error::Fenced(_) | Error::Closed
         ),
     }
-}
-
-/// Statements that a session carries out itself.
-fn is_control(kind: &Kind) -> bool {
-    !matches!(
-        kind,
-        Kind::Read | Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. }
-    )
 }
 
 fn outside(message: &str) -> (Asked, Result<ResultSet>) {

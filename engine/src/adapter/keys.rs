@@ -81,6 +81,15 @@ impl Connection {
         self.inner.set_foreign_keys_enabled(on);
     }
 
+    /// A pooled connection with the setting of the session that takes it, whatever the last one has left.
+    pub(crate) fn for_session(mut self, foreign_keys: bool) -> Self {
+        // Any switch has all its statements compiled again.
+        if self.has_foreign_keys() != foreign_keys {
+            self.enforce_foreign_keys(foreign_keys);
+        }
+        self
+    }
+
     /// Runs statements without foreign keys.
     pub(crate) fn without_foreign_keys<T>(&mut self, run: impl FnOnce(&mut Self) -> T) -> T {
         let were_on = self.has_foreign_keys();

@@ -184,7 +184,10 @@ impl Groups {
     /// The writer's connection for this setting of foreign keys.
     pub(crate) fn take_connection(&mut self, foreign_keys: bool) -> Result<Connection> {
         let kept = self.connections[usize::from(foreign_keys)].take();
-        kept.map_or_else(|| self.shared.store.capturing(foreign_keys), Ok)
+        match kept {
+            Some(connection) => Ok(connection.for_session(foreign_keys)),
+            None => self.shared.store.capturing(foreign_keys),
+        }
     }
 
     /// Keeps it for the next job, if it is fit for one.

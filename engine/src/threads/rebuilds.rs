@@ -8,6 +8,11 @@
 //! the engine cannot do. Until then its checks are off, and at COMMIT the transaction may not leave more
 //! orphans than there were. Statements that set off more than their own change keep the actions (ON DELETE
 //! CASCADE). DROP TABLE does not: the rebuild of a parent would delete its children, which every release has kept.
+//!
+//! Without that PRAGMA, [`replaced`] keeps the children of a table that is rebuilt.
+
+mod children;
+mod replaced;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -19,12 +24,15 @@ use crate::adapter::{Connection, table_exists};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::names;
-use crate::statement_gate::{self, Kind, Limits, is_on};
+use crate::statement_gate::{self, Kind, Limits, SchemaFacts, is_on};
 use crate::store::set_foreign_keys;
 use crate::stored_text::words;
 use crate::threads::facts::Facts;
 use crate::threads::keys;
 use crate::threads::known::Known;
+use replaced::History;
+
+pub(crate) use replaced::LateActions;
 
 /// The words of such statements stand within their first bytes.
 const LOOKED_AT_BYTES: usize = 256;
@@ -48,6 +56,7 @@ pub(crate) struct Rebuild {
     is_deferring: bool,
     /// Something has run without the engine's checks.
     has_gone_unchecked: bool,
+    history: History,
 }
 
 impl Wish {
@@ -120,19 +129,56 @@ impl Rebuild {
         self.is_deferring = on;
     }
 
+    /// The transaction has set `PRAGMA foreign_keys`.
+    pub(crate) fn note_pragma(&mut self, on: bool) {
+        self.history.note_pragma(on);
+    }
+
+    /// The transaction has gone back to a savepoint.
+    pub(crate) fn undone(&mut self, connection: &mut Connection) -> Result<()> {
+        self.history.undone(connection)
+    }
+
+    /// What must run before COMMIT.
+    pub(crate) fn late_actions(
+        &self,
+        connection: &mut Connection,
+        facts: &Facts,
+    ) -> Result<LateActions> {
+        self.history.late_actions(connection, facts.of_gate())
+    }
+
     /// Has `run` run a statement, and leaves its foreign keys to COMMIT if that was asked for.
     pub(crate) fn run<T>(
+        &mut self,
+        connection: &mut Connection,
+        facts: &SchemaFacts,
+        known: &Known,
+        mut run: impl FnMut(&mut Connection) -> Result<T>,
+    ) -> Result<T> {
+        if !connection.has_foreign_keys() {
+            return run(connection);
+        }
+        let events = self
+            .history
+            .events_of(connection, facts, known, !self.is_deferring)?;
+        let done = match self.is_deferring || self.history.exempts(&events, known, facts) {
+            true => self.run_deferred(connection, known, run)?,
+            false => run(connection)?,
+        };
+        self.history.note(connection, facts, events)?;
+        Ok(done)
+    }
+
+    fn run_deferred<T>(
         &mut self,
         connection: &mut Connection,
         known: &Known,
         mut run: impl FnMut(&mut Connection) -> Result<T>,
     ) -> Result<T> {
-        if !self.is_deferring || !connection.has_foreign_keys() {
-            return run(connection);
-        }
         let has_actions = match known.kind {
             Kind::Write(_) => known.outline.changes_more,
-            Kind::Ddl(_) => known.outline.is_legacy_rename,
+            Kind::Ddl(_) => self.is_deferring && known.outline.is_legacy_rename,
             _ => return run(connection),
         };
         if !has_actions {
@@ -176,8 +222,8 @@ impl Rebuild {
         outcome
     }
 
-    /// Refuses a COMMIT that would leave a TEMP table, or orphans that were not there before. `before` reads the
-    /// committed state.
+    /// Refuses a COMMIT that would lose children, or leave a TEMP table or orphans that were not there before. `before`
+    /// reads the committed state.
     pub(crate) fn check(
         &self,
         connection: &mut Connection,
@@ -189,10 +235,12 @@ impl Rebuild {
                 return Err(statement_gate::TEMP.refuse(name));
             }
         }
+        self.history.check(connection, facts.of_gate())?;
         if !self.has_gone_unchecked {
             return Ok(());
         }
-        let left = orphans(connection, facts)?;
+        let mut left = orphans(connection, facts)?;
+        left.retain(|parent, _| !self.history.was_set_aside(parent));
         if left.is_empty() {
             return Ok(());
         }
@@ -201,9 +249,20 @@ impl Rebuild {
         let mut grown =
             (left.iter()).filter(|(parent, count)| **count > *known.get(*parent).unwrap_or(&0));
         match grown.next() {
+            Some((parent, _)) if self.history.has_spared(parent) => Err(left_behind(parent)),
             Some((parent, _)) => Err(violation(parent, facts)),
             None => Ok(()),
         }
+    }
+}
+
+fn left_behind(parent: &str) -> Error {
+    Error::Sql {
+        code: keys::VIOLATION,
+        message: format!(
+            "FOREIGN KEY constraint failed: other tables refer to rows that were dropped with {parent}. Copy all its \
+             rows to its replacement, or delete them before dropping it"
+        ),
     }
 }
 

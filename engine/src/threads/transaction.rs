@@ -15,6 +15,8 @@
 //! statement it is looked whether the transaction still stands, and if not, the client is
 //! told that it is gone.
 
+mod committing;
+
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
@@ -34,10 +36,9 @@ use crate::result::ResultSet;
 use crate::search;
 use crate::statement_gate::{self, BeginKind, Kind};
 use crate::stats::Family;
-use crate::store::set_foreign_keys;
 use crate::threads::access::Table;
 use crate::threads::cancel::Cancel;
-use crate::threads::commit::CommitFailure;
+use crate::threads::describing;
 use crate::threads::facts::Facts;
 use crate::threads::group;
 use crate::threads::ids;
@@ -262,14 +263,17 @@ impl<'a> Transaction<'a> {
                 .begin(*kind, &step.cancel)
                 .inspect(|_| self.state.is_whole = sql == BEGIN_WHOLE),
             Kind::Savepoint(name) => self.savepoint(name),
-            Kind::Release(name) => self.release_savepoint(name),
+            Kind::Release(name) => self.release_savepoint(name, step, time_left),
             Kind::RollbackTo(name) => self.rollback_to(name),
-            Kind::Commit => self.commit(),
+            Kind::Commit => self.commit(step, time_left),
             Kind::Rollback => self.rollback(),
             Kind::Read => self.read(&statement, limits),
-            // As in SQLite, it cannot be changed inside a transaction.
             Kind::ForeignKeys(None) => Ok(ResultSet::foreign_keys(self.foreign_keys)),
-            Kind::ForeignKeys(Some(_)) => Ok(ResultSet::default()),
+            // As in SQLite, the setting stays as it is inside a transaction.
+            Kind::ForeignKeys(Some(on)) => {
+                self.state.rebuild.note_pragma(*on);
+                Ok(ResultSet::default())
+            }
             Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. } => {
                 let usual = self.connection.has_foreign_keys();
                 let checks = foreign_keys_of(&step.sql).filter(|checks| *checks != usual);
@@ -294,6 +298,9 @@ impl<'a> Transaction<'a> {
         let facts = self.facts()?;
         let limits = &self.shared.options.limits;
         let inspected = facts.inspect(&Wish::sql_for(sql, limits), limits)?;
+        if let Some(description) = describing::without_compiling(&inspected.kind) {
+            return Ok((description, inspected));
+        }
         let describe = |connection: &mut Connection| connection.describe(&inspected.sql);
         let description = match facts.of_gate().has_irregular_keys() {
             true => self.connection.without_foreign_keys(describe)?,
@@ -486,10 +493,15 @@ impl<'a> Transaction<'a> {
         Ok(ResultSet::default())
     }
 
-    fn release_savepoint(&mut self, name: &str) -> Result<ResultSet> {
+    fn release_savepoint(
+        &mut self,
+        name: &str,
+        step: &Request,
+        time_left: Duration,
+    ) -> Result<ResultSet> {
         let at = self.find_savepoint(name)?;
         if at == 0 && self.state.opened_by_savepoint {
-            return self.commit();
+            return self.commit(step, time_left);
         }
         if self.stands() {
             let sql = format!("RELEASE {}", names::quote(name));
@@ -508,6 +520,7 @@ impl<'a> Transaction<'a> {
         self.state.savepoints.truncate(at + 1);
         if let Some(writing) = &mut self.state.writing {
             writing.ledger.undone(&mut self.connection)?;
+            self.state.rebuild.undone(&mut self.connection)?;
         }
         Ok(ResultSet::default())
     }
@@ -650,7 +663,8 @@ impl<'a> Transaction<'a> {
             is_whole: self.state.is_whole,
         };
         let run = |c: &mut Connection| write::run(c, ledger, gate, statement, limits);
-        (self.state.rebuild).run(&mut self.connection, &statement.inspected, run)
+        let facts = self.facts.of_gate();
+        (self.state.rebuild).run(&mut self.connection, facts, &statement.inspected, run)
     }
 
     /// Nothing can undo it alone, so a failure after its first change ends the transaction.
@@ -681,64 +695,6 @@ impl<'a> Transaction<'a> {
         outcome
     }
 
-    fn commit(&mut self) -> Result<ResultSet> {
-        if self.state.is_doomed {
-            self.roll_back();
-            return Err(sql_error("cannot commit - a schema statement has failed"));
-        }
-        self.check_rebuild()?;
-        let Some(writing) = self.state.writing.take() else {
-            self.state.pending = false;
-            if self.stands() {
-                self.connection.execute("COMMIT", &[])?;
-            }
-            let read = self.state.reading.as_ref().map(|reading| reading.head);
-            return Ok(ended_at(read));
-        };
-        let ledger = writing.ledger.clone();
-        if self.state.rebuild.has_gone_unchecked() {
-            // Its count of violated keys is not the truth, and they have been checked.
-            set_foreign_keys(&mut self.connection, false)?;
-        }
-        match keys::commit(
-            &mut self.connection,
-            ledger,
-            self.facts.of_gate(),
-            self.shared,
-            self.shared.options.statement_time_max,
-        ) {
-            Ok(position) => {
-                self.committed = Some(position);
-                if self.state.changed_schema {
-                    self.shared
-                        .refresh_facts_from(&self.facts, &mut self.connection);
-                }
-                Ok(ended_at(Some(position)))
-            }
-            Err(CommitFailure::ForeignKey(error)) => {
-                // Still open, as in SQLite: the client may correct it, or roll back.
-                self.state.writing = Some(writing);
-                Err(error)
-            }
-            Err(failure) => {
-                self.roll_back();
-                Err(failure.into_error())
-            }
-        }
-    }
-
-    /// What a rebuild has left open must be settled first; the transaction stays open otherwise.
-    fn check_rebuild(&mut self) -> Result<()> {
-        if !self.is_writing() {
-            return Ok(());
-        }
-        let facts = self.facts()?;
-        let shared = self.shared;
-        let committed = || Ok((shared.store.reader()?, shared.facts.get()));
-        let rebuild = &self.state.rebuild;
-        rebuild.check(&mut self.connection, &facts, committed)
-    }
-
     fn rollback(&mut self) -> Result<ResultSet> {
         self.roll_back();
         Ok(ResultSet::default())
@@ -754,13 +710,6 @@ impl<'a> Transaction<'a> {
             code: error.code(),
             message: error.to_string(),
         }
-    }
-}
-
-fn ended_at(position: Option<Seq>) -> ResultSet {
-    ResultSet {
-        position,
-        ..ResultSet::default()
     }
 }
 

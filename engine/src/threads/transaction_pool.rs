@@ -173,7 +173,7 @@ impl Worker {
 
     fn connection(&mut self, kind: usize) -> Result<Connection> {
         match self.connections[kind].take() {
-            Some(connection) => Ok(connection),
+            Some(connection) => Ok(connection.for_session(kind == 1)),
             None if kind == READ_ONLY_CONNECTION => self.shared.store.reader(),
             None => self.shared.store.capturing(kind == 1),
         }
