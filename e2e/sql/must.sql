@@ -1025,6 +1025,10 @@ INSERT INTO alt(id, b) VALUES (5, 'after drop');
 ALTER TABLE alt DROP COLUMN c;
 ALTER TABLE alt ADD COLUMN c DEFAULT 'new c';
 
+-- ## ALTER COLUMN
+ALTER TABLE alt ALTER COLUMN c TO c TEXT NOT NULL DEFAULT 'altered';
+UPDATE alt SET c = 7 WHERE id = 2;
+
 -- ## RENAME COLUMN
 ALTER TABLE alt RENAME COLUMN b TO bee;
 UPDATE alt SET bee = bee || '!' WHERE id < 3;

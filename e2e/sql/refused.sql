@@ -145,9 +145,9 @@ CREATE TABLE dif_bad(x DEFAULT (last_insert_rowid()));
 -- expect: refused session_value_in_schema
 CREATE VIEW dif_bad AS SELECT changes();
 
--- ## ALTER COLUMN
+-- ## ALTER COLUMN that renames
 -- expect: refused alter_column
-ALTER TABLE dif ALTER COLUMN a TO a TEXT;
+ALTER TABLE dif ALTER COLUMN a TO c TEXT;
 
 -- ## EXPLAIN of schema statements
 -- expect: refused explain_schema

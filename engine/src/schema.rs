@@ -16,6 +16,7 @@ pub(crate) mod exact_indexes;
 pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;
+pub(crate) mod qualified_indexes;
 pub(crate) mod row_statements;
 pub(crate) mod rows;
 mod shown;

@@ -2,6 +2,7 @@
 
 pub(crate) mod access;
 mod acks;
+mod alter_column;
 pub(crate) mod cancel;
 pub(crate) mod checkpoint;
 pub(crate) mod clearing;

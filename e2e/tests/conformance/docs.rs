@@ -147,6 +147,17 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   need a writable primary and the role `schema`. AUTOINCREMENT counters of TEMP tables cannot be read. While a member
   runs 0.1.0, and in programs that embed the engine, a TEMP table must be dropped in the transaction that created it.
 
+### ALTER COLUMN
+
+As in libSQL, `ALTER TABLE t ALTER COLUMN c TO c TEXT NOT NULL DEFAULT 'x'` replaces the whole definition of a column. It can
+change the type, the default, the collation, NOT NULL, CHECK and REFERENCES. Indexes, triggers and the rows of other tables stay.
+
+- The statement rebuilds the table. This needs a transaction of about three times the table's size, and replicates every row.
+  It does not work on a TEMP table.
+- libSQL leaves existing rows as they are. Here their values take the new type, so that `'007'` becomes 7 in an INTEGER column.
+  If a row would violate NOT NULL, CHECK or a unique key, or lose its parent, the statement fails and changes nothing.
+- As in libSQL, existing rows are not checked against a new REFERENCES clause. `PRAGMA foreign_key_check` lists the orphans.
+
 ### Subqueries in DO UPDATE
 
 SET and WHERE of an upsert can have subqueries, which may read the conflicting row and `excluded`. They run once for each
@@ -196,6 +207,8 @@ conflict. These forms are rejected:
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key.
+- A transaction that [rebuilds a parent table](transactions.md#rebuilding-a-table) keeps the children or fails at COMMIT, where
+  SQLite would apply the ON DELETE actions.
 - A statement or COMMIT that makes an orphan can fail even if it removes as many old orphans. SQLite accepts it.
 - A statement that FAIL stops with an orphan is undone. In a transaction, SQLite can report the violation and keep the orphan.
 - Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.
@@ -204,8 +217,9 @@ conflict. These forms are rejected:
 - The check of deferred keys at COMMIT has its own timeout: `sql.statement_timeout`, or `sql.write_timeout`
   outside a transaction. On timeout, the transaction is rolled back with `SQLITE_INTERRUPT`.
   If the transaction also creates, alters or drops a table of such a key, the check can read the whole child table.
-- RENAME COLUMN fails and changes nothing if a view or trigger would no longer compile afterwards. SQLite follows
-  the new name into more kinds of subqueries. Drop the object, rename the column, and create the object again.
+- A rename fails and changes nothing if a view or trigger would no longer compile afterwards. SQLite follows
+  the new name into more kinds of subqueries. Drop the object, rename, and create the object again.
+- RENAME TO builds each partial index again whose condition names the table.
 - NOT NULL directly after a REFERENCES clause is stored as `NOT DEFERRABLE NOT NULL`. A file with such a
   column cannot be imported; load its dump instead.
 - DROP COLUMN of a column with REFERENCES rebuilds the table. This needs a transaction of about three times

@@ -311,6 +311,11 @@ fn check_alter(alter: &AlterTable) -> Result<()> {
             objects::check_new_object(&QualifiedName::single(new.clone()))
         }
         AlterTableBody::AddColumn(column) => check_column(column),
+        AlterTableBody::AlterColumn { old, new }
+            if names::same(old.as_str(), new.col_name.as_str()) =>
+        {
+            check_column(new)
+        }
         AlterTableBody::AlterColumn { .. } => Err(refusals::ALTER_COLUMN.refuse(table)),
         AlterTableBody::RenameColumn { .. } | AlterTableBody::DropColumn(_) => Ok(()),
     }

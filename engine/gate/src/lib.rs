@@ -33,6 +33,7 @@
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::statement_gate`.
 
 mod action_triggers;
+mod altered_columns;
 pub mod arrow_paths;
 mod buffers;
 mod calls;
@@ -120,6 +121,8 @@ pub use parameters::Parameters;
 pub use pragmas::is_on;
 pub use reach::{can_reach, has_actions_under_ignore, may_fire_triggers, replaced_by_triggers};
 pub use reference::reference;
+#[doc(hidden)]
+pub use refusals::ALTER_COLUMN;
 pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
 pub use scan::without_byte_order_mark;
@@ -342,7 +345,9 @@ fn parse_piece<'a>(piece: &scan::Piece<'a>) -> Result<(Cmd, Cow<'a, str>)> {
             (command, Cow::Owned(text))
         }
         Err(error) => {
-            let text = not_null_keys::separated(piece.text).ok_or(error)?;
+            let text = altered_columns::shortened(piece.text)
+                .or_else(|| not_null_keys::separated(piece.text))
+                .ok_or(error)?;
             (parse_command(&text)?, Cow::Owned(text))
         }
     };

@@ -244,11 +244,12 @@ pub(crate) const OPTIMIZE_INDEX: Refusal = Refusal {
     instead: "leave it out",
 };
 
-pub(crate) const ALTER_COLUMN: Refusal = Refusal {
+/// The forms of ALTER COLUMN that are not supported.
+pub const ALTER_COLUMN: Refusal = Refusal {
     reason: "alter_column",
-    what: "ALTER TABLE ... ALTER COLUMN",
-    why: "it is the engine's own extension and changes stored rows without capturing it",
-    instead: "make a new table, copy the rows, drop the old one and rename the new one",
+    what: "ALTER COLUMN that changes a column's name, or whether it is PRIMARY KEY, the row id, AUTOINCREMENT, UNIQUE or generated",
+    why: "it changes only the type, the default, the collation, NOT NULL, CHECK and REFERENCES",
+    instead: "repeat those parts of the definition; to change them, use RENAME COLUMN or CREATE UNIQUE INDEX, or rebuild the table",
 };
 
 pub(crate) const FUNCTION: Refusal = Refusal {

@@ -2,6 +2,8 @@
 //!
 //! The gate stores such an operand as a path, which every release reads correctly. No ALTER TABLE changes an expression,
 //! so a primary makes the table again from its declared text.
+//!
+//! It also creates the partial indexes again that an earlier release has left with a former name of their table.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +11,7 @@ use crate::adapter::Connection;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::log::logged::Ledger;
-use crate::schema::{parse_one, texts};
+use crate::schema::{parse_one, qualified_indexes, texts};
 use crate::search::computed::Content;
 use crate::statement_gate::Limits;
 use crate::statement_gate::arrow_paths::has_misread_arrow;
@@ -20,12 +22,14 @@ use crate::threads::shared::Shared;
 
 impl Engine {
     /// On a primary: makes the tables again in whose definition the engine misreads an arrow, and gives their names.
-    /// One whose rows would then break a constraint stays as it is, and a warning names it. Writes wait meanwhile. Blocks.
+    /// One whose rows would then break a constraint stays as it is, and a warning names it. Indexes that a rename has broken
+    /// are repaired first. Writes wait meanwhile. Blocks.
     pub fn renew_tables(&self) -> Result<Vec<String>> {
         let objects = {
             let _pass = self.store().gate().enter();
             texts::objects(&mut *self.store().kept_reader()?, None)?
         };
+        self.renew_indexes(&objects);
         let mut renewed = Vec::new();
         for table in objects.into_iter().filter(is_misread).map(|it| it.name) {
             let name = table.clone();
@@ -40,6 +44,29 @@ impl Engine {
             }
         }
         Ok(renewed)
+    }
+
+    fn renew_indexes(&self, objects: &[texts::Object]) {
+        let broken = objects.iter().filter(|it| qualified_indexes::is_broken(it));
+        for table in BTreeSet::from_iter(broken.map(|it| &it.table)) {
+            let name = table.clone();
+            let outcome = self.with_own_connection(move |connection, shared| {
+                connection.execute("BEGIN IMMEDIATE", &[])?;
+                let ledger = Ledger::begin(connection)?;
+                qualified_indexes::correct(connection, &name, None)?;
+                commit(connection, ledger, shared).map_err(CommitFailure::into_error)?;
+                shared.refresh_facts(connection);
+                Ok(())
+            });
+            match outcome {
+                Ok(()) => {
+                    tracing::info!(%table, "a partial index with a former name of its table was recreated")
+                }
+                Err(error) => {
+                    tracing::warn!(%table, %error, "a partial index has a former name of its table; drop it and create it again")
+                }
+            }
+        }
     }
 }
 

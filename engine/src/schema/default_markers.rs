@@ -1,4 +1,4 @@
-//! The index that marks a default which a MySQL client has changed (ADR 260) goes with its column.
+//! The index that marks a default which a MySQL client has changed (ADR 260) goes with its column, or with its definition.
 
 use tidegate_sql::markers;
 use turso_parser::ast::{AlterTableBody, Stmt};
@@ -12,7 +12,8 @@ use crate::names;
 pub(crate) fn drops(connection: &mut Connection, statement: &Stmt) -> Result<Vec<String>> {
     let mut drops = Vec::new();
     if let Stmt::AlterTable(alter) = statement
-        && let AlterTableBody::DropColumn(dropped) = &alter.body
+        && let AlterTableBody::DropColumn(dropped)
+        | AlterTableBody::AlterColumn { old: dropped, .. } = &alter.body
     {
         for object in texts::objects(connection, Some(alter.name.name.as_str()))? {
             if object.kind == "index"

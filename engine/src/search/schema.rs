@@ -39,7 +39,10 @@ pub(crate) fn around(
         other => words_declaration(other, facts).is_some(),
     };
     if let Stmt::AlterTable(alter) = &statement
-        && matches!(alter.body, AlterTableBody::DropColumn(_))
+        && matches!(
+            alter.body,
+            AlterTableBody::DropColumn(_) | AlterTableBody::AlterColumn { .. }
+        )
     {
         // It may copy the table, and would not make their triggers again.
         super::words::drop_of(connection, facts, alter.name.name.as_str(), LOGGED)?;
@@ -85,7 +88,12 @@ fn with_parts(
             };
             drop_parts(connection, table, LOGGED)?;
         }
-        Stmt::AlterTable(alter) if !matches!(alter.body, AlterTableBody::AddColumn(_)) => {
+        Stmt::AlterTable(alter)
+            if !matches!(
+                alter.body,
+                AlterTableBody::AddColumn(_) | AlterTableBody::AlterColumn { .. }
+            ) =>
+        {
             let form = |declared: &str, stored: &str| during(alter, declared, stored);
             let has_changed = triggers.store(connection, facts, form)?;
             match alter.body {

@@ -1,11 +1,11 @@
-//! The views and triggers around an ALTER TABLE that renames or drops something.
+//! The views, triggers and CHECK constraints around an ALTER TABLE that renames or drops something.
 //!
 //! The engine follows a new name into them, with two gaps:
 //!
 //! - It takes a WITH table in any trigger for a missing table, and refuses. So an empty table of that name exists
 //!   while the statement runs.
-//! - In a view it leaves `t.a` alone where `t` is also read under an alias. Such a view is created again with the new
-//!   name.
+//! - In a view it leaves `t.a` alone where `t` is also read under an alias, and always `main.t.a`. Such a view is created
+//!   again with the new name.
 //!
 //! So is a view to which the gate has given an alias that spells the old name.
 //!
@@ -56,6 +56,7 @@ impl<'a> Dependents<'a> {
         connection: &mut Connection,
         alter: impl FnOnce(&mut Connection) -> Result<()>,
     ) -> Result<()> {
+        self.check_constraints(connection)?;
         let objects = texts::dependents(connection)?;
         let (mut stand_ins, rows) = (stand_ins(&objects), connection.schema_rows()?);
         stand_ins.retain(|name, _| rows.named(name).all(|row| row.kind == "trigger"));
@@ -82,13 +83,34 @@ impl<'a> Dependents<'a> {
         self.check(connection, &after)
     }
 
-    /// Of views only a renamed column is checked: migration tools rely on renaming tables away under them.
+    /// The engine would drop a column that the CHECK of another column reads, and the table would take no more rows.
+    fn check_constraints(&self, connection: &mut Connection) -> Result<()> {
+        let AlterTableBody::DropColumn(column) = &self.alter.body else {
+            return Ok(());
+        };
+        let (table, column) = (self.alter.name.name.as_str(), column.as_str());
+        match connection.schema_rows()?.object("table", table) {
+            Some(row) if splice::is_read_by_other_column(row.text(), column) => Err(Error::Sql {
+                code: "SQLITE_ERROR",
+                message: format!(
+                    "error in table {table} after drop column: no such column: {column}; nothing was changed. First \
+                     alter or drop the column whose definition reads it"
+                ),
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    /// The engine checks views and most triggers itself when it drops a column. What reads an FTS5 table cannot be
+    /// compiled until its parts are renamed too.
     fn is_at_risk(&self, object: &Object) -> bool {
         let has_with = || !stored_text::with_tables(&object.sql).is_empty();
+        let table = &self.alter.name.name;
+        let is_ordinary = self.facts.of_gate().search_table(table.as_str()).is_none();
         let (old, is_checked) = match (&self.alter.body, object.kind.as_str()) {
             (AlterTableBody::RenameColumn { old, .. }, "view" | "trigger") => (old, true),
             (AlterTableBody::DropColumn(old), "trigger") => (old, has_with()),
-            (AlterTableBody::RenameTo(_), "trigger") => (&self.alter.name.name, has_with()),
+            (AlterTableBody::RenameTo(_), "view" | "trigger") => (table, is_ordinary),
             _ => return false,
         };
         is_checked && splice::has_name(&object.sql, old)
@@ -100,6 +122,7 @@ impl<'a> Dependents<'a> {
         for view in objects.iter().filter(|object| object.kind == "view") {
             let declared = texts::shown(connection, &view.kind, &view.name, &view.sql)?;
             let text = match self.compile(connection, &facts, view)? {
+                Ok(()) if matches!(self.alter.body, AlterTableBody::RenameTo(_)) => None,
                 Ok(()) => self
                     .has_stale_alias(&facts, view, &declared)
                     .then_some(declared),

@@ -11,6 +11,7 @@ use crate::schema::{exact_indexes, parse_one};
 use crate::statement_gate::{ExactIndex, Limits, TableFacts};
 use crate::stored_text::carried;
 use crate::threads::facts::Facts;
+use crate::threads::members;
 
 /// A table that is to be made again.
 pub(crate) struct Remake<'f> {
@@ -27,9 +28,18 @@ impl Remake<'_> {
         edit: impl FnOnce(&str) -> Result<String>,
     ) -> Result<()> {
         let texts = self.texts(connection)?;
-        let missing = || Error::Corrupt(format!("table {} has no text", self.table.name));
+        let missing = || match names::is_temporary(&self.table.name) {
+            true => Error::Sql {
+                code: "SQLITE_ERROR",
+                message: "a TEMP table cannot be altered in this way; copy its rows to a new one"
+                    .into(),
+            },
+            false => Error::Corrupt(format!("table {} has no text", self.table.name)),
+        };
         let (create, others) = texts.split_first().ok_or_else(missing)?;
         let create = edit(create)?;
+        let stored = parse_one(&self.facts.inspect(&create, self.limits)?.sql)?;
+        members::check_statement(connection, self.facts.of_gate(), &stored)?;
         let sequences = finals::read_sequences(connection)?;
         let (table, copy) = (
             names::quote(&self.table.name),
@@ -44,12 +54,14 @@ impl Remake<'_> {
         let save = format!("INSERT INTO {copy} SELECT {columns} FROM {table}");
         connection.execute(&save, &[])?;
         logged::run_ddl(connection, &format!("DROP TABLE {table}"))?;
-        self.declare(connection, &create)?;
+        self.declare(connection, self.facts, &create)?;
         let fill = format!("INSERT OR ABORT INTO {table} ({columns}) SELECT {places} FROM {copy}");
         connection.execute(&fill, &[])?;
         logged::run_ddl(connection, &format!("DROP TABLE {copy}"))?;
+        // The gate rewrites indexes and triggers by the types of the columns.
+        let facts = self.facts.read_again(connection)?;
         for text in others {
-            self.declare(connection, text)?;
+            self.declare(connection, &facts, text)?;
         }
         finals::write_sequences(connection, &sequences)
     }
@@ -72,9 +84,10 @@ impl Remake<'_> {
     }
 
     /// Runs a CREATE statement as if a client had sent it.
-    fn declare(&self, connection: &mut Connection, sql: &str) -> Result<()> {
-        let usual = &self.facts.inspect(sql, self.limits)?.sql;
-        let exact = exact_indexes::if_needed(connection, ExactIndex::of(&parse_one(usual)?))?;
+    fn declare(&self, connection: &mut Connection, facts: &Facts, sql: &str) -> Result<()> {
+        let usual = &facts.inspect(sql, self.limits)?.sql;
+        let parsed = parse_one(usual)?;
+        let exact = exact_indexes::if_needed(connection, ExactIndex::of(&parsed))?;
         let exact = exact.map(|it| carried::with_declared(&it.to_string(), sql));
         logged::run_ddl(connection, exact.as_deref().unwrap_or(usual)).map(drop)
     }

@@ -11,13 +11,14 @@ use crate::functions::upserts;
 use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
-use crate::schema::{default_markers, exact_indexes, key_indexes, texts};
+use crate::schema::{default_markers, exact_indexes, key_indexes, qualified_indexes, texts};
 use crate::search::{self as fts, queue};
 use crate::statement_gate::{
     Count, DdlInfo, ExactIndex, Kind, Limits, SessionValues, Verb, generated_column, search,
 };
 use crate::stored_text::carried;
 use crate::supervision::{stop_when_killed, supervise};
+use crate::threads::alter_column::AlteredColumn;
 use crate::threads::cancel::Reason;
 use crate::threads::counts::{Mark, applied_clause, has_failed_in_update};
 use crate::threads::dependents::Dependents;
@@ -326,16 +327,11 @@ fn run_parsed(
         let schema = gate.facts.of_gate();
         return keys::run(connection, schema, statement, Duration::ZERO, run);
     }
-    let run = |connection: &mut Connection| match KeyColumn::of(parsed, gate.facts, gate.limits) {
-        Some(column) => column.drop_by(connection, sql),
-        None => run(connection, Duration::ZERO),
-    };
-    let run = |connection: &mut Connection| match Dependents::of(parsed, gate.facts, gate.limits) {
-        _ if statement.inspected.outline.is_legacy_rename => {
-            legacy_rename::run(connection, gate.facts.of_gate(), parsed, sql)
-        }
-        Some(dependents) => dependents.around(connection, run),
-        None => run(connection),
+    let run = |connection: &mut Connection| match parsed {
+        Stmt::AlterTable(_) => alter(connection, gate, statement, parsed, |it| {
+            run(it, Duration::ZERO)
+        }),
+        _ => run(connection, Duration::ZERO),
     };
     let table = match gate.facts.of_gate().new_form_after(parsed) {
         Some(_) => texts::table_of(&connection.schema_rows()?, parsed),
@@ -357,6 +353,32 @@ fn run_parsed(
     match gate.is_whole {
         true => run(connection),
         false => keys::undone_on_error(connection, run),
+    }
+}
+
+/// Carries out an ALTER TABLE. `run` passes it to the engine as it is.
+fn alter(
+    connection: &mut Connection,
+    gate: Gate<'_>,
+    statement: &Statement,
+    parsed: &Stmt,
+    run: impl FnOnce(&mut Connection) -> Result<()>,
+) -> Result<()> {
+    let (Gate { facts, limits, .. }, sql) = (gate, statement.sql());
+    if let Some(column) = AlteredColumn::of(parsed, facts, limits)? {
+        return column.run(connection, sql);
+    }
+    if statement.inspected.outline.is_legacy_rename {
+        legacy_rename::run(connection, facts.of_gate(), parsed, sql)?;
+        return qualified_indexes::follow(connection, parsed);
+    }
+    let run = |connection: &mut Connection| match KeyColumn::of(parsed, facts, limits) {
+        Some(column) => column.drop_by(connection, sql),
+        None => run(connection).and_then(|()| qualified_indexes::follow(connection, parsed)),
+    };
+    match Dependents::of(parsed, facts, limits) {
+        Some(dependents) => dependents.around(connection, run),
+        None => run(connection),
     }
 }
 

@@ -110,20 +110,70 @@ pub fn has_name(sql: &str, name: &Name) -> bool {
     !mentions(sql, [name, name]).is_empty()
 }
 
-/// The text with each `table.old` renamed as a RENAME COLUMN says. `None` when it has none.
+/// The text with each `table.old` renamed as a RENAME COLUMN says, or each `schema.old.column` as a RENAME TO does. `None`
+/// when it has none.
 pub fn with_qualified_renamed(sql: &str, statement: &AlterTable) -> Option<String> {
-    let AlterTableBody::RenameColumn { old, new } = &statement.body else {
-        return None;
-    };
     let is = |(kind, place): &Word, name: &Name| {
         can_be_name(*kind) && same(&unquoted(&sql[place.clone()]), name.as_str())
     };
-    let words: Vec<Word> = words(sql).collect();
-    let found = words.windows(3).filter(|three| {
-        three[1].0 == T::TK_DOT && is(&three[0], &statement.name.name) && is(&three[2], old)
-    });
-    let places: Vec<_> = found.map(|three| three[2].1.clone()).collect();
-    (!places.is_empty()).then(|| renamed(sql, places, new.as_str(), new.quoted()))
+    let (table, words) = (&statement.name.name, Vec::from_iter(words(sql)));
+    let threes = words.windows(3);
+    let (places, new, is_quoted): (Vec<_>, _, _) = match &statement.body {
+        AlterTableBody::RenameColumn { old, new } => {
+            let found =
+                threes.filter(|it| it[1].0 == T::TK_DOT && is(&it[0], table) && is(&it[2], old));
+            (found.map(|it| it[2].1.clone()).collect(), new, new.quoted())
+        }
+        AlterTableBody::RenameTo(new) => {
+            let found = threes
+                .filter(|it| it[0].0 == T::TK_DOT && it[2].0 == T::TK_DOT && is(&it[1], table));
+            (found.map(|it| it[1].1.clone()).collect(), new, true)
+        }
+        _ => return None,
+    };
+    (!places.is_empty()).then(|| renamed(sql, places, new.as_str(), is_quoted))
+}
+
+/// A CREATE INDEX in which every qualified column has this table. An index can read no other.
+pub fn with_qualifier(sql: &str, table: &str) -> String {
+    let words = Vec::from_iter(words(sql).skip_while(|(kind, _)| *kind != T::TK_LP));
+    let is_dot = |at: usize| words.get(at).is_some_and(|(kind, _)| *kind == T::TK_DOT);
+    let qualifiers = (0..words.len()).filter(|at| is_dot(at + 1) && !is_dot(at + 3));
+    let places = qualifiers.map(|at| words[at].1.clone());
+    let places = places.filter(|place| !same(&unquoted(&sql[place.clone()]), table));
+    renamed(sql, places.collect(), table, true)
+}
+
+/// True when the definition of another column in a CREATE TABLE reads this one.
+pub fn is_read_by_other_column(sql: &str, column: &str) -> bool {
+    let (own, others): (Vec<_>, Vec<_>) = layout::columns(sql)
+        .into_iter()
+        .partition(|it| same(&it.name, column));
+    let reads = |it: &Mention<'_>| {
+        it.is_operand()
+            && same(&it.name, column)
+            && others
+                .iter()
+                .any(|other| other.place.contains(&it.place.start))
+    };
+    !own.is_empty() && table_mentions(sql).iter().any(reads)
+}
+
+/// Where the definition stands that an ALTER COLUMN ends in.
+pub fn new_definition(alter: &str) -> Option<Range<usize>> {
+    let (_, name) = words(alter)
+        .skip_while(|(kind, _)| *kind != T::TK_TO)
+        .nth(1)?;
+    Some(name.start..to_last_token(alter).len()).filter(|place| !place.is_empty())
+}
+
+/// A CREATE TABLE with that definition in the place of the column with this index, as libSQL writes it.
+pub fn with_column_altered(sql: &str, at: usize, alter: &str) -> Option<String> {
+    let place = layout::columns(sql).into_iter().nth(at)?.place;
+    Some(replaced(
+        sql,
+        [(place, alter[new_definition(alter)?].to_owned())],
+    ))
 }
 
 /// The names behind AS, with their places.
