@@ -347,6 +347,11 @@ CREATE TRIGGER wr_gap AFTER DELETE ON wr_slot BEGIN UPDATE OR REPLACE wr_slot SE
 -- expect: refused key_order
 DELETE FROM wr_slot WHERE pos = 1;
 
+-- ## a REPLACE whose ON DELETE action can store the key again
+CREATE TABLE wr_chain(id INTEGER PRIMARY KEY, prior UNIQUE DEFAULT 1 REFERENCES wr_chain ON DELETE SET DEFAULT);
+-- expect: refused replace_cycle
+REPLACE INTO wr_chain VALUES (1, 1);
+
 -- ## an upsert under OR IGNORE
 -- expect: refused ignore_upsert
 INSERT OR IGNORE INTO wr(a) VALUES (1) ON CONFLICT DO UPDATE SET b = 2;

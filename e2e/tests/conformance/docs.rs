@@ -37,7 +37,8 @@ The first three lists are grouped by reason. The sections after them describe si
   Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter. Likewise, a real
   in JSON has the nearest 15 digits, where SQLite can be off in the last one.
 - The name of a result column without AS is SQLite's but in rare cases: a string in double quotes, TRUE in a subquery, a
-  comment at the end of RETURNING, and beside a window function `rowid` and the letter case of `t.a`.
+  comment at the end of RETURNING, and `rowid` beside a window function. If a query writes a column in another letter case
+  than its table does, the result can have either spelling.
 - A sum that has a real is an approximation. It can differ after the 15th digit of its largest term, which shows if large terms cancel.
 - An array index beyond 32 bits finds nothing in JSON. SQLite 3.51 takes its low bits.
 - A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.
@@ -134,7 +135,8 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   cases: in a trigger, if the condition or the new key has RAISE, `random()` or the like; and if one comparison, JSON call
   or subquery in SET combines correlated and uncorrelated subqueries.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
-  the table has such a key and a second one.
+  the table has such a key and a second one. REPLACE is rejected if the ON DELETE actions of a replaced row lead back to an
+  insert into its table, or to an update of a unique column there.
 - **ON CONFLICT IGNORE.** If an upsert is in a trigger, or can violate a further key that it does not target, it is
   rejected when a row violates the key with this clause. End it with `ON CONFLICT DO NOTHING`.
 - **NOT NULL ON CONFLICT.** An UPDATE is rejected when it sets such a column to NULL and the table has a BEFORE UPDATE

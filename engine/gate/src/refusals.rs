@@ -57,6 +57,14 @@ pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
     instead: "use an UPDATE and an INSERT, or declare the key without ON CONFLICT REPLACE",
 };
 
+pub(crate) const REPLACE_CYCLE: Refusal = Refusal {
+    reason: "replace_cycle",
+    what: "REPLACE in a table whose ON DELETE actions, or the triggers that they fire, insert into that table or assign \
+              one of its unique columns",
+    why: "the ON DELETE actions of a replaced row could store its key again, and the engine would keep the duplicate",
+    instead: "delete the rows in the way first and write without REPLACE, or use INSERT ... ON CONFLICT DO UPDATE",
+};
+
 pub(crate) const CONFLICT_CLAUSE: Refusal = Refusal {
     reason: "conflict_clause",
     what: "a row that violates a key declared ON CONFLICT IGNORE, in an upsert that is in a trigger or leaves out a \
@@ -527,6 +535,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
 static ALL: &[Refusal] = &[
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
+    REPLACE_CYCLE,
     CONFLICT_CLAUSE,
     RECURSIVE_TRIGGER,
     LEGACY_RENAME,

@@ -42,7 +42,11 @@ pub(super) enum Cause {
 
 /// All that these statements can do.
 pub(super) fn of<'c>(facts: &'c SchemaFacts, commands: &'c [Command]) -> BTreeSet<Step<'c>> {
-    let mut open: Vec<Step<'c>> = commands.iter().flat_map(|c| own(c, None)).collect();
+    following(facts, commands.iter().flat_map(|c| own(c, None)).collect())
+}
+
+/// These steps and all that they can cause.
+pub(super) fn following<'c>(facts: &'c SchemaFacts, mut open: Vec<Step<'c>>) -> BTreeSet<Step<'c>> {
     let mut seen = BTreeSet::new();
     while let Some(step) = open.pop() {
         if seen.contains(&step) {

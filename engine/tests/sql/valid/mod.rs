@@ -8,6 +8,7 @@ mod parameters;
 mod pragmas;
 mod queries;
 mod rare;
+mod replace_cycles;
 mod upserts;
 
 use std::sync::Arc;
