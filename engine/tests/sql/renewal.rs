@@ -16,6 +16,12 @@ const FILE: &str = "
     CREATE TABLE person (id INTEGER PRIMARY KEY, email); CREATE INDEX lower_email ON person (lower(email));
     CREATE TRIGGER joins AFTER UPDATE ON person BEGIN
         INSERT INTO log SELECT p.id FROM person p JOIN c ON c.done = lower(p.email) WHERE c.id > 0; END;
+    CREATE TABLE job (id INTEGER PRIMARY KEY); INSERT INTO job VALUES (1), (2), (3), (4);
+    CREATE VIEW next AS SELECT id FROM job WHERE id IN (SELECT id FROM job EXCEPT SELECT 0 LIMIT 1);
+    CREATE TRIGGER takes AFTER INSERT ON log WHEN NEW.what = 'first' BEGIN
+        DELETE FROM job WHERE id IN (SELECT id FROM job UNION SELECT 9 LIMIT 1); END;
+    CREATE TRIGGER takes_next AFTER DELETE ON job WHEN OLD.id = 1 BEGIN
+        DELETE FROM job WHERE id IN (SELECT id FROM next); END;
     CREATE TRIGGER refused AFTER INSERT ON other BEGIN
         INSERT INTO log SELECT id FROM (SELECT max(done), id FROM p); END;";
 
@@ -35,7 +41,10 @@ fn an_imported_trigger_does_what_it_did_in_sqlite() {
         .build()
         .unwrap();
     let renew = |engine: &Arc<Engine>| runtime.block_on(engine.renew_triggers()).unwrap();
-    assert_eq!(renew(&engine), ["Sweeps", "last", "joins"]);
+    assert_eq!(
+        renew(&engine),
+        ["Sweeps", "last", "joins", "takes", "takes_next"]
+    );
     assert_eq!(renew(&engine), [""; 0], "once is enough");
     let mut session = engine.session();
     let sqlite = rusqlite::Connection::open(&file).unwrap();
@@ -45,6 +54,7 @@ fn an_imported_trigger_does_what_it_did_in_sqlite() {
     for sql in [
         "SELECT id || ' ' || ifnull(done, '-') FROM p",
         "SELECT what FROM log",
+        "SELECT 'job ' || id FROM job UNION ALL SELECT 'next ' || id FROM next",
     ] {
         let asked = runtime.block_on(session.execute(sql, Params::default(), true));
         let ours: Vec<String> = asked

@@ -58,8 +58,14 @@ CREATE TABLE t (k INT PRIMARY KEY, v);
 INSERT INTO t VALUES (1, 1), (2, 2);
 WITH r AS (SELECT 1 AS a) SELECT t.k FROM t JOIN t u ON (SELECT * FROM r);
 
+-- ## CompoundOrder
+SELECT 1 AS a UNION SELECT 2 ORDER BY (a) DESC LIMIT 1;
+
 -- ## CompoundLimits
 SELECT 1 UNION SELECT 2 LIMIT (SELECT 1);
+
+-- ## UncountedArms
+SELECT count(*) UNION ALL SELECT 2 LIMIT 1;
 
 -- ## CompoundCollations
 CREATE TABLE t (id INTEGER PRIMARY KEY, s COLLATE NOCASE);
@@ -124,6 +130,9 @@ SELECT CASE (1, 2) WHEN (1, 2) THEN 'y' END;
 
 -- ## CompoundValues
 SELECT (SELECT 1 UNION SELECT 2);
+
+-- ## LimitsBehindIn
+SELECT 2 IN (SELECT 1 UNION SELECT 2 LIMIT 1);
 
 -- ## TriggerRows
 CREATE TABLE t (k INT PRIMARY KEY, v);

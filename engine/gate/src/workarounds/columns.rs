@@ -312,7 +312,7 @@ pub(super) fn renamed(columns: Columns, names: &[IndexedColumn]) -> Columns {
     Some(renamed.collect())
 }
 
-fn result_name(expr: &Expr, alias: Option<&As>) -> String {
+pub(super) fn result_name(expr: &Expr, alias: Option<&As>) -> String {
     match (alias, expr) {
         (Some(As::As(name) | As::Elided(name)), _) => name.as_str().to_owned(),
         (_, Expr::Id(name) | Expr::Qualified(_, name) | Expr::DoublyQualified(_, _, name)) => {

@@ -13,13 +13,18 @@ pub(super) fn is_suspect(select: &Select) -> bool {
     !select.body.compounds.is_empty() && walk::has_select(&select.limit)
 }
 
+/// True for the compound that defines a recursive WITH table.
+pub(super) fn is_recursive(select: &Select, scope: &mut Scope<'_>) -> bool {
+    let is_itself = |node: Node<'_>| matches!(node, Node::Source(SelectTable::Table(name, ..)) if scope.target(&name.name, None).is_recursive);
+    walk::any_node(select, Reach::Own, is_itself)
+}
+
 /// Rewrites a SELECT, before its parts.
 pub(super) fn fix(select: &mut Select, scope: &mut Scope<'_>) -> Result<bool> {
-    let is_recursive = |node: Node<'_>| matches!(node, Node::Source(SelectTable::Table(name, ..)) if scope.target(&name.name, None).is_recursive);
     if !is_suspect(select) {
         return Ok(false);
     }
-    if walk::any_node(select, Reach::Own, is_recursive) {
+    if is_recursive(select, scope) {
         let message = "the LIMIT of a recursive WITH table cannot have a subquery; put it on the SELECT that reads the table";
         return Err(sql_error(message.into()));
     }

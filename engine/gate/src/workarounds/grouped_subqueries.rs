@@ -11,6 +11,9 @@
 //! WHERE (SELECT n FROM s WHERE s.g = "~g0"."~v0") > 0
 //! ```
 //!
+//! A SELECT also has one group when its only aggregate stands in a subquery, as in
+//! `SELECT (SELECT max(t.n) + count(*) FROM s) FROM t`.
+//!
 //! A name without a table stays as it is and is passed on under that name, so that a subquery's own columns and
 //! aliases hide it as before. Both SELECTs then pass the other rewrites like any that a client wrote.
 
@@ -19,13 +22,13 @@ use std::collections::BTreeSet;
 use turso_parser::ast::*;
 
 use super::aggregates::calls_aggregate;
-use super::forms::bare;
+use super::forms::{bare, is_column};
 use super::latest::{alias_of, is_window, keep_name, name_stars, outside_from};
 use super::scope::{self, InScope, Scope};
 use super::select_of;
 use crate::error::Result;
 use crate::names;
-use crate::walk::{self, Visitor};
+use crate::walk::{self, Reach, Visitor};
 
 /// Rewrites a SELECT before its parts are looked at.
 pub(super) fn fix(
@@ -39,12 +42,16 @@ pub(super) fn fix(
         return Ok(false);
     };
     let has_groups = group_by.as_ref().is_some_and(|by| !by.exprs.is_empty());
-    if !contents.subquery || !(has_groups || contents.aggregate) {
+    let is_grouped = has_groups || contents.aggregate;
+    if !contents.subquery || !(is_grouped || contents.inner_aggregate) {
         return Ok(false);
     }
     let sources = from.as_ref().map(|from| scope.sources_of(from));
     scope.push(sources.unwrap_or_default());
-    let split = split(core.clone(), order_by.to_vec(), contents.window, scope);
+    let split = match is_grouped || owns_inner_aggregate(core, scope)? {
+        true => split(core.clone(), order_by.to_vec(), contents.window, scope),
+        false => Ok(None),
+    };
     scope.pop();
     let Some((outer, sorted)) = split? else {
         return Ok(false);
@@ -52,6 +59,60 @@ pub(super) fn fix(
     *core = outer;
     order_by.clone_from_slice(&sorted);
     Ok(true)
+}
+
+/// The aggregates among the results that read a column, which may be one of an outer SELECT.
+pub(super) fn aggregates_of_columns(core: &OneSelect) -> Vec<&Expr> {
+    let mut found = Vec::new();
+    if let OneSelect::Select { columns, .. } = core {
+        walk::each(columns, Reach::Own, |expr| {
+            if calls_aggregate(expr) && walk::any(expr, Reach::Subqueries, is_column) {
+                found.push(expr);
+            }
+        });
+    }
+    found
+}
+
+/// True when a subquery among the results returns an aggregate of the innermost FROM clause.
+fn owns_inner_aggregate(core: &OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
+    let mut owner = Owner {
+        lifting: Lifting::new(scope),
+        owns: false,
+    };
+    if let OneSelect::Select { columns, .. } = core {
+        walk::columns(&mut columns.clone(), &mut owner)?;
+    }
+    Ok(owner.owns)
+}
+
+/// Searches only the results of subqueries, where no name can mean an alias.
+struct Owner<'a, 'f> {
+    lifting: Lifting<'a, 'f>,
+    owns: bool,
+}
+
+impl Visitor for Owner<'_, '_> {
+    fn select(&mut self, select: &mut Select) -> Result<()> {
+        scope::select(select, self)
+    }
+
+    fn with_tables(&mut self) -> Option<&mut dyn walk::WithTables> {
+        Some(self.lifting.scope)
+    }
+}
+
+impl<'f> InScope<'f> for Owner<'_, 'f> {
+    fn scope(&mut self) -> &mut Scope<'f> {
+        self.lifting.scope
+    }
+
+    fn finish(&mut self, core: &mut OneSelect, _: &mut [SortedColumn]) -> Result<()> {
+        for aggregate in aggregates_of_columns(core) {
+            self.owns |= self.lifting.owns(aggregate)?;
+        }
+        Ok(())
+    }
 }
 
 /// The SELECT as two, and its ORDER BY. `None` where the engine answers it rightly.
@@ -132,6 +193,8 @@ fn named(expr: Expr, name: Name) -> ResultColumn {
 struct Contents {
     subquery: bool,
     aggregate: bool,
+    /// A subquery calls an aggregate.
+    inner_aggregate: bool,
     window: bool,
 }
 
@@ -143,7 +206,8 @@ impl Visitor for Contents {
         Ok(())
     }
 
-    fn select(&mut self, _: &mut Select) -> Result<()> {
+    fn select(&mut self, select: &mut Select) -> Result<()> {
+        self.inner_aggregate |= walk::any(select, Reach::Subqueries, calls_aggregate);
         self.subquery = true;
         Ok(())
     }
@@ -277,7 +341,8 @@ impl<'a, 'f> Lifting<'a, 'f> {
     fn name(&mut self, expr: &mut Expr) {
         let frame = self.scope.column(expr).map(|found| found.frame);
         if let Some(read) = &mut self.frames_read {
-            read.extend(frame);
+            // A name that is not known may be a column of the subquery, such as one of a PRAGMA function.
+            read.insert(frame.unwrap_or(self.frame + 1));
             return;
         }
         let is_read_later = self.is_in_subquery() || self.is_before_in;

@@ -46,8 +46,12 @@ workarounds! {
     VolatileTables,
     /// A WITH table is not found in a subquery of ON. The subquery gets the WITH clause.
     LentTables,
+    /// A name in parentheses in the ORDER BY of a compound is rejected. It loses them.
+    CompoundOrder,
     /// A subquery in the LIMIT of a compound is rejected. The compound moves into a FROM clause.
     CompoundLimits,
+    /// The LIMIT of a UNION ALL does not count VALUES or an aggregate without GROUP BY. They become subqueries.
+    UncountedArms,
     /// A row id beside a window function makes a compound compare as BINARY. It gets the collation of a later SELECT.
     CompoundCollations,
     /// The row id of a table function is not found once the function is in a subquery. The subquery selects it.
@@ -76,6 +80,8 @@ workarounds! {
     RowValues,
     /// A compound as a value or behind EXISTS is rejected. It moves into a FROM clause.
     CompoundValues,
+    /// The LIMIT of a UNION or EXCEPT behind IN is ignored. The compound gets an ORDER BY, or its start becomes a subquery.
+    LimitsBehindIn,
     /// `||` of a text and a blob loses bytes. In `hex()` or a CAST to BLOB, it becomes a call of our function.
     JoinedBlobs,
 

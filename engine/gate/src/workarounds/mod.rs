@@ -27,6 +27,7 @@ mod columns;
 mod comparisons;
 mod compound_collations;
 mod compound_limits;
+mod compound_order;
 mod compound_values;
 pub(super) mod exact_indexes;
 pub(super) mod exact_like;
@@ -36,6 +37,7 @@ mod grouped_order;
 mod grouped_subqueries;
 mod guards;
 mod hidden_aliases;
+mod ignored_limits;
 pub(super) mod in_tables;
 mod indexed_expressions;
 pub(super) mod indexed_forms;
@@ -340,6 +342,7 @@ impl Visitor for Pass<'_> {
         self.changed |=
             RowValues.apply(|| row_values::fix(expr, &mut self.scope, &mut self.copied))?;
         self.changed |= CompoundValues.apply(|| compound_values::fix(expr, &mut self.scope))?;
+        self.changed |= LimitsBehindIn.apply(|| ignored_limits::fix_in(expr))?;
         if self.place == Place::Statement && self.mends_values {
             self.changed |= JoinedBlobs.apply(|| Ok(blobs::fix_join(expr, &self.scope)))?;
         }
@@ -413,7 +416,10 @@ impl Visitor for Pass<'_> {
         self.changed |= LentTables.apply(|| lent_tables::fix(select, &mut self.copied))?;
         self.changed |= VolatileTables
             .apply(|| volatile_tables::fix(Reader::Select(select), &mut self.scope))?;
+        self.changed |= CompoundOrder.apply(|| Ok(compound_order::fix(select)))?;
         self.changed |= CompoundLimits.apply(|| compound_limits::fix(select, &mut self.scope))?;
+        self.changed |=
+            UncountedArms.apply(|| ignored_limits::fix_arms(select, &mut self.scope))?;
         self.changed |=
             CompoundCollations.apply(|| Ok(compound_collations::fix(select, &mut self.scope)))?;
         self.changed |= TableFunctionRowIds.apply(|| table_functions::fix_hidden(select))?;

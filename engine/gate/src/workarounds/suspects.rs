@@ -9,8 +9,9 @@ use turso_parser::ast::*;
 use super::forms::{bare, converts_base, has_type, is_extreme, is_numeric_cast, keeps_right, pair};
 use super::latest::is_window;
 use super::{
-    compound_collations, compound_limits, compound_values, except_beside_in, grouped_order,
-    hidden_aliases, left_joins, no_hash_join, row_values, subqueries_beside_in, table_functions,
+    compound_collations, compound_limits, compound_order, compound_values, except_beside_in,
+    grouped_order, grouped_subqueries, hidden_aliases, ignored_limits, left_joins, no_hash_join,
+    row_values, subqueries_beside_in, table_functions,
 };
 use crate::schema_facts::SchemaFacts;
 use crate::walk::{self, Node, Reach};
@@ -90,6 +91,7 @@ impl Suspects {
         let ordered = select.order_by.iter().any(|term| !is_plain(&term.expr));
         self.seen |= ordered || has_having(&select.body) || compound_limits::is_suspect(select);
         self.seen = self.seen || compound_collations::is_suspect(select);
+        self.seen |= ignored_limits::is_suspect(select) || compound_order::is_suspect(select);
         let first = &select.body.select;
         self.seen = self.seen || grouped_order::is_suspect(first, &select.order_by);
         let is_inner = std::mem::replace(&mut self.has_select, true);
@@ -101,6 +103,7 @@ impl Suspects {
             self.seen = self.seen
                 || is_inner && subqueries_beside_in::gives_any_subquery(core)
                 || !hidden_aliases::named_in_on(core).is_empty()
+                || is_inner && !grouped_subqueries::aggregates_of_columns(core).is_empty()
                 || is_inner && names_alias;
         }
     }

@@ -4,6 +4,7 @@ mod fulltext;
 mod guards;
 mod key_order;
 mod like;
+mod nested;
 mod parameters;
 mod pragmas;
 mod queries;

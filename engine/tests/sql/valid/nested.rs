@@ -1,0 +1,78 @@
+//! Queries whose answer from the engine alone depends on where they stand.
+
+use super::{SHOP, Twins};
+
+const LIMITED: &str = "SELECT id FROM t WHERE id < 3 UNION SELECT id FROM t WHERE id > 2 LIMIT 1
+    SELECT id FROM t EXCEPT SELECT 1 LIMIT 1
+    SELECT id FROM t UNION SELECT n FROM one LIMIT -1 OFFSET 2
+    SELECT 3 UNION SELECT 2 UNION ALL SELECT 1 LIMIT 1
+    SELECT s FROM t UNION SELECT w FROM u LIMIT 1 OFFSET 1
+    WITH c AS (SELECT id FROM t) SELECT id FROM c EXCEPT SELECT 1 UNION ALL SELECT id FROM c LIMIT 1
+    SELECT count(*) FROM t UNION ALL SELECT id FROM t LIMIT 1
+    SELECT 1 UNION ALL SELECT count(*) FROM t LIMIT 2 OFFSET 2
+    VALUES (3), (1) UNION ALL SELECT 2 LIMIT 1 OFFSET 1";
+
+#[test]
+fn the_limit_of_a_compound_holds_in_queries_writes_views_and_triggers() {
+    let mut twins = Twins::with(SHOP);
+    for query in LIMITED.lines() {
+        twins.same(&format!(
+            "{query}
+            SELECT * FROM ({query})
+            SELECT id FROM t WHERE id NOT IN ({query})
+            CREATE VIEW chosen AS SELECT id FROM t WHERE id IN ({query})
+            SELECT * FROM chosen
+            CREATE TRIGGER sweeps AFTER INSERT ON log BEGIN DELETE FROM t WHERE id IN ({query}); END"
+        ));
+        for write in [
+            &format!("DELETE FROM t WHERE id IN ({query})"),
+            &format!("UPDATE t SET a = 9 WHERE id IN ({query})"),
+            &format!("INSERT INTO t (a) {query}"),
+            "DELETE FROM t WHERE id IN chosen",
+            "INSERT INTO log VALUES (1, 1)",
+        ] {
+            twins.same(&format!("BEGIN\n{write}\nSELECT * FROM t\nROLLBACK"));
+        }
+        twins.run("DROP TRIGGER sweeps; DROP VIEW chosen");
+    }
+}
+
+#[test]
+fn a_limited_compound_keeps_its_names_types_and_outer_columns() {
+    Twins::with(SHOP).same(
+        "SELECT 0, 0, count(*) FROM t UNION ALL SELECT 1, 2, 3 LIMIT 1
+        SELECT (a), t.s, max(id), a COLLATE NOCASE FROM t UNION ALL SELECT 1, 2, 3, 4 LIMIT 1
+        SELECT '2' IN (SELECT 'x' UNION SELECT n FROM one LIMIT 1), 'a' IN (SELECT 'z' UNION SELECT s FROM t LIMIT 2)
+        SELECT (1, 1) IN (SELECT 1, 2 UNION SELECT 1, 1 LIMIT 1), (1, 2) IN (SELECT 1, 2 UNION SELECT 1, 1 LIMIT 1)
+        SELECT id FROM t WHERE 2 IN (SELECT t.id UNION SELECT 2 LIMIT 1)
+        SELECT id FROM t WHERE 2 IN (SELECT t.id UNION SELECT 3 UNION ALL SELECT 2 LIMIT 2)
+        SELECT id FROM t WHERE 2 IN (VALUES (t.id) UNION ALL SELECT 2 LIMIT 1)
+        SELECT (SELECT max(n) FROM one WHERE n > id UNION ALL SELECT 0 LIMIT 1) FROM t
+        WITH RECURSIVE c(n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM c LIMIT 3) SELECT n FROM c
+        WITH RECURSIVE c(n) AS (SELECT count(*) FROM t UNION ALL SELECT n + 1 FROM c LIMIT 3) SELECT n FROM c
+        CREATE TRIGGER copies AFTER INSERT ON one BEGIN INSERT INTO log VALUES (new.n, 1) UNION ALL SELECT (k), count(*) FROM u UNION ALL SELECT 2, 2 LIMIT 1; END
+        INSERT INTO one VALUES (5)
+        SELECT * FROM log",
+    );
+}
+
+#[test]
+fn an_aggregate_in_a_subquery_belongs_to_the_query_whose_columns_it_reads() {
+    Twins::with(SHOP).same(
+        "SELECT (SELECT max(u.v) + count(*) FROM one) FROM u
+        SELECT (SELECT sum(v) + sum(n) FROM one) FROM u WHERE k > 9
+        SELECT (SELECT (SELECT sum(v)) FROM one) FROM u
+        SELECT (SELECT sum((SELECT v)) FROM one) FROM u
+        SELECT (SELECT count(*) FILTER (WHERE v > 5) FROM one) FROM u
+        SELECT 18 IN (SELECT sum(v) UNION SELECT 1) FROM u
+        SELECT k, (SELECT max(v)) FROM u
+        SELECT (SELECT sum(v * n) + count(*) FROM one) FROM u
+        SELECT (SELECT sum(u.v * p.cid) FROM pragma_table_info('t') p) FROM u
+        SELECT (SELECT n AS v FROM one GROUP BY n HAVING max(v) > 2) FROM u
+        CREATE VIEW summed AS SELECT (SELECT sum(v) + count(*) FROM one) AS total FROM u
+        SELECT id, total FROM summed, t WHERE total > 10
+        CREATE TRIGGER sums AFTER INSERT ON t BEGIN INSERT INTO log SELECT (SELECT sum(v) + count(*) FROM one), (SELECT sum(new.a) FROM one) FROM u; END
+        INSERT INTO t (a) VALUES (4)
+        SELECT * FROM log",
+    );
+}
