@@ -42,7 +42,7 @@ pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
     Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
-use tidegate_mysql_schema::{ddl, limits, parsing, titles, upkeep};
+use tidegate_mysql_schema::{ddl, limits, parsing, upkeep};
 pub use tidegate_mysql_schema::{introducer, quoting};
 pub use translate::{create_steps, drop_steps};
 #[doc(hidden)]
@@ -143,7 +143,7 @@ fn plan_tokens(
         )?;
         return query_plan::explained_as(plan, format);
     }
-    if let Some(plan) = stored_programs::plan(input.shape, &tokens, context) {
+    if let Some(plan) = stored_programs::plan(input, &tokens, context) {
         return plan;
     }
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
@@ -174,14 +174,16 @@ fn plan_tokens(
         }
         Some(Err(refusal)) => return Err(refusal),
     }
-    let titles = titles::of(input.shape, &tokens);
     outline.read_rows(&tokens);
     if let Some(others) = others {
         others.replace_calls(&mut tokens);
     }
     let statement = parse(tokens, context.modes)?;
     outline.read_statement(&statement, context.modes);
-    translate::translate(input, &statement, context, titles)
+    let plan = translate::translate(input, &statement, context)?;
+    let titles = input.lookups.and_then(|it| it.titles.get());
+    outline.titles = titles.cloned().unwrap_or_default();
+    Ok(plan)
 }
 
 // Released name.

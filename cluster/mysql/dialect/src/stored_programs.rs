@@ -2,6 +2,7 @@
 
 use sqlparser::tokenizer::TokenWithSpan;
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::Input;
 use tidegate_mysql_schema::reader::Reader;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 
@@ -16,7 +17,7 @@ const OPTION_TOKENS_MAX: usize = 20;
 
 /// `None` for another statement.
 pub(super) fn plan(
-    shape: &str,
+    input: Input<'_>,
     tokens: &[TokenWithSpan],
     context: &Context<'_>,
 ) -> Option<Result<Plan, MysqlError>> {
@@ -35,7 +36,7 @@ pub(super) fn plan(
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,
         (_, "VIEW") => {
-            translate::define_view(shape, &tokens[at..], (verb == "ALTER", replaces), context)
+            translate::define_view(input, &tokens[at..], (verb == "ALTER", replaces), context)
         }
         // A trigger in SQLite's language may have this name.
         ("DROP", "TRIGGER") if context.definitions.has_triggers() => {

@@ -11,6 +11,7 @@ use tidegate_mysql_query::found_rows::{counts_all, offset_of};
 use tidegate_mysql_schema::ddl::Ddl;
 use tidegate_mysql_schema::parsing;
 use tidegate_mysql_schema::time_contents::Asked;
+use tidegate_mysql_schema::titles::Title;
 
 use crate::{Modes, MysqlError, Parameter, Plan};
 
@@ -46,6 +47,8 @@ pub struct Outline {
     pub copied: Option<String>,
     /// It is CREATE TEMPORARY TABLE, which commits nothing.
     pub is_temporary: bool,
+    /// The columns of its result that are named by their text.
+    pub titles: Vec<(usize, Title)>,
 }
 
 /// What a statement does.

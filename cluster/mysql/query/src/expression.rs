@@ -441,7 +441,7 @@ impl Translator<'_> {
 
     /// The value of a constant, where one is needed: LIMIT, the digits of ROUND.
     pub(super) fn constant_number(expr: &Expr) -> Option<i64> {
-        tidegate_mysql_schema::definition::constant_of(expr)?
+        tidegate_mysql_schema::definition::constant_of(super::naming::operand(expr))?
             .parse()
             .ok()
     }

@@ -6,8 +6,9 @@ use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, unknown_table};
 use tidegate_sql::names;
 
-use super::scope::{Scope, Source, WithTable};
-use super::sql::{Joined, Sql, compose};
+use super::naming::{column_list, engine_names};
+use super::scope::{Field, Naming, Scope, Source, WithTable};
+use super::sql::{Sql, compose};
 use super::{Scoped, Translator, Within};
 
 impl Translator<'_> {
@@ -40,31 +41,26 @@ impl Translator<'_> {
                 sample: None,
             } => {
                 let (sql, outputs) = self.narrowed(&alias.name.value, |this| {
-                    let (sql, mut outputs) = this.outside(|this| this.table_query(subquery))?;
+                    let (sql, mut outputs) =
+                        this.outside(|this| this.table_query(subquery, Naming::Subquery))?;
                     for ((name, _), column) in outputs.iter_mut().zip(&alias.columns) {
                         name.clone_from(&column.name.value);
                     }
                     Ok((sql, outputs))
                 })?;
                 let fields = Vec::from_iter(outputs.into_iter().map(super::select::field));
-                let sql = if alias.columns.is_empty() {
-                    sql
-                } else {
-                    let names: Vec<Sql> = fields
-                        .iter()
-                        .map(|f| names::quote(&f.name).into())
-                        .collect();
-                    compose(
+                let columns = engine_names(fields.iter().map(|field| &field.name));
+                let is_named =
+                    alias.columns.is_empty() && fields.iter().map(|field| &field.name).eq(&columns);
+                let sql = match is_named {
+                    true => sql,
+                    false => compose(
                         "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",
-                        &[&names.joined(", "), &sql],
-                    )
+                        &[&column_list(&columns), &sql],
+                    ),
                 };
                 let name = &alias.name.value;
-                self.see(Source {
-                    alias: name.clone(),
-                    table: String::new(),
-                    fields,
-                })?;
+                self.see_subquery(name, fields)?;
                 Ok(compose("({sql}) AS {}", &[&sql, &names::quote(name)]))
             }
             TableFactor::Derived { lateral: true, .. } => Err(MysqlError::unsupported(
@@ -118,11 +114,7 @@ impl Translator<'_> {
             if is_open {
                 self.scope().recursion.clone_from(&fields);
             }
-            self.see(Source {
-                alias: alias.into(),
-                table: String::new(),
-                fields,
-            })?;
+            self.see_subquery(alias, fields)?;
             return Ok(compose("{} AS {}", &[&sql, &names::quote(alias)]));
         }
         if own.eq_ignore_ascii_case("dual") && name.0.len() == 1 {
@@ -159,6 +151,19 @@ impl Translator<'_> {
         }
         self.see(source)?;
         Ok(sql)
+    }
+
+    /// Adds a source whose columns have their [`engine_names`].
+    fn see_subquery(&mut self, alias: &str, mut fields: Vec<Field>) -> Result<(), MysqlError> {
+        let columns = engine_names(fields.iter().map(|field| &field.name));
+        for (field, column) in fields.iter_mut().zip(columns) {
+            field.value = (field.name != column).then(|| Sql::column(alias, &column));
+        }
+        self.see(Source {
+            alias: alias.into(),
+            table: String::new(),
+            fields,
+        })
     }
 
     pub(super) fn see(&mut self, source: Source) -> Result<(), MysqlError> {

@@ -46,7 +46,7 @@ impl Translator<'_> {
         let (terms, is_rollup) = group_terms(&select.group_by)?;
         self.scope().takes_aggregates = true;
         self.scope().needs_groups = is_rollup;
-        let mut outputs = self.projection(&select.projection)?;
+        let mut outputs = self.projection(select)?;
         let reads = self.reads_of_groups();
         if terms.is_empty()
             && order_by.is_none()
@@ -69,7 +69,7 @@ impl Translator<'_> {
         let merges_rows = may_merge_rows(select, &terms, &outputs);
         if !is_rollup && self.follows_plan(select, &outputs, having.as_ref(), [&terms, &order]) {
             self.see_aliases(&[]);
-            outputs = self.projection(&select.projection)?;
+            outputs = self.projection(select)?;
             self.see_aliases(&outputs);
             (having, order) = self.having_and_order(select, order_by, &terms, &outputs)?;
         }
@@ -200,7 +200,7 @@ impl Translator<'_> {
         }
         self.see_aliases(&[]);
         self.scope().groups = Some(groups);
-        let mut outputs = self.projection(&select.projection)?;
+        let mut outputs = self.projection(select)?;
         let groups = self.scope().groups.get_or_insert_default();
         for (at, (key, _)) in rollup.iter().enumerate() {
             if key.origin.is_some() {

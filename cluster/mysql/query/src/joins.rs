@@ -247,8 +247,9 @@ impl Translator<'_> {
         if !is_always || !alias.columns.is_empty() {
             return Ok(None);
         }
-        let (sql, outputs) =
-            self.in_clause(Within::FieldList, |this| this.query(subquery, true))?;
+        let (sql, outputs) = self.naming(super::scope::Naming::Subquery, |this| {
+            this.in_clause(Within::FieldList, |this| this.query(subquery, true))
+        })?;
         let is_aggregated = outputs.iter().any(|(_, value)| value.aggregate);
         let (sql, fields) = (
             as_operand(subquery, sql),

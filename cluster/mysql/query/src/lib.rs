@@ -44,6 +44,7 @@ mod members;
 mod mixed_collations;
 pub mod moments;
 mod named_locks;
+pub mod naming;
 mod number_calls;
 mod open_scales;
 mod operators;

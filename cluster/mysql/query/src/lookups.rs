@@ -3,7 +3,7 @@
 //! The rows of `information_schema` are made while a statement is planned. Where a condition admits only some values of
 //! `TABLE_NAME`, the rows of other tables are left out. The condition itself stays.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use sqlparser::ast::{
     BinaryOperator as Op, Expr, InTarget, JoinConstraint, JoinOperator, ObjectName, Select,
@@ -12,6 +12,8 @@ use sqlparser::ast::{
 use tidegate_mysql_schema::catalogue::schema::is_by_table;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::time_contents::Questions;
+use tidegate_mysql_schema::titles::Title;
+use tidegate_mysql_schema::wording::Wording;
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
@@ -34,6 +36,10 @@ pub struct Lookups {
     pub measures: Measures,
     /// The parameters on whose contents its plan depends.
     pub time_contents: Questions,
+    /// How the client wrote its select lists.
+    pub wording: Option<Arc<Wording>>,
+    /// The columns of its result that are named by their text.
+    pub titles: OnceLock<Vec<(usize, Title)>>,
 }
 
 impl Lookups {
@@ -49,6 +55,15 @@ impl Lookups {
             names: given.iter().take(NAMES_MAX).map(name).collect(),
             ..Self::default()
         }
+    }
+
+    /// Returns the name of a select item as the client wrote it.
+    pub(super) fn name_of(&self, title: &Title, shape: &str) -> String {
+        let name = title.name(shape, self.wording.as_deref());
+        if name.contains('?') || name != title.name(shape, None) {
+            self.has_read_names.get_or_init(|| ());
+        }
+        name
     }
 
     /// False if the plan serves only these values.

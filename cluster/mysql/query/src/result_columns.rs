@@ -2,7 +2,6 @@
 
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue};
-use tidegate_mysql_schema::titles;
 use tidegate_mysql_schema::types::{flags, wire};
 
 use super::Translator;
@@ -11,14 +10,7 @@ use super::typed::{Origin, Output, Shape, Typed};
 
 impl Translator<'_> {
     /// A column of a table keeps its type and default. Any other value gets the widest type of its kind.
-    pub fn columns_of_result(
-        &self,
-        mut outputs: Vec<Output>,
-        titles: Vec<String>,
-    ) -> Vec<ColumnDefinition> {
-        for (at, title) in titles::placed(titles, outputs.len()) {
-            outputs[at].0 = title;
-        }
+    pub fn columns_of_result(&self, outputs: &[Output]) -> Vec<ColumnDefinition> {
         let column = |(name, typed): &Output| {
             let made = self
                 .copy_of_column(name, typed)

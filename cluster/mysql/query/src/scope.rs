@@ -59,6 +59,8 @@ pub struct Scope {
     pub joined_from: usize,
     /// Of the select list, as far as it has been read.
     pub aliases: Vec<(String, Typed)>,
+    /// Who sees the names of its columns.
+    pub naming: Naming,
     /// Aliases may be used where this stands: HAVING, GROUP BY, ORDER BY.
     pub uses_aliases: bool,
     /// They come before columns of that name: in HAVING, and as a whole term of ORDER BY.
@@ -105,6 +107,20 @@ pub struct Scope {
     pub pushed: Option<std::sync::Arc<Pushed>>,
     /// In ON DUPLICATE KEY UPDATE.
     pub new_row: Option<NewRow>,
+}
+
+/// Who sees the names of a query's columns.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Naming {
+    /// Only its own clauses see them.
+    #[default]
+    Unseen,
+    /// The client receives them.
+    Result,
+    /// Another query reads the columns by name.
+    Subquery,
+    /// A table or a view stores them.
+    Stored,
 }
 
 /// How MySQL makes groups.

@@ -1,13 +1,12 @@
 //! SELECT.
 
 use sqlparser::ast::{
-    Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
-    SelectItemQualifiedWildcardKind, SetExpr,
+    Distinct, LimitClause, OrderBy, Query, Select, SelectItem, SelectItemQualifiedWildcardKind,
+    SetExpr,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
-use tidegate_mysql_schema::titles;
 use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
 use tidegate_mysql_values::moments::may_lack_fraction;
 use tidegate_sql::names;
@@ -19,7 +18,7 @@ use super::finding::has_group_by;
 use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
 use super::order::Sorted;
-use super::scope::{Field, Scope, id_of};
+use super::scope::{Field, Naming, Scope, id_of};
 use super::sets::{column_at, named_again};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Origin, Output, Typed, not_as_wide};
@@ -52,8 +51,8 @@ impl Reader {
 }
 
 impl Translator<'_> {
-    /// A SELECT; `titles` are the texts of its select list.
-    pub fn plan_query(&mut self, query: &Query, titles: Vec<String>) -> Result<Plan, MysqlError> {
+    /// Plans a query whose rows the client receives.
+    pub fn plan_query(&mut self, query: &Query) -> Result<Plan, MysqlError> {
         let arranged = self.with_variables(query)?;
         let query = arranged.as_ref().unwrap_or(query);
         let counts = counts_all(query);
@@ -74,12 +73,9 @@ impl Translator<'_> {
             is_stored: false,
             takes_digits: is_plain_select(query) && self.has_all_functions(),
         };
-        let (sql, mut outputs) = self.query_for(query, reader)?;
+        let (sql, outputs) = self.naming(Naming::Result, |this| this.query_for(query, reader))?;
         steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
         let sql = self.between_variables(sql, outputs.len())?;
-        for (at, title) in titles::placed(titles, outputs.len()) {
-            outputs[at].0 = title;
-        }
         let columns = outputs
             .iter()
             .map(|(name, typed)| column(name, typed))
@@ -104,12 +100,18 @@ impl Translator<'_> {
     }
 
     /// One in FROM, whose columns are read as [`field`]s.
-    pub(super) fn table_query(&mut self, query: &Query) -> Result<(Sql, Vec<Output>), MysqlError> {
+    pub(super) fn table_query(
+        &mut self,
+        query: &Query,
+        naming: Naming,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
         let reader = Reader {
             is_from: true,
             ..Reader::QUERY
         };
-        self.in_clause(Within::FieldList, |this| this.query_for(query, reader))
+        self.naming(naming, |this| {
+            this.in_clause(Within::FieldList, |this| this.query_for(query, reader))
+        })
     }
 
     /// One that gives a single column, as values need it.
@@ -217,10 +219,13 @@ impl Translator<'_> {
                 looked_up: this.looked_up(select),
                 has_group_by: has_group_by(select),
                 pushed: this.statement.pushed.clone(),
+                naming: this.query.naming,
                 sizes,
                 ..Scope::default()
             });
-            let done = this.pushing(None, |this| this.select_in_scope(select, tail, reader));
+            let done = this.naming(Naming::Unseen, |this| {
+                this.pushing(None, |this| this.select_in_scope(select, tail, reader))
+            });
             this.scopes.pop();
             done
         };
@@ -448,14 +453,15 @@ impl Translator<'_> {
         self.scopes.last_mut().expect("called inside of a SELECT")
     }
 
-    pub(super) fn projection(&mut self, items: &[SelectItem]) -> Result<Vec<Output>, MysqlError> {
-        let mut outputs = Vec::with_capacity(items.len());
-        for item in items {
+    pub(super) fn projection(&mut self, select: &Select) -> Result<Vec<Output>, MysqlError> {
+        let (mut outputs, mut titles) = (Vec::with_capacity(select.projection.len()), Vec::new());
+        for (at, item) in select.projection.iter().enumerate() {
             match item {
                 SelectItem::UnnamedExpr(expr) => {
-                    let title = title_of(expr);
-                    self.spend(STRUCTURE + title.len())?;
-                    outputs.push((title, self.expression(expr)?));
+                    let (name, title) = self.name_of_item(select, at, expr);
+                    self.spend(STRUCTURE + name.len())?;
+                    titles.extend(title.map(|title| (outputs.len(), title)));
+                    outputs.push((name, self.expression(expr)?));
                 }
                 SelectItem::ExprWithAlias { expr, alias } => {
                     let output = (alias.value.clone(), self.expression(expr)?);
@@ -474,6 +480,7 @@ impl Translator<'_> {
                 _ => return Err(MysqlError::unsupported("this in a select list")),
             }
         }
+        self.settle_names(&mut outputs, titles);
         Ok(outputs)
     }
 
@@ -542,31 +549,6 @@ fn check_plain(select: &Select) -> Result<(), MysqlError> {
         Ok(())
     } else {
         Err(MysqlError::unsupported("this form of SELECT"))
-    }
-}
-
-/// The name that MySQL gives an unnamed column, as far as the tree tells it.
-fn title_of(expr: &Expr) -> String {
-    match expr {
-        Expr::Identifier(name) => name.value.clone(),
-        Expr::CompoundIdentifier(parts) => parts
-            .last()
-            .map(|name| name.value.clone())
-            .unwrap_or_default(),
-        other => {
-            // Without the numbers that we gave the parameters.
-            let mut title = String::new();
-            for (at, part) in other.to_string().split('?').enumerate() {
-                title.push_str(if at > 0 { "?" } else { "" });
-                let digits = if at > 0 {
-                    part.bytes().take_while(u8::is_ascii_digit).count()
-                } else {
-                    0
-                };
-                title.push_str(&part[digits..]);
-            }
-            title
-        }
     }
 }
 

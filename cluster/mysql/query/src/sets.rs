@@ -12,7 +12,7 @@ use super::budget::EXPRESSION;
 use super::convert::Purpose;
 use super::distinct;
 use super::order::order_terms;
-use super::scope::Scope;
+use super::scope::{Naming, Scope};
 use super::select::Reader;
 use super::site::QuerySite;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -66,7 +66,7 @@ impl Translator<'_> {
             _ => return Err(MysqlError::unsupported("this form of SELECT")),
         };
         for (at, &(word, other)) in others.iter().enumerate() {
-            let (mut right, values) = self.set(other)?;
+            let (mut right, values) = self.naming(Naming::Unseen, |this| this.set(other))?;
             if matches!(other, SetExpr::SetOperation { .. }) {
                 // INTERSECT binds more tightly than UNION, which it does not in SQLite.
                 right = compose("SELECT * FROM ({right})", &[&right]);

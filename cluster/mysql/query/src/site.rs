@@ -9,7 +9,7 @@ use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
 use super::moments::TimeChecks;
-use super::scope::Scope;
+use super::scope::{Naming, Scope};
 
 /// A part of a statement. It prints as MySQL's errors name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,6 +82,10 @@ pub(super) struct QuerySite<'a> {
     pub shape: &'a str,
     /// The innermost view around it.
     pub view: Option<&'a View>,
+    /// Who sees the names of its columns.
+    pub naming: Naming,
+    /// Its items are named by printing their trees, as releases up to 0.3.0 did in subqueries.
+    pub prints_names: bool,
     /// Views around it.
     pub views: usize,
     /// Inside of a recursive WITH table, whose UNION the engine has to see as it is.

@@ -1,10 +1,12 @@
 //! The translator, and what it knows for the length of a statement.
 
 use std::cell::Cell;
+use std::collections::HashMap;
 
 use sqlparser::ast::ObjectName;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
+use tidegate_mysql_schema::titles::Titles;
 use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Step, unknown_database, unknown_table,
 };
@@ -41,6 +43,8 @@ pub struct StatementState<'a> {
     pub contents: &'a [Content],
     /// See [`Input::lookups`].
     pub(super) lookups: Option<&'a Lookups>,
+    /// The select lists of its text and of its views, by the address of each text that was needed.
+    pub(super) titles: HashMap<usize, Titles>,
     /// What the text binds, in order.
     pub parameters: Vec<Parameter>,
     /// The variables that it assigns with `:=`.
@@ -102,6 +106,7 @@ impl<'a> Translator<'a> {
                 },
                 contents: input.contents,
                 lookups: input.lookups,
+                titles: HashMap::new(),
                 parameters: Vec::new(),
                 variables: None,
                 is_for_variables: context

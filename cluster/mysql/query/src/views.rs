@@ -6,11 +6,13 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definitions::{Definitions, View};
 use tidegate_mysql_schema::limits;
+use tidegate_mysql_schema::parsing;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError};
-use tidegate_mysql_schema::{parsing, titles};
 use tidegate_sql::names;
 
 use super::budget::too_complex;
+use super::naming::can_stand_for;
+use super::scope::Naming;
 use super::sets::{column_at, numbered};
 use super::site::QuerySite;
 use super::sql::{Joined, Sql, compose};
@@ -41,7 +43,7 @@ pub(super) fn current(view: &View, context: &Context<'_>) -> Option<View> {
     let (_, outputs) = translator.expand(view).ok()?;
     let mut current = view.clone();
     current.table.columns.clear();
-    let columns = translator.columns_of_result(outputs, Vec::new());
+    let columns = translator.columns_of_result(&outputs);
     current.table.add_selected(columns).ok()?;
     Some(current)
 }
@@ -68,10 +70,13 @@ impl<'a> Translator<'a> {
         if !has_star && outputs.len() != view.table.columns.len() {
             return Err(invalid());
         }
+        let mut pairs = view.table.columns.iter().zip(&outputs);
+        let is_unchanged = outputs.len() == view.table.columns.len()
+            && pairs.all(|(column, (name, _))| can_stand_for(&column.name, name));
         let (mut items, mut own) = (Vec::new(), Vec::new());
         for (at, column) in view.table.columns.iter().enumerate() {
             // `*` means the columns that there were when the view was made.
-            let at = match has_star {
+            let at = match has_star && !is_unchanged {
                 true => outputs
                     .iter()
                     .position(|(name, _)| names::same(name, &column.name))
@@ -110,26 +115,40 @@ impl<'a> Translator<'a> {
         let depth = limits::depth(&tokens)?;
         let site = QuerySite {
             shape: text,
+            prints_names: false,
             views: self.query.views + 1,
             ..self.query
         };
         let translate = |this: &mut Self| {
             limits::with_new_stack(depth, || {
-                let titles = titles::of(text, &tokens);
                 let Statement::Query(query) = parsing::parse(tokens, Modes::DEFAULT)? else {
                     return Err(MysqlError::of(
                         errors::PARSE_ERROR,
                         "You have an error in your SQL syntax: a view needs a SELECT",
                     ));
                 };
-                let (sql, mut outputs) = this.table_query(&query)?;
-                for (at, title) in titles::placed(titles, outputs.len()) {
-                    outputs[at].0 = title;
-                }
+                let (sql, outputs) = this.stored_query(&query)?;
                 Ok((sql, outputs, has_star(&query)))
             })
         };
         self.seeing_only(Vec::new(), |this| this.in_query(site, translate))
+    }
+
+    /// A view that an earlier release stored or dumped can depend on the names which that release gave in subqueries.
+    fn stored_query(&mut self, query: &Query) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let seen = self.with.len();
+        match self.table_query(query, Naming::Stored) {
+            Err(error) if matches!(error.code(), errors::BAD_FIELD | errors::NON_UNIQ) => {
+                self.with.truncate(seen);
+                let site = QuerySite {
+                    prints_names: true,
+                    ..self.query
+                };
+                self.in_query(site, |this| this.table_query(query, Naming::Stored))
+                    .or(Err(error))
+            }
+            done => done,
+        }
     }
 }
 

@@ -8,7 +8,8 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::distinct::{distinct_rows, has_weights};
-use super::scope::WithTable;
+use super::naming::{column_list, engine_names};
+use super::scope::{Naming, WithTable};
 use super::select::field;
 use super::sets::without_parentheses;
 use super::site::QuerySite;
@@ -20,6 +21,7 @@ impl Translator<'_> {
     pub(super) fn with_tables(&mut self, with: &With) -> Result<Sql, MysqlError> {
         let site = QuerySite {
             is_recursive: self.query.is_recursive || with.recursive,
+            naming: Naming::Subquery,
             ..self.query
         };
         let parts: Vec<Sql> = self.in_query(site, |this| {
@@ -55,20 +57,17 @@ impl Translator<'_> {
             }
             self.see_with_table(table, outputs, name.clone(), true);
         }
-        let (sql, outputs) = self.table_query(&table.query)?;
+        let (sql, outputs) = self.table_query(&table.query, Naming::Subquery)?;
         let outputs = named(table, outputs);
-        let list = Vec::from_iter(
-            outputs
-                .iter()
-                .map(|(name, _)| Sql::from(names::quote(name))),
-        );
+        let list = engine_names(outputs.iter().map(|(name, _)| name));
+        let values = outputs.iter().map(|(_, value)| value.clone());
         // The engine's UNION has merged only texts that differ in the case of ASCII letters.
         let rows = match is_set && outputs.iter().any(|(_, value)| has_weights(value)) {
             true => compose(
                 "({})",
                 &[&distinct_rows(
                     &compose("SELECT * FROM {}", &[&name]),
-                    &outputs,
+                    &Vec::from_iter(list.iter().cloned().zip(values)),
                 )],
             ),
             false => name.clone(),
@@ -76,7 +75,7 @@ impl Translator<'_> {
         self.see_with_table(table, outputs, rows, false);
         Ok(compose(
             "{}({}) AS ({})",
-            &[&name, &list.joined(", "), &sql],
+            &[&name, &column_list(&list), &sql],
         ))
     }
 

@@ -5,7 +5,7 @@
 //! | [`types`] | plans, result columns, SQL modes and errors |
 //! | [`definition`], [`definitions`], [`keys`] | a table as MySQL declared it; all tables of a database |
 //! | [`column_type`], [`column_limits`] | column types, and the values that each accepts |
-//! | [`titles`] | the name of an expression in a result |
+//! | [`titles`], [`wording`] | the text of a select item, in the shape and as the client wrote it |
 //! | [`reader`], [`ddl`] | the reader of tokens; statements that define tables |
 //! | [`table_change`], [`upgrade`] | what ALTER TABLE does to a definition; which stored forms it gets |
 //! | [`upkeep`] | CHECK TABLE, OPTIMIZE TABLE and their like |
@@ -49,6 +49,7 @@ pub mod titles;
 pub mod types;
 pub mod upgrade;
 pub mod upkeep;
+pub mod wording;
 
 #[doc(hidden)]
 pub use tidegate_sql::written::Write;

@@ -1,156 +1,147 @@
-//! Names of unnamed columns.
+//! The text of the items of select lists.
 //!
-//! MySQL calls `SELECT COUNT( 1 )` just that, and PHP finds a column by its name. The parser's tree has no
-//! such text, so it is cut out of the statement between the commas of the select list.
+//! MySQL calls the column of `SELECT COUNT( 1 )` just that, and programs find a column by its name. The parser's tree
+//! has no such text, so it is cut out of the statement between the commas of each select list.
 
-use sqlparser::keywords::Keyword;
+use std::collections::HashMap;
+use std::ops::Range;
+
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 
-use crate::parsing::Depth;
+use crate::introducer::Introducer;
+use crate::parsing::{self, is};
+use crate::wording::Wording;
 
-/// Stands for an item that is any number of columns.
-const STAR: &str = "*";
+/// MariaDB cuts a longer name.
+pub const NAME_BYTES_MAX: usize = 255;
+/// The words that can stand between SELECT and its first item.
+const MODIFIERS: &str = "ALL DISTINCT DISTINCTROW HIGH_PRIORITY STRAIGHT_JOIN SQL_SMALL_RESULT SQL_BIG_RESULT \
+    SQL_BUFFER_RESULT SQL_CACHE SQL_NO_CACHE SQL_CALC_FOUND_ROWS";
+/// The words that end a select list.
+const ENDS: &str = "FROM WHERE GROUP HAVING ORDER LIMIT UNION EXCEPT INTERSECT FOR LOCK INTO ON";
 
-/// Which of so many columns each title belongs to. Behind the last star they count from the end; between two stars
-/// that is not known.
-pub fn placed(titles: Vec<String>, columns: usize) -> impl Iterator<Item = (usize, String)> {
-    let count = titles.len();
-    let first = titles.iter().position(|title| title == STAR);
-    let last = titles.iter().rposition(|title| title == STAR);
-    let titles = titles.into_iter().enumerate();
-    titles.filter_map(move |(at, title)| {
-        let column = match first.zip(last) {
-            Some((_, last)) if at > last => (columns + at).checked_sub(count)?,
-            Some((first, _)) if at >= first => return None,
-            _ => at,
-        };
-        (!title.is_empty() && column < columns).then_some((column, title))
-    })
+/// The items of each select list, by the location of its SELECT.
+pub type Titles = HashMap<Location, Vec<Title>>;
+
+/// What an item is named by, unless it is a column or has an alias.
+#[derive(Debug, Clone)]
+pub struct Title {
+    /// The item's place in the shape.
+    text: Range<usize>,
+    constant: Option<Constant>,
 }
 
-/// The text of each item of the outermost select list; empty for those that have a name of their own.
-pub fn of(sql: &str, tokens: &[TokenWithSpan]) -> Vec<String> {
-    let mut titles = Vec::new();
-    let mut rest = tokens.iter().peekable();
-    if rest.next().and_then(|first| keyword(&first.token)) != Some(Keyword::SELECT) {
-        return titles;
-    }
-    while rest.peek().is_some_and(|token| is_modifier(&token.token)) {
-        rest.next();
-    }
-    let (mut depth, mut item, mut cursor) = (Depth::default(), Vec::new(), Cursor::new(sql));
-    for token in rest {
-        match &token.token {
-            inner if depth.before(inner) > 0 => {}
-            Token::Comma => {
-                titles.push(title(&mut cursor, &std::mem::take(&mut item)));
-                continue;
+/// An item that is one value, inside any parentheses and plus signs.
+#[derive(Debug, Clone)]
+enum Constant {
+    Named(String),
+    /// The parameter that begins at this place of the shape may stand for a string.
+    Parameter(usize),
+}
+
+impl Title {
+    /// Returns the value of a constant, and otherwise the item's text.
+    pub fn name(&self, shape: &str, wording: Option<&Wording>) -> String {
+        match (&self.constant, wording) {
+            (Some(Constant::Named(name)), _) => name.clone(),
+            (Some(Constant::Parameter(at)), Some(wording))
+                if let Some(value) = wording.string_at(*at) =>
+            {
+                as_name(value)
             }
-            other if ends_list(other) => break,
+            (_, Some(wording)) => as_name(&wording.written(shape, &self.text)),
+            (_, None) => as_name(shape.get(self.text.clone()).unwrap_or_default()),
+        }
+    }
+
+    /// `places` has the bytes of each token.
+    fn read(tokens: &[TokenWithSpan], places: &[Range<usize>]) -> Option<Self> {
+        let text = places.first()?.start..places.last()?.end;
+        let first = tokens
+            .iter()
+            .position(|it| !matches!(it.token, Token::LParen | Token::Plus))?;
+        let last = tokens.iter().rposition(|it| it.token != Token::RParen)?;
+        let is_introduced = matches!(&tokens[first].token, Token::Word(word)
+            if word.value.strip_prefix('_').is_some_and(|name| Introducer::of(name.as_bytes()).is_some()));
+        let inner = tokens
+            .get(first + usize::from(is_introduced)..=last)
+            .unwrap_or_default();
+        let constant = match inner {
+            [only] if let Token::Number(digits, _) = &only.token => {
+                Some(Constant::Named(as_name(digits)))
+            }
+            [only] if matches!(only.token, Token::Placeholder(_)) => {
+                Some(Constant::Parameter(places[first].start))
+            }
+            [_] if is(inner, 0, "NULL") => Some(Constant::Named("NULL".into())),
+            _ => string_of(inner).map(|value| Constant::Named(as_name(&value))),
+        };
+        Some(Self { text, constant })
+    }
+}
+
+/// Reads every select list of a statement.
+pub fn of(shape: &str) -> Titles {
+    let (tokens, mut cursor) = (
+        parsing::tokens(shape).unwrap_or_default(),
+        Cursor::new(shape),
+    );
+    let places = Vec::from_iter(
+        tokens
+            .iter()
+            .map(|it| cursor.to(it.span.start)..cursor.to(it.span.end)),
+    );
+    let mut titles = Titles::new();
+    // The open list has the location of its SELECT and the first token of its current item. Each parenthesis has its own.
+    let (mut open, mut outer) = (None::<(Location, usize)>, Vec::new());
+    for at in 0..=tokens.len() {
+        let token = tokens.get(at).map_or(&Token::SemiColon, |it| &it.token);
+        let is_any = |words: &str| {
+            words.split(' ').any(|word| is(&tokens, at, word))
+                && (at == 0 || tokens[at - 1].token != Token::Period)
+        };
+        if let Some((select, first)) = open {
+            if matches!(token, Token::Comma | Token::RParen | Token::SemiColon) || is_any(ENDS) {
+                let title = Title::read(&tokens[first..at], &places[first..at]);
+                titles.entry(select).or_default().extend(title);
+                open = (*token == Token::Comma).then_some((select, at + 1));
+            } else if at == first && is_any(MODIFIERS) {
+                open = Some((select, at + 1));
+            }
+        }
+        match token {
+            Token::LParen => outer.push(open.take()),
+            Token::RParen => open = outer.pop().flatten(),
+            _ if is_any("SELECT") => open = Some((tokens[at].span.start, at + 1)),
             _ => {}
         }
-        item.push(token);
     }
-    titles.push(title(&mut cursor, &item));
     titles
 }
 
-fn keyword(token: &Token) -> Option<Keyword> {
-    match token {
-        Token::Word(word) if word.quote_style.is_none() => Some(word.keyword),
+/// Returns as much of a text as a name keeps.
+pub fn as_name(text: &str) -> String {
+    let text = text.trim_start_matches(|it: char| it <= ' ');
+    let text = &text[..text.floor_char_boundary(NAME_BYTES_MAX)];
+    text.replace('\0', "\\x00")
+}
+
+/// Returns the value of strings that stand side by side.
+fn string_of(tokens: &[TokenWithSpan]) -> Option<String> {
+    let parts = tokens.iter().map(|it| match &it.token {
+        Token::SingleQuotedString(text) | Token::DoubleQuotedString(text) => Some(text.as_str()),
         _ => None,
-    }
+    });
+    parts.collect()
 }
 
-fn is_modifier(token: &Token) -> bool {
-    let Token::Word(word) = token else {
-        return false;
-    };
-    let upper = word.value.to_ascii_uppercase();
-    matches!(
-        upper.as_str(),
-        "ALL" | "DISTINCT" | "DISTINCTROW" | "HIGH_PRIORITY" | "STRAIGHT_JOIN"
-    ) || upper.starts_with("SQL_")
-}
-
-fn ends_list(token: &Token) -> bool {
-    use Keyword as K;
-    *token == Token::SemiColon
-        || matches!(
-            keyword(token),
-            Some(
-                K::FROM | K::WHERE | K::GROUP | K::HAVING | K::ORDER | K::LIMIT | K::UNION | K::FOR
-            )
-        )
-}
-
-/// Nothing for names and items with AS.
-fn title(cursor: &mut Cursor<'_>, item: &[&TokenWithSpan]) -> String {
-    // An OR may have been written as `||`.
-    let is_name = |token: &&TokenWithSpan| {
-        matches!(token.token, Token::Word(_) | Token::Period | Token::Mul)
-            && keyword(&token.token) != Some(Keyword::OR)
-    };
-    let (Some(first), Some(last)) = (item.first(), item.last()) else {
-        return String::new();
-    };
-    if last.token == Token::Mul {
-        return STAR.to_owned();
-    }
-    let ends_with_alias = match item {
-        [.., before, _] if keyword(&before.token) == Some(Keyword::AS) => true,
-        [.., before, last] => {
-            let is_word = matches!(last.token, Token::Word(_) | Token::SingleQuotedString(_));
-            let closes = keyword(&last.token) == Some(Keyword::END);
-            let joins = matches!(
-                before.token,
-                Token::Word(_)
-                    | Token::RParen
-                    | Token::Number(..)
-                    | Token::Placeholder(_)
-                    | Token::HexStringLiteral(_)
-                    | Token::SingleQuotedByteStringLiteral(_)
-                    | Token::SingleQuotedString(_)
-            );
-            let is_operand = keyword(&before.token).is_some_and(|word| {
-                matches!(
-                    word,
-                    Keyword::AND
-                        | Keyword::OR
-                        | Keyword::NOT
-                        | Keyword::IS
-                        | Keyword::LIKE
-                        | Keyword::DIV
-                        | Keyword::REGEXP
-                        | Keyword::BINARY
-                        | Keyword::COLLATE
-                        | Keyword::ESCAPE
-                        | Keyword::XOR
-                        | Keyword::MOD
-                )
-            });
-            is_word
-                && joins
-                && !closes
-                && !is_operand
-                && keyword(&last.token) != Some(Keyword::NULL)
-        }
-        _ => false,
-    };
-    if ends_with_alias || item.iter().all(is_name) {
-        return String::new();
-    }
-    let (from, to) = (cursor.to(first.span.start), cursor.to(last.span.end));
-    cursor.sql[from..to].trim().to_owned()
-}
-
-/// The text from the first of these tokens to the last.
-pub fn text_of<'s>(sql: &'s str, tokens: &[TokenWithSpan]) -> &'s str {
+/// Returns the bytes from the first of these tokens to the last.
+pub fn place_of(sql: &str, tokens: &[TokenWithSpan]) -> Range<usize> {
     let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else {
-        return "";
+        return 0..0;
     };
     let mut cursor = Cursor::new(sql);
-    &sql[cursor.to(first.span.start)..cursor.to(last.span.end)]
+    cursor.to(first.span.start)..cursor.to(last.span.end)
 }
 
 /// Finds the bytes of the parser's locations. It only moves on, so that a long list is read once.

@@ -374,15 +374,12 @@ impl Connection {
             }
         };
         let running = self.session.begin_statement(text, statement);
-        let mut answer = tokio::select! {
+        let answer = tokio::select! {
             biased;
             answer = self.session.answer(statement, given) => answer,
             () = gone => return Err(Broken::Gone),
         };
         self.session.end_statement(running, &answer);
-        if let Ok(Answer::Rows { columns, .. }) = &mut answer {
-            statement.name_as_written(columns);
-        }
         match answer {
             Err(refusal) if ends_connection(&refusal) => Err(refusal.into()),
             answer => Ok(answer),
@@ -452,11 +449,10 @@ impl Connection {
         }
         self.session.route(&statement, &[], None).await?;
         let first = bulk::first_piece(&statement);
-        let mut columns = self
+        let columns = self
             .session
             .columns(first.as_ref().unwrap_or(&statement))
             .await?;
-        statement.name_as_written(&mut columns);
         let parameters = vec![column("?", ANY_TEXT); given(&statement)];
         let id = self.session.prepared.add(statement)?;
         self.session.prepared.set_home(id, self.session.home());

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use tidegate_engine::{Freshness, Value};
 use tidegate_mysql_dialect::{
-    Content, Context, Definitions, Lookups, Modes, MysqlError, Plan, Temporary, Translation,
-    Variant, translation_among,
+    Column, Content, Context, Definitions, Lookups, Modes, MysqlError, Plan, Temporary,
+    Translation, Variant, translation_among,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
@@ -327,6 +327,18 @@ impl Session {
         }
     }
 
+    /// Names the columns of a result as the client wrote them, since its plan serves all values and spellings.
+    pub(super) fn name_as_written(&self, made: &Translation, shape: &str, columns: &mut [Column]) {
+        let Some(wording) = self.wording.as_deref().filter(|it| it.is_of(shape)) else {
+            return;
+        };
+        for (at, title) in &made.outline.titles {
+            if let Some(column) = columns.get_mut(*at) {
+                column.name = title.name(shape, Some(wording));
+            }
+        }
+    }
+
     fn key_of(&self, shape: &str, given: &[Value]) -> Key {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
         let has_like = std::sync::LazyLock::new(|| each_word(shape).any(|word| word.is("LIKE")));
@@ -373,7 +385,8 @@ impl Session {
         given: &[Value],
     ) -> Arc<Translation> {
         let shape = key.shape.as_str();
-        let lookups = Lookups::of(given);
+        let mut lookups = Lookups::of(given);
+        lookups.wording = self.wording.clone().filter(|it| it.is_of(shape));
         if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
             self.variables
                 .set_database_charset(definitions.charset().resolved());

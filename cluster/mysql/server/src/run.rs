@@ -92,7 +92,10 @@ impl Session {
                     Ok(self.answer_of(outcome))
                 }
                 Plan::Run(_) => {
-                    let answer = self.take(&plan, given, schema.read_at).await;
+                    let mut answer = self.take(&plan, given, schema.read_at).await;
+                    if let Ok(Answer::Rows { columns, .. }) = &mut answer {
+                        self.name_as_written(&plan, shape, columns);
+                    }
                     answer.inspect(|_| self.add_skipped_rows(&plan, shape, given))
                 }
                 Plan::Temporary(change) => {
@@ -202,6 +205,7 @@ impl Session {
         }
         let nothing = vec![Value::Null; given(statement)];
         let values = self.values(statement, &nothing)?;
+        self.wording = statement.wording();
         let plan = self.plan(&statement.shape, &values).await?;
         let steps = match &plan.plan {
             Plan::Refuse(refusal) => return Err(refusal.clone()),
@@ -211,7 +215,11 @@ impl Session {
         };
         for step in steps {
             match &step.answers {
-                Answers::Rows(columns) => return Ok(columns.clone()),
+                Answers::Rows(columns) => {
+                    let mut columns = columns.clone();
+                    self.name_as_written(&plan, &statement.shape, &mut columns);
+                    return Ok(columns);
+                }
                 Answers::RowsAsTheyCome => {
                     let described = self.rows()?.describe(&step.sql).await;
                     let described = described.map_err(|error| self.refusal(&error))?;

@@ -35,6 +35,7 @@ use tidegate_access::auth::Who;
 use tidegate_front::authentication::note_refused;
 use tidegate_front::session::{Session as RowSession, ends_with_takeover};
 use tidegate_mysql_dialect::{Moment, MysqlError, Variant};
+use tidegate_mysql_schema::wording::Wording;
 use tidegate_mysql_wire::literals::{Rules, Slot, Statement};
 use tidegate_mysql_wire::login::{VERSION, can};
 use tidegate_mysql_wire::reply::{Answer, status};
@@ -111,6 +112,8 @@ pub struct Session {
     pub(super) nobody_could: bool,
     /// Which plan of the running statement is tried.
     pub(super) variant: Variant,
+    /// How the client wrote the select lists of the running statement.
+    pub(super) wording: Option<Arc<Wording>>,
     pub(super) restoring: DumpState,
     /// Its row goes to user variables.
     pub(super) is_for_variables: bool,
@@ -173,6 +176,7 @@ impl Session {
             empty_page: None,
             nobody_could: false,
             variant: Variant::Usual,
+            wording: None,
             restoring: DumpState::default(),
             is_for_variables: false,
             enforces_grouping: false,
@@ -275,6 +279,7 @@ impl Session {
                     matches!(Verb::of(&inlined.shape), Verb::Reads | Verb::Writes)
                 });
                 let statement = inlined.as_ref().unwrap_or(statement);
+                self.wording = statement.wording();
                 let values = self.values(statement, given)?;
                 match statement.shape.split_at_checked(3) {
                     // A question whose answer nobody wants.
@@ -293,16 +298,12 @@ impl Session {
                         if let (Some(limit), Ok(Answer::Rows { rows, .. })) = (limit, &mut answer) {
                             limit_listing(shape, limit, rows);
                         }
-                        if let (Some(inlined), Ok(Answer::Rows { columns, .. })) =
-                            (&inlined, &mut answer)
-                        {
-                            inlined.name_as_written(columns);
-                        }
                         answer
                     }
                 }
             }
         };
+        self.wording = None;
         if answer.as_ref().is_err_and(ends_transaction) {
             Box::pin(self.lose()).await;
         }

@@ -243,6 +243,7 @@ impl Session {
             _ => {
                 let statement = self.user_variables.inlined(&statement).unwrap_or(statement);
                 let values = self.values(&statement, own)?;
+                self.wording = statement.wording();
                 self.is_for_variables = true;
                 let answer = self.planned(&statement.shape, &values).await;
                 self.is_for_variables = false;

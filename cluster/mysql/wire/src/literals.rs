@@ -18,9 +18,12 @@
 //! later one. `/*M! … */` is MariaDB's.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_mysql_schema::types::{Column, MysqlError};
+use tidegate_mysql_schema::titles::{NAME_BYTES_MAX, as_name};
+use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_schema::wording::Wording;
 use tidegate_sql::Value;
 
 use super::scanner::Scanner;
@@ -127,43 +130,26 @@ pub fn is_over(text: &[u8], at: usize) -> bool {
 }
 
 impl Statement {
-    /// A column without a name of its own is called as the client wrote it, not as the shape has it.
-    pub fn name_as_written(&self, columns: &mut [Column]) {
-        let Some((last, _)) = self.edits.last() else {
-            return;
-        };
-        let mut from = 0;
-        for column in columns.iter_mut().filter(|c| c.original_name.is_empty()) {
-            let end = self.shape.floor_char_boundary(last.end + column.name.len());
-            let rest = self.shape.get(from..end).unwrap_or_default();
-            if let Some(at) = rest.find(&column.name).map(|at| at + from) {
-                from = at + column.name.len();
-                column.name = self.written(at..from);
+    /// Returns how the client wrote the select lists, unless the shape has them unchanged.
+    pub fn wording(&self) -> Option<Arc<Wording>> {
+        let end = self.shape.floor_char_boundary(self.edits.last()?.0.end);
+        let strings = self.slots.iter().filter_map(|slot| match slot {
+            Slot::Literal(Value::Text(text), at) if at.start < end => {
+                Some((at.start, as_name(text)))
             }
-        }
-    }
-
-    fn written(&self, range: Range<usize>) -> String {
-        let first = self.edits.partition_point(|(at, _)| at.start < range.start);
-        let inside = self.edits[first..].iter();
-        let inside = inside.take_while(|(at, _)| at.end <= range.end);
-        // A string by itself is called by its value.
-        if self.shape[range.clone()].ends_with('?') {
-            let mut texts = self.slots.iter().filter_map(|slot| match slot {
-                Slot::Literal(Value::Text(text), at) if *at == range => Some(text),
-                _ => None,
-            });
-            if let Some(text) = texts.next() {
-                return text.clone();
-            }
-        }
-        let (mut name, mut from) = (String::new(), range.start);
-        for (at, written) in inside {
-            name += &self.shape[from..at.start];
-            name += written;
-            from = at.end;
-        }
-        name + &self.shape[from..range.end]
+            _ => None,
+        });
+        let edits = self.edits.iter().map(|(at, text)| {
+            (
+                at.clone(),
+                text[..text.floor_char_boundary(NAME_BYTES_MAX)].to_owned(),
+            )
+        });
+        Some(Arc::new(Wording {
+            shape: self.shape[..end].to_owned(),
+            edits: edits.collect(),
+            strings: strings.collect(),
+        }))
     }
 }
 

@@ -317,7 +317,9 @@ impl<'a> Scanner<'a> {
     fn skip_line(&mut self) {
         let rest = &self.text[self.at..];
         let line = rest.iter().position(|byte| *byte == b'\n');
+        let start = self.at;
         self.at += line.unwrap_or(rest.len());
+        self.write(start, b"");
     }
 
     /// A comment, or two signs. The parser has its own idea of which, so it never sees them side by side.

@@ -1,10 +1,10 @@
 //! `CREATE TABLE … SELECT`.
 
 use sqlparser::ast::{CreateTable, Query};
+use tidegate_mysql_query::scope::Naming;
 use tidegate_mysql_query::sql::compose;
 use tidegate_mysql_schema::definition::{Table, session_zone};
 use tidegate_mysql_schema::types::{MysqlError, Plan, Step};
-use tidegate_mysql_schema::{parsing, titles};
 use tidegate_sql::names;
 
 use super::Writer;
@@ -17,15 +17,8 @@ impl Writer<'_> {
         create: &CreateTable,
         query: &Query,
     ) -> Result<Plan, MysqlError> {
-        let tokens = parsing::tokens(self.input().shape)?;
-        let start = (0..tokens.len()).find(|at| {
-            ["SELECT", "WITH"]
-                .iter()
-                .any(|word| parsing::is(&tokens, *at, word))
-        });
-        let titles = titles::of(self.input().shape, &tokens[start.unwrap_or_default()..]);
-        let (_, outputs) = self.query(query, true)?;
-        let selected = self.columns_of_result(outputs, titles);
+        let (_, outputs) = self.naming(Naming::Stored, |this| this.query(query, true))?;
+        let selected = self.columns_of_result(&outputs);
         let wanted = Vec::from_iter(selected.iter().map(|column| column.name.clone()));
         let mut table = Table::read_with(create, self.context.definitions.charset(), selected)?;
         check_names(&table)?;

@@ -56,7 +56,7 @@ impl Writer<'_> {
             let typed = alone.seeing(table, "t", |this| this.expression(&expression))?;
             let mark = typed.mark();
             let output = (old.name.clone(), typed.shaped(Shape::Made));
-            let made = alone.columns_of_result(vec![output], Vec::new()).remove(0);
+            let made = alone.columns_of_result(&[output]).remove(0);
             let mut column = ColumnDefinition {
                 kind: made.kind,
                 collation: made.collation,

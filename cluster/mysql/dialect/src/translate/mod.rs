@@ -38,15 +38,14 @@ pub use create::{create_steps, drop_steps};
 pub use views::define_view;
 use writer::Writer;
 
-/// Writes a statement; `titles` are the texts of its select list.
+/// Writes a statement.
 pub fn translate(
     input: Input<'_>,
     statement: &Statement,
     context: &Context<'_>,
-    titles: Vec<String>,
 ) -> Result<Plan, MysqlError> {
     if let Statement::Query(query) = statement {
-        return Translator::new(context, input, Site::READ).plan_query(query, titles);
+        return Translator::new(context, input, Site::READ).plan_query(query);
     }
     let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
     let mut plan = match statement {

@@ -5,7 +5,9 @@ use sqlparser::keywords::Keyword;
 use sqlparser::parser::{IsOptional, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::definition::{Charset, Table};
+use tidegate_mysql_query::Lookups;
+use tidegate_mysql_query::naming::can_stand_for;
+use tidegate_mysql_schema::definition::{Charset, ColumnDefinition, Table};
 use tidegate_mysql_schema::definitions::View;
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::spelling::names as texts;
@@ -28,13 +30,21 @@ struct Head {
 
 /// CREATE VIEW and ALTER VIEW. `tokens` are those behind VIEW.
 pub fn define_view(
-    shape: &str,
+    input: Input<'_>,
     tokens: &[TokenWithSpan],
     (alters, replaces): (bool, bool),
     context: &Context<'_>,
 ) -> Result<Plan, MysqlError> {
     let head = Head::read(tokens).map_err(|error| syntax(&error))?;
-    let mut writer = Writer::new(context, Input::NONE, Site::READ);
+    let tokens = &tokens[head.length..];
+    let (place, mut lookups) = (titles::place_of(input.shape, tokens), Lookups::default());
+    let wording = input.lookups.and_then(|it| it.wording.as_ref());
+    lookups.wording = wording.map(|it| it.of_query_at(place.start).into());
+    let own = Input {
+        lookups: Some(&lookups),
+        ..Input::NONE
+    };
+    let mut writer = Writer::new(context, own, Site::READ);
     let name = writer.table_name(&head.name)?;
     check_name(&name)?;
     let known = context.definitions.view(&name);
@@ -52,34 +62,10 @@ pub fn define_view(
         false if alters => return Err(unknown_table(context.database, &name)),
         _ => {}
     }
-    let tokens = &tokens[head.length..];
     check_storable(tokens)?;
-    let query = titles::text_of(shape, tokens);
+    let query = &input.shape[place];
     let (_, outputs, has_star) = writer.query_of_view(query)?;
-    let mut columns = writer.columns_of_result(outputs, Vec::new());
-    if has_star && !head.columns.is_empty() && head.columns.len() < columns.len() {
-        // A dump of a view whose table has gained columns since.
-        let all = std::mem::take(&mut columns);
-        for name in &head.columns {
-            columns.extend(
-                all.iter()
-                    .filter(|column| names::same(&column.name, name))
-                    .cloned(),
-            );
-        }
-    }
-    if !head.columns.is_empty() && head.columns.len() != columns.len() {
-        let message = "View's SELECT and view's field list have different column counts";
-        return Err(MysqlError::of(errors::VIEW_WRONG_LIST, message));
-    }
-    for (column, name) in columns.iter_mut().zip(head.columns) {
-        if has_star && !names::same(&column.name, &name) {
-            return Err(MysqlError::unsupported(
-                "a view that renames the columns of SELECT *",
-            ));
-        }
-        column.name = name;
-    }
+    let columns = listed_columns(writer.columns_of_result(&outputs), head.columns, has_star)?;
     let (charset, collation) = Charset::default().resolved();
     let name = known.map_or(name, |known| known.table.name.clone());
     let mut table = Table {
@@ -109,6 +95,38 @@ pub fn define_view(
         &view.table.name,
         Some(view.stored_text()),
     )))
+}
+
+/// Gives the columns of a view's query the names of its column list, if it has one.
+fn listed_columns(
+    mut columns: Vec<ColumnDefinition>,
+    list: Vec<String>,
+    has_star: bool,
+) -> Result<Vec<ColumnDefinition>, MysqlError> {
+    if has_star && !list.is_empty() && list.len() < columns.len() {
+        // A dump of a view whose table has gained columns since.
+        let all = std::mem::take(&mut columns);
+        for name in &list {
+            columns.extend(
+                all.iter()
+                    .filter(|column| names::same(&column.name, name))
+                    .cloned(),
+            );
+        }
+    }
+    if !list.is_empty() && list.len() != columns.len() {
+        let message = "View's SELECT and view's field list have different column counts";
+        return Err(MysqlError::of(errors::VIEW_WRONG_LIST, message));
+    }
+    for (column, name) in columns.iter_mut().zip(list) {
+        if has_star && !can_stand_for(&name, &column.name) {
+            return Err(MysqlError::unsupported(
+                "a view that renames the columns of SELECT *",
+            ));
+        }
+        column.name = name;
+    }
+    Ok(columns)
 }
 
 impl Head {
