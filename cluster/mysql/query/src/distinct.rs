@@ -5,8 +5,9 @@ use tidegate_mysql_schema::keys::KeyKind;
 use tidegate_sql::names;
 
 use super::Translator;
+use super::scope::id_of;
 use super::sets::{column_at, named_again, numbered};
-use super::sql::{Joined, Sql, compose};
+use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Origin, Output, Shape, Typed};
 use super::value_type::Collation;
 
@@ -20,6 +21,35 @@ impl Translator<'_> {
     pub(super) fn needs_keys(&self, outputs: &[Output]) -> bool {
         let mut values = outputs.iter().map(|(_, value)| value);
         values.any(|value| has_weights(value) && !self.is_determined(value, outputs))
+    }
+
+    /// Returns a GROUP BY that stands for DISTINCT, if it can give the rows in MySQL's order: that of an index, or else
+    /// that of their first occurrences. It takes half the time of [`distinct_rows`].
+    pub(super) fn distinct_as_groups(
+        &self,
+        outputs: &[Output],
+        may_sort: bool,
+        conditions: &mut Vec<Typed>,
+    ) -> Option<Sql> {
+        let values = || outputs.iter().map(|(_, value)| value);
+        if values().any(|it| it.aggregate || it.sql.has(Trait::Window) || !it.is_repeatable()) {
+            return None;
+        }
+        let order = match self.sources() {
+            _ if self.query.is_unordered || self.query.is_recursive => Sql::EMPTY,
+            _ if values().all(|it| self.is_indexed(it)) => Sql::EMPTY,
+            [only]
+                if may_sort
+                    && only.fields.iter().all(|it| it.origin.is_some())
+                    && self.scopes.last()?.groups.is_none() =>
+            {
+                let table = self.context.definitions.table(&only.table)?;
+                compose(" ORDER BY min({})", &[&id_of(table, &only.alias)])
+            }
+            _ => return None,
+        };
+        let keys = values().map(|it| self.group_key(&it.clone().exact_if_computed(), conditions));
+        Some(compose(" GROUP BY {}", &[&Vec::from_iter(keys).joined(", ")]) + order)
     }
 
     /// True for a column whose table has a whole unique key among the outputs, which tells its rows apart.

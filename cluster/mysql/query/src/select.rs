@@ -20,6 +20,7 @@ use super::groups::Clauses;
 use super::order::Sorted;
 use super::scope::{Field, Naming, Scope, id_of};
 use super::sets::{column_at, named_again};
+use super::site::QuerySite;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Origin, Output, Typed, not_as_wide};
 use super::value_type::Type;
@@ -39,6 +40,8 @@ pub(super) struct Reader {
     is_stored: bool,
     /// It is a FROM, which may not need each row and column.
     is_from: bool,
+    /// It only searches the rows, as IN and EXISTS do.
+    is_search: bool,
 }
 
 impl Reader {
@@ -47,6 +50,7 @@ impl Reader {
         is_stored: true,
         takes_digits: false,
         is_from: false,
+        is_search: false,
     };
 }
 
@@ -70,6 +74,7 @@ impl Translator<'_> {
         let reader = Reader {
             is_query: false,
             is_from: false,
+            is_search: false,
             is_stored: false,
             takes_digits: is_plain_select(query) && self.has_all_functions(),
         };
@@ -95,7 +100,12 @@ impl Translator<'_> {
 
     /// A subquery, with its columns as others see them.
     pub(super) fn subquery(&mut self, query: &Query) -> Result<(Sql, Vec<Field>), MysqlError> {
-        let (sql, outputs) = self.in_clause(Within::FieldList, |this| this.query(query, true))?;
+        let reader = Reader {
+            is_search: true,
+            ..Reader::QUERY
+        };
+        let (sql, outputs) =
+            self.in_clause(Within::FieldList, |this| this.query_for(query, reader))?;
         Ok((sql, outputs.into_iter().map(field).collect()))
     }
 
@@ -151,6 +161,7 @@ impl Translator<'_> {
             Reader {
                 is_query: is_read,
                 is_from: false,
+                is_search: false,
                 is_stored: true,
                 takes_digits: false,
             },
@@ -181,19 +192,12 @@ impl Translator<'_> {
             .as_ref()
             .map(|with| self.with_tables(with))
             .transpose()?;
-        let order = query.order_by.as_ref();
-        let (mut sql, mut outputs) = match query.body.as_ref() {
-            SetExpr::Select(select) => {
-                self.select(select, Some((order, query.limit_clause.as_ref())), reader)?
-            }
-            other => {
-                let (sql, outputs) = self.set(other)?;
-                match order {
-                    Some(order) => (self.ordered_set(sql, order, &outputs)?, outputs),
-                    None => (sql, outputs),
-                }
-            }
+        let site = QuerySite {
+            is_unordered: query.order_by.is_some()
+                || reader.is_search && query.limit_clause.is_none(),
+            ..self.query
         };
+        let (mut sql, mut outputs) = self.in_query(site, |this| this.sorted_body(query, reader))?;
         if let Some(limit) = &query.limit_clause {
             sql += self.limit(limit)?;
         }
@@ -203,6 +207,22 @@ impl Translator<'_> {
         self.with.truncate(seen);
         self.spend(sql.len() + with.as_ref().map_or(0, Sql::len))?;
         Ok((with.unwrap_or_default() + sql, outputs))
+    }
+
+    fn sorted_body(
+        &mut self,
+        query: &Query,
+        reader: Reader,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let order = query.order_by.as_ref();
+        if let SetExpr::Select(select) = query.body.as_ref() {
+            return self.select(select, Some((order, query.limit_clause.as_ref())), reader);
+        }
+        let (sql, outputs) = self.set(&query.body)?;
+        Ok(match order {
+            Some(order) => (self.ordered_set(sql, order, &outputs)?, outputs),
+            None => (sql, outputs),
+        })
     }
 
     pub(super) fn select(
@@ -266,17 +286,11 @@ impl Translator<'_> {
             conditions = vec![first];
         }
         let needs_keys = select.distinct == Some(Distinct::Distinct) && self.needs_keys(&outputs);
-        let is_plain = |(_, typed): &Output| {
-            !typed.aggregate && !typed.sql.has(Trait::Window) && typed.is_repeatable()
-        };
-        let is_grouped_by_keys =
-            needs_keys && group.is_empty() && having.is_none() && outputs.iter().all(is_plain);
-        if is_grouped_by_keys {
-            let keys = outputs.iter().map(|(_, typed)| {
-                self.group_key(&typed.clone().exact_if_computed(), &mut conditions)
-            });
-            group = compose(" GROUP BY {}", &[&Vec::from_iter(keys).joined(", ")]);
-        }
+        let by_keys = (needs_keys && group.is_empty() && having.is_none())
+            .then(|| self.distinct_as_groups(&outputs, tail.is_some(), &mut conditions))
+            .flatten();
+        let is_grouped_by_keys = by_keys.is_some();
+        group = by_keys.unwrap_or(group);
         if limit.is_some() {
             conditions.extend(self.expectations_of_limit(&order));
         }

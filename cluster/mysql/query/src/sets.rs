@@ -121,9 +121,11 @@ impl Translator<'_> {
         let is_exact =
             |typed: &Typed| !typed.needs_folding() && !has_spellings(typed) && !has_fraction(typed);
         let has_weights = columns.iter().any(distinct::has_weights);
+        // The engine's UNION sorts its rows, and MySQL's returns them as it finds them.
+        let may_sort = word != "UNION" || self.query.is_unordered;
         if word == "UNION ALL"
             || self.query.is_recursive
-            || (!has_weights && columns.iter().all(is_exact))
+            || (may_sort && !has_weights && columns.iter().all(is_exact))
         {
             return Ok(left + compose(" {word} {right}", &[&word, &right]));
         }

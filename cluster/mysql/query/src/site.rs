@@ -86,6 +86,8 @@ pub(super) struct QuerySite<'a> {
     pub naming: Naming,
     /// Its items are named by printing their trees, as releases up to 0.3.0 did in subqueries.
     pub prints_names: bool,
+    /// Nothing depends on the order in which its rows are found.
+    pub is_unordered: bool,
     /// Views around it.
     pub views: usize,
     /// Inside of a recursive WITH table, whose UNION the engine has to see as it is.
