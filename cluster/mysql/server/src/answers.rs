@@ -1,7 +1,7 @@
 //! Statements of ours, each with what a MariaDB 10.11 server answered, replayed on the engine.
 //!
 //! `answers.txt` holds them: `>` a statement, two blanks a row, `=` a count of rows, `!` an error's number.
-//! A line with `~` stands where the MySQL server is known to answer otherwise, and says why.
+//! Comparisons under the default collation have MySQL 8's answers: a trailing blank counts, and `ß` equals `ss`.
 
 use tidegate_mysql_dialect::Modes;
 
@@ -23,8 +23,7 @@ async fn statements_are_answered_as_a_mariadb_server_answers_them() {
             continue;
         }
         let given = answer_of(&mut server, statement).await;
-        let is_other = answer.lines().any(|line| line.starts_with('~'));
-        if given.trim_end() != answer.trim_end() && !is_other {
+        if given.trim_end() != answer.trim_end() {
             wrong.push(format!("{statement}\n  wanted\n{answer}\n  got\n{given}"));
         }
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tidegate_engine::functions::convert;
 use tidegate_engine::value::Value;
-use tidegate_engine::{Engine, Options, Params, Session};
+use tidegate_engine::{Engine, Options, Params, Session, mysql_report};
 use tidegate_mysql_dialect::*;
 use tidegate_mysql_schema::testing::{MODES, MOMENT, context};
 use tidegate_mysql_wire::literals;
@@ -104,9 +104,14 @@ impl Server {
                 .map(|p| p.value(&given, &moment))
                 .collect();
             let values = values.map_err(|r| format!("{} {}", r.number, r.message))?;
+            // Only the report counts the rows that a REPLACE deletes.
+            let sql = match shape.starts_with("REPLACE") {
+                true => mysql_report::with_request(&step.sql, false),
+                false => step.sql.clone(),
+            };
             let done = self
                 .session
-                .execute(&step.sql, Params::positional(values), true)
+                .execute(&sql, Params::positional(values), true)
                 .await;
             let done = done.map_err(|error| match MysqlError::from_engine(&error.to_string()) {
                 Some(refusal) => format!("{} {}", refusal.number, refusal.message),
@@ -119,7 +124,9 @@ impl Server {
                     outcome.gives_rows = true;
                 }
                 Answers::Keep => kept.push(done.rows[0][0].clone()),
-                Answers::Count | Answers::Inserted { .. } => outcome.changes += done.changes,
+                Answers::Count | Answers::Inserted { .. } => {
+                    outcome.changes += done.changes + mysql_report::read(&done).counts.replaced;
+                }
                 Answers::Upserted(_) => {
                     let changed = done.rows.iter().filter(|row| row[0] == Value::Integer(1));
                     outcome.changes += done.changes + changed.count() as u64;
