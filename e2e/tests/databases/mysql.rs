@@ -139,6 +139,31 @@ async fn databases_are_created_selected_listed_and_dropped() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_catalogue_query_that_shows_the_schema_covers_every_database() -> Result<()> {
+    let cluster = Cluster::start(true, &[], "").await?;
+    let script = "CREATE TABLE b.u (id INT PRIMARY KEY)
+        SELECT table_schema, count(*), sum(table_rows) FROM $tables GROUP BY 1 => a,1,1,b,2,1,tidegate,1,1
+        SELECT count(*) FROM $columns GROUP BY table_schema => 1,2,1
+        SELECT schema_name FROM $schemata WHERE schema_name NOT IN (SELECT table_schema FROM $tables WHERE table_name = 'u') => information_schema,a,tidegate
+        SELECT s.schema_name FROM $schemata s LEFT JOIN $tables t ON t.table_schema = s.schema_name AND t.table_schema = 'b' WHERE t.table_name = 'u' => b
+        SELECT table_schema FROM (SELECT * FROM $statistics) x => b
+        SELECT table_schema FROM $tables WHERE table_schema IN ('a', 'b', 'none') => a,b,b
+        SELECT table_schema FROM $tables WHERE table_schema = DATABASE() OR table_name = 'u' => a,b
+        SELECT table_schema FROM $tables WHERE NOT table_schema = 'b' => a,tidegate
+        SELECT table_schema FROM $tables WHERE table_schema LIKE 't%' => tidegate
+        SELECT table_name FROM $tables => t
+        BEGIN
+        INSERT INTO t SELECT table_schema FROM $tables WHERE table_name = 'u'
+        COMMIT
+        SELECT v FROM t => a,b
+        DROP DATABASE b
+        SELECT count(*) FROM $columns GROUP BY table_schema => 1,1";
+    let mut wire = cluster.connect("a").await?;
+    wire.check(&script.replace('$', "information_schema."))
+        .await
+}
+
+#[tokio::test]
 async fn a_statement_or_transaction_uses_one_database() -> Result<()> {
     let cluster = Cluster::start(false, &[], "").await?;
     let mut wire = cluster.connect("a").await?;
@@ -301,6 +326,8 @@ async fn a_token_reaches_only_its_databases() -> Result<()> {
         CREATE DATABASE b => !1044
         DROP DATABASE IF EXISTS b => !1044
         SHOW DATABASES => information_schema,a,new_1
+        SELECT table_schema FROM information_schema.tables => a
+        SELECT table_schema FROM information_schema.tables WHERE table_schema IN ('a', 'b', 'tidegate') => a
         DROP DATABASE new_1
         BEGIN
         USE a

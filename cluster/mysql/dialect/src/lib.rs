@@ -13,8 +13,10 @@
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 mod conditional;
+mod schema_filter;
 mod stored_programs;
 mod surroundings;
+mod survey;
 mod translate;
 mod translation;
 
@@ -25,7 +27,9 @@ pub use stored_programs::refusal_of_body;
 #[doc(hidden)]
 pub use surroundings::Surroundings;
 #[doc(hidden)]
-pub use tidegate_mysql_query::estimated_rows;
+pub use survey::Survey;
+#[doc(hidden)]
+pub use tidegate_mysql_query::{Gathered, estimated_rows};
 use tidegate_mysql_query::{Input, filtered, with_current_views};
 pub use tidegate_mysql_query::{Lookups, Variant};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;

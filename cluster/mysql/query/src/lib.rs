@@ -83,7 +83,7 @@ pub use tidegate_mysql_values::{derivation, precision, sql, typed, value_type};
 
 pub use expectations::Variant;
 pub use listed::filtered;
-pub use lookups::Lookups;
+pub use lookups::{Gathered, Lookups, conjuncts, listed_name};
 pub use site::{Scoped, Site, Within};
 pub use sizes::rows_of as estimated_rows;
 pub use translator::{Input, StatementState, Translator};

@@ -42,6 +42,13 @@ impl Translator<'_> {
         if table.eq_ignore_ascii_case("PROCESSLIST") {
             return Ok(Some(self.listed_as(&listing, ProcessList::PARAMETER)));
         }
+        let gathered = self.statement.lookups.and_then(|it| it.gathered.as_ref());
+        if let Some(rows) = gathered.and_then(|it| it.get(&table.to_ascii_uppercase())) {
+            return Ok(Some(self.listed(&Listing {
+                rows: rows.clone(),
+                ..listing
+            })));
+        }
         let demand = self.scope().sizes.clone();
         if listing.has_sizes() && demand.is_none() {
             return Ok(Some(self.listed_with_sizes(listing)));

@@ -3,6 +3,7 @@
 //! The rows of `information_schema` are made while a statement is planned. Where a condition admits only some values of
 //! `TABLE_NAME`, the rows of other tables are left out. The condition itself stays.
 
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use sqlparser::ast::{
@@ -26,6 +27,9 @@ const NAME_BYTES_MAX: usize = 256;
 /// Nor are further tables of one FROM narrowed: each takes a pass over the conditions.
 const SOURCES_MAX: usize = 16;
 
+/// The rows that several databases have in tables of `information_schema`, by the names of those in upper case.
+pub type Gathered = HashMap<String, Vec<Vec<Value>>>;
+
 /// What one statement asks of the catalogue.
 #[derive(Debug, Default)]
 pub struct Lookups {
@@ -36,6 +40,8 @@ pub struct Lookups {
     pub measures: Measures,
     /// The parameters on whose contents its plan depends.
     pub time_contents: Questions,
+    /// The rows that it reads instead of those of its own database.
+    pub gathered: Option<Arc<Gathered>>,
     /// How the client wrote its select lists.
     pub wording: Option<Arc<Wording>>,
     /// The columns of its result that are named by their text.
@@ -73,7 +79,7 @@ impl Lookups {
 }
 
 /// The name of a table of `information_schema`.
-pub(super) fn listed_name(name: &ObjectName) -> Option<String> {
+pub fn listed_name(name: &ObjectName) -> Option<String> {
     let [database, _] = name.0.as_slice() else {
         return None;
     };
@@ -81,7 +87,7 @@ pub(super) fn listed_name(name: &ObjectName) -> Option<String> {
 }
 
 /// The operands of a condition's ANDs, in their order.
-pub(super) fn conjuncts(condition: &Expr) -> Vec<&Expr> {
+pub fn conjuncts(condition: &Expr) -> Vec<&Expr> {
     let (mut open, mut all) = (vec![condition], Vec::new());
     while let Some(next) = open.pop() {
         match next {

@@ -46,7 +46,7 @@ impl Session {
     /// Between two commands. A replica's engine does not know of a transaction or a lock on the primary, so the session
     /// keeps its hold for those. Gives the time after which the primary has ended that transaction.
     pub(super) fn rest(&mut self) -> Option<Duration> {
-        self.selection.pass = None;
+        (self.selection.pass, self.selection.gathered) = (None, None);
         if self.selection.hold.is_none() || self.holds_locks() {
             return None;
         }

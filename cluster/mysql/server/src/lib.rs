@@ -16,6 +16,7 @@
 //! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
 //! | `mentions`, `routing`, `selection` | the databases that a statement names, and how its session gets there |
 //! | `directory`, `holding`, `database_orders` | a server for each database; keeping one open; CREATE and DROP DATABASE |
+//! | `surveying` | the catalogue of several databases in one query |
 //! | `sharding`, `packing` | when a session goes to another shard, and what goes along |
 //! | `crossing`, `forwarding`, `hosting` | what is said in a tunnel; the entry node's side; the owner's |
 //! | `processes` | PROCESSLIST, KILL and time limits |
@@ -65,6 +66,7 @@ mod sharding;
 mod shared_snapshots;
 mod sleep;
 mod step;
+mod surveying;
 mod takeover;
 mod temporary;
 mod transaction;

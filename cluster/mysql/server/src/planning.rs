@@ -387,6 +387,7 @@ impl Session {
         let shape = key.shape.as_str();
         let mut lookups = Lookups::of(given);
         lookups.wording = self.wording.clone().filter(|it| it.is_of(shape));
+        lookups.gathered.clone_from(&self.selection.gathered);
         if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
             self.variables
                 .set_database_charset(definitions.charset().resolved());

@@ -110,6 +110,7 @@ impl Session {
         home: Option<Option<String>>,
     ) -> Result<(), MysqlError> {
         (self.selection.surroundings, self.selection.is_unbound) = (None, false);
+        self.selection.gathered = None;
         if Arc::ptr_eq(&self.server, &self.root) && self.root.enabled().is_none() {
             return Ok(());
         }
@@ -190,7 +191,8 @@ impl Session {
         if binds || is(&["BEGIN", "START"]) {
             self.hold_if_needed().await?;
         }
-        let all = match mentions.lists {
+        // A plan that knows all names is not kept.
+        let all = match mentions.lists || self.selection.gathered.is_some() {
             true => Some(Box::pin(self.visible_names()).await?),
             false => None,
         };
@@ -257,7 +259,16 @@ impl Session {
             names.push(home.ok_or_else(no_database)?.to_owned());
         }
         let asks_for_one = mentions.lists && mentions.compared.len() == 1 && names.is_empty();
-        if (mentions.catalogue || asks_for_one) && !mentions.compared.is_empty() {
+        if mentions.catalogue {
+            let surveyed = Box::pin(self.survey(mentions, (statement, given), home)).await?;
+            if surveyed.len() == 1 {
+                names.extend(surveyed);
+            }
+        }
+        if (mentions.catalogue || asks_for_one)
+            && self.selection.gathered.is_none()
+            && !mentions.compared.is_empty()
+        {
             let values = self.values(statement, given).unwrap_or_default();
             let compared = mentions
                 .compared
@@ -355,7 +366,10 @@ impl Session {
     }
 
     /// Those of these databases that the token may use. It needs only their shards.
-    async fn visible_among(&mut self, mut names: Vec<&str>) -> Result<Vec<String>, MysqlError> {
+    pub(super) async fn visible_among(
+        &mut self,
+        mut names: Vec<&str>,
+    ) -> Result<Vec<String>, MysqlError> {
         if self.root.sharded().is_none() {
             let visible = self.visible_names().await?;
             return Ok(names
@@ -375,7 +389,7 @@ impl Session {
     }
 
     /// The databases that the token may use. Without shards and a primary, as far as this node knows.
-    async fn visible_names(&mut self) -> Result<Vec<String>, MysqlError> {
+    pub(super) async fn visible_names(&mut self) -> Result<Vec<String>, MysqlError> {
         const REFRESH_MAX: std::time::Duration = std::time::Duration::from_millis(500);
         let mut names = Vec::new();
         if let Some(databases) = self.root.sharded().cloned() {

@@ -7,7 +7,7 @@ use tidegate_databases::Id;
 use tidegate_databases::shards::{Pass, Route};
 use tidegate_engine::Seq;
 use tidegate_front::seats::Seat;
-use tidegate_mysql_dialect::Surroundings;
+use tidegate_mysql_dialect::{Gathered, Surroundings};
 use tidegate_node::mounted::InUse;
 
 /// A session remembers so many of the databases that it has used, and of those that it has created.
@@ -35,6 +35,8 @@ pub(super) struct Selection {
     pub is_unbound: bool,
     /// Of the running statement, unless it knows only the selected database.
     pub surroundings: Option<Arc<Surroundings>>,
+    /// The catalogue of the running statement, if that is about several databases.
+    pub gathered: Option<Arc<Gathered>>,
     /// What it has committed in other databases, and this node had not applied.
     pub awaited: Vec<(Option<Id>, Seq)>,
     /// Its part in the connections of a named database.
@@ -59,6 +61,7 @@ impl Selection {
             hold: None,
             is_unbound: false,
             surroundings: None,
+            gathered: None,
             awaited: Vec::new(),
             seat: Seat::default(),
             pass: None,

@@ -139,6 +139,8 @@ async fn a_session_goes_to_its_shard_with_all_its_state() -> Result<()> {
          USE tidegate => !1235
          USE none => !1049
          SHOW DATABASES => information_schema,a,b,tidegate
+         SELECT table_schema FROM information_schema.tables => !1235
+         SELECT DISTINCT table_schema FROM information_schema.tables WHERE ISNULL('a') OR table_schema LIKE 'a' => a
          SELECT COUNT(*) FROM information_schema.tables WHERE table_schema = 'a' => 2"
     ))
     .await?;
