@@ -54,10 +54,7 @@ impl Translator<'_> {
                     alias.columns.is_empty() && fields.iter().map(|field| &field.name).eq(&columns);
                 let sql = match is_named {
                     true => sql,
-                    false => compose(
-                        "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",
-                        &[&column_list(&columns), &sql],
-                    ),
+                    false => super::sets::with_columns(&sql, &column_list(&columns)),
                 };
                 let name = &alias.name.value;
                 self.see_subquery(name, fields)?;

@@ -339,9 +339,15 @@ pub fn column_at(at: usize) -> Sql {
 /// A query with the names of [`column_at`].
 pub fn numbered(sql: &Sql, count: usize) -> Sql {
     let columns: Vec<Sql> = (0..count).map(column_at).collect();
+    with_columns(sql, &columns.joined(", "))
+}
+
+/// Returns a query under this list of column names.
+pub(super) fn with_columns(sql: &Sql, columns: &Sql) -> Sql {
+    // The statement gate counts the readers of a WITH table by its name, so nested ones need different names.
     compose(
-        "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",
-        &[&columns.joined(", "), &sql],
+        "WITH \"_{name}\"({}) AS ({sql}) SELECT * FROM \"_{name}\" AS \"_\"",
+        &[&sql.len(), columns, sql],
     )
 }
 
