@@ -1,7 +1,7 @@
 //! CONVERT … USING. Text stays UTF-8, and loses the characters that the character set lacks.
 
 use super::code_pages::CodePage;
-use super::convert::{bytes, from_bytes, integer, text, warn_truncated};
+use super::convert::{bytes, from_bytes, integer, text};
 use super::{Function, Outcome, errors, function, unless_null, warnings};
 use crate::value::Value;
 
@@ -23,6 +23,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         }
     }),
     // mysql_cast_length(string, length): CHAR(length) of a text, and the cut of BINARY(length) of a blob.
+    // With the length as text, a cut is no error in a strict write. Release 0.3.0 would reject a third argument.
     function("mysql_cast_length", (2, 2), |a| {
         let most = integer(&a[1])
             .and_then(|most| usize::try_from(most).ok())
@@ -34,7 +35,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
             }
             short => return Ok(short.clone()),
         };
-        warn_truncated(&format!("{kind}({most})"), &text(&a[0]).unwrap_or_default());
+        let given = text(&a[0]).unwrap_or_default();
+        let message = || format!("Truncated incorrect {kind}({most}) value: '{given:.128}'");
+        match a[1] {
+            Value::Text(_) => warnings::warn_only(errors::TRUNCATED_WRONG_VALUE, message),
+            _ => warnings::warn(errors::TRUNCATED_WRONG_VALUE, message),
+        }
         Ok(cut)
     }),
 ];

@@ -286,7 +286,9 @@ impl Translator<'_> {
 /// Where a number of seconds is wanted, with all its digits.
 pub(super) fn seconds(value: &Typed) -> Sql {
     match value.family() {
-        Family::Decimal | Family::Text | Family::Bytes if !value.holds_time => value.operand(),
+        Family::Decimal | Family::Text | Family::Bytes if !value.holds_time => {
+            value.decimal_operand()
+        }
         _ => value.number(),
     }
 }

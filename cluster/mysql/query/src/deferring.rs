@@ -2,11 +2,12 @@
 //!
 //! The engine computes what MySQL never does: all columns of all rows of a subquery in FROM, rows that a LIMIT drops,
 //! and the terms of a condition in an order of its own. In this plan a condition only warns, and a column of such
-//! rows fails where it is read.
+//! rows fails where it is read. As in MariaDB, INSERT … SELECT also accepts a column's string as a numeric argument.
 
 use sqlparser::ast::Expr;
 use tidegate_mysql_functions::errors::{self, Code};
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_values::conversions::held;
 use tidegate_sql::names;
 
 use super::scope::settled;
@@ -53,7 +54,12 @@ impl Translator<'_> {
     }
 
     /// An operand in a condition, which then only warns. Comparisons stay as they are, for their indexes.
-    pub(super) fn forgiven(&self, expr: &Expr, typed: Typed) -> Typed {
+    pub(super) fn forgiven(&self, expr: &Expr, mut typed: Typed) -> Typed {
+        typed.is_lenient = self.site.copies_rows
+            && self.defers()
+            && typed.shape == Shape::Column
+            && typed.is_string()
+            && typed.members.is_none();
         let is_operand =
             !typed.is_truth && !matches!(expr, Expr::Subquery(_) | Expr::MatchAgainst { .. });
         match is_operand {
@@ -82,15 +88,6 @@ pub(super) fn is_computed(typed: &Typed) -> bool {
         && typed.sql.as_number().is_none()
         && !typed.aggregate
         && !typed.sql.has(Trait::Window)
-}
-
-/// A value whose warning is no error. If it `defers` that, it must be read through [`settled`].
-pub(super) fn held(value: &Sql, defers: bool) -> Sql {
-    compose(
-        "CASE WHEN mysql_hold() THEN mysql_release({}, {}) END",
-        &[value, &u8::from(defers)],
-    )
-    .marked(Trait::Effect)
 }
 
 /// The same rows, of which no column is deferred.

@@ -8,11 +8,12 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
+use tidegate_mysql_values::conversions::held;
 use tidegate_mysql_values::moments::may_lack_fraction;
 use tidegate_sql::names;
 
 use super::budget::STRUCTURE;
-use super::deferring::{held, is_computed, settled_rows};
+use super::deferring::{is_computed, settled_rows};
 use super::distinct::distinct_rows;
 use super::finding::has_group_by;
 use super::found_rows::{counts_all, drop_limit};
@@ -199,6 +200,10 @@ impl Translator<'_> {
         };
         let (mut sql, mut outputs) = self.in_query(site, |this| this.sorted_body(query, reader))?;
         if let Some(limit) = &query.limit_clause {
+            // The engine sets the counter of a compound's `LIMIT ?` only once, however often it runs the subquery.
+            if reader.is_query && !self.query.is_recursive {
+                sql = super::rows::as_operand(query, sql);
+            }
             sql += self.limit(limit)?;
         }
         if !reader.is_from {

@@ -51,6 +51,8 @@ pub struct Site {
     pub is_in_condition: bool,
     /// In a statement that stores rows or deletes them.
     pub is_write: bool,
+    /// In the query of an INSERT … SELECT.
+    pub copies_rows: bool,
     /// A division by zero is an error.
     pub refuses_zero: bool,
     /// A string that is no number is an error where one is wanted.
@@ -68,6 +70,7 @@ impl Site {
         depth: 0,
         is_in_condition: false,
         is_write: false,
+        copies_rows: false,
         refuses_zero: false,
         refuses_words: false,
         time_checks: TimeChecks::None,

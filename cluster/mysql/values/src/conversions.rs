@@ -26,7 +26,7 @@ impl Typed {
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Json if self.is_document() => self.json_as(Class::Double).sql,
             F::Text | F::Bytes | F::Json => {
-                compose("mysql_number({})", &[value]).marked(Trait::Warns)
+                self.read_leniently(compose("mysql_number({})", &[value]).marked(Trait::Warns))
             }
             F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
                 compose("mysql_number({})", &[self.digits().unwrap_or(value)])
@@ -96,7 +96,23 @@ impl Typed {
                     }],
                 )
             }
-            _ => compose("mysql_signed({})", &[&self.whole_number()]),
+            _ => self.read_leniently(compose("mysql_signed({})", &[&self.whole_number()])),
+        }
+    }
+
+    /// Returns it for a function that reads a DECIMAL. A blank string of a [lenient](Self::is_lenient) column is zero.
+    pub fn decimal_operand(&self) -> Sql {
+        match self.is_lenient {
+            true => compose("iif(trim({text}) = '', '0', {text})", &[&self.sql]),
+            false => self.operand(),
+        }
+    }
+
+    fn read_leniently(&self, number: Sql) -> Sql {
+        if self.is_lenient {
+            held(&number, false)
+        } else {
+            number
         }
     }
 
@@ -127,4 +143,13 @@ impl Typed {
     pub fn unquoted(&self) -> Sql {
         compose("mysql_json_unquote({})", &[&self.sql])
     }
+}
+
+/// A value whose warning is no error. If it `defers` that, it must be read through `mysql_settle`.
+pub fn held(value: &Sql, defers: bool) -> Sql {
+    compose(
+        "CASE WHEN mysql_hold() THEN mysql_release({}, {}) END",
+        &[value, &u8::from(defers)],
+    )
+    .marked(Trait::Effect)
 }

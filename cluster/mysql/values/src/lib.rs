@@ -4,7 +4,7 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
-mod conversions;
+pub mod conversions;
 pub mod derivation;
 pub mod json;
 pub mod keys;

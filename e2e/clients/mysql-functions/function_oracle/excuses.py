@@ -17,6 +17,9 @@ def excuse(family: ModuleType, found: Difference) -> str | None:
     errors = [it.error for it in (found.mariadb, found.mysql) if it.error not in LACKS_FORM]
     if errors and all(error in MIXED_COLLATIONS for error in errors) and not ours.error:
         return "as released: the servers refuse to choose between two collations"
+    copies_rows = found.place == "strict" and not found.call.is_update and found.call.columns()
+    if copies_rows and found.verdict == "warning" and found.mysql.error in (1292, 1366):
+        return "in INSERT … SELECT, MariaDB warns of a string that is no number only for some types of column"
     objects = ours.error in BAD_NUMBER or (found.verdict == "warning" and ours.warns)
     may_skip = "NULL" in [*found.call.arguments, *found.row.values()] or re.search(r"^FIELD| (BETWEEN|IN) ", sql)
     is_null = all(not it.error and it.value is None for it in (found.mariadb, found.mysql))
