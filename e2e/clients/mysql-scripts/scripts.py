@@ -1,6 +1,7 @@
 """Runs the files of cases/ on a MySQL port and compares the answers, or records them. README.md has the format."""
 
 import argparse
+import json
 import os
 import re
 import sys
@@ -103,18 +104,20 @@ class Clients:
                 return ["ok"]
             if name not in self.open:
                 self.connect(name, [])
-            lines = self.results(self.open[name], statement)
+            lines = self.results(self.open[name], statement, "names" in self.options[name])
             return lines + reported(self.open[name]) if "info" in self.options[name] else lines
         except pymysql.MySQLError as error:
             self.last_error = str(error)
             return [f"error {error.args[0]}"]
 
-    def results(self, connection: pymysql.Connection, statement: str) -> list[str]:
+    def results(self, connection: pymysql.Connection, statement: str, with_names: bool) -> list[str]:
         cursor = connection.cursor()
         cursor.execute(with_raw_bytes(statement))  # type: ignore[call-overload]
         lines: list[str] = []
         while True:
             if cursor.description:
+                if with_names:
+                    lines.append(json.dumps([column[0] for column in cursor.description], ensure_ascii=False))
                 lines += [" | ".join(map(shown, row)) for row in cursor.fetchall()] or ["no rows"]
             elif WRITES.match(statement):
                 lines.append(f"{cursor.rowcount} affected" + (f", id {cursor.lastrowid}" if cursor.lastrowid else ""))

@@ -1,0 +1,134 @@
+"""Runs generated queries on MariaDB and on TIDEGATE_BIN, and compares rows, column names and tables. See README.md."""
+
+import argparse
+import json
+import sys
+import time
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from random import Random
+
+from harness.mysql import mariadb
+from harness.servers import PATIENT, single_node
+from queries import Query, query, tables
+from scripts import Clients
+from spellings import positions, quoted, spellings
+
+QUERIES_OF_A_SEED = 4
+PASSES = {"same", "skipped", "excused"}
+# This collation is MariaDB's nearest to the default of MySQL 8.
+COLLATION = "utf8mb4_uca1400_nopad_ai_ci"
+# MariaDB's own answers can depend on these rewrites.
+REWRITES = ["semijoin", "materialization", "subquery_cache", "exists_to_in", "condition_pushdown_for_derived"]
+MARIADB = [
+    f"--collation-server={COLLATION}",
+    "--character-set-server=utf8mb4",
+    "--innodb-log-file-size=8M",
+    "--optimizer-switch=" + ",".join(f"{rewrite}=off" for rewrite in REWRITES),
+]
+
+
+def is_error(answer: list[str]) -> bool:
+    return answer[0].startswith("error")
+
+
+def are_same_names(ours: list[str], theirs: list[str]) -> bool:
+    """MariaDB and MySQL 8 invent different names where a column's own is invalid or taken."""
+    pairs = zip(ours, theirs, strict=True)
+    return len(ours) == len(theirs) and all(a == b or b.startswith(("Name_exp_", "My_exp_")) for a, b in pairs)
+
+
+def verdict(ours: Sequence[list[str]], theirs: Sequence[list[str]], is_ordered: bool = False) -> str:
+    if any(map(is_error, ours)):
+        return "refused"
+    for own, other in zip(ours, theirs, strict=True):
+        has_names = other[0].startswith("[")
+        if sorted(own[has_names:]) != sorted(other[has_names:]):
+            return "rows"
+        if has_names and not are_same_names(json.loads(own[0]), json.loads(other[0])):
+            return "names"
+        if is_ordered and own[1:] != other[1:]:
+            return "order"
+    return "same"
+
+
+class Oracle:
+    def __init__(self, port: int, mariadb_port: int) -> None:
+        self.ours, self.theirs = Clients(port), Clients(mariadb_port)
+        for clients in self.ours, self.theirs:
+            clients.connect("main", ["names"])
+        self.theirs.answer(f"SET NAMES utf8mb4 COLLATE {COLLATION}")
+        self.counts: Counter[str] = Counter()
+        self.seed = 0
+
+    def run(self, seed: int) -> None:
+        self.seed, draw = seed, Random(seed)
+        for statement in "DROP TABLE IF EXISTS t, u, r, w, sink", *tables(draw):
+            for clients in self.ours, self.theirs:
+                if is_error(clients.answer(statement)):
+                    sys.exit(f"{statement}: {clients.last_error}")
+        for made in [query(draw) for _ in range(QUERIES_OF_A_SEED)]:
+            for text in spellings(draw, made.text):
+                spelled = replace(made, text=text)
+                self.compare([text], spelled)
+                if names := self.names(text):
+                    for statements in positions(draw, text, made.kinds, names[0]):
+                        self.compare(statements, spelled)
+
+    def compare(self, statements: list[str], made: Query) -> None:
+        """Statements of which MariaDB rejects one are skipped."""
+        theirs = self.expected(statements)
+        if any(map(is_error, theirs)):
+            self.counts["skipped"] += 1
+            return
+        ours, errors = zip(*((self.ours.answer(it), self.ours.last_error) for it in statements), strict=True)
+        is_alone = statements == [made.text]
+        found = verdict(ours, theirs, is_alone and made.is_ordered)
+        if found == "rows" and not is_alone and verdict(ours, self.with_stored_rows(statements, made)) == "same":
+            found = "excused"
+        self.counts[found] += 1
+        if found not in PASSES:
+            print(f"{found} (seed {self.seed}): {'; '.join(statements)!r}")
+            print(f"  MariaDB {theirs}\n  here    {list(ours)}", *filter(None, errors), flush=True)
+
+    def expected(self, statements: list[str]) -> list[list[str]]:
+        answers = [self.theirs.answer(statement) for statement in statements]
+        if not self.theirs.open["main"].open:
+            sys.exit(f"MariaDB closed the connection in seed {self.seed}: {statements}")
+        return answers
+
+    def names(self, text: str) -> list[str]:
+        [answer] = self.expected([text])
+        return [] if is_error(answer) else list(json.loads(answer[0]))
+
+    def with_stored_rows(self, statements: list[str], made: Query) -> list[list[str]]:
+        """Asks MariaDB again, with a table of the query's rows in its place.
+
+        MariaDB contradicts itself for some subqueries, such as an INTERSECT behind NOT IN.
+        """
+        columns = [f"{kind}{at}" for at, kind in enumerate(made.kinds)]
+        items = (f"{column} AS {quoted(name)}" for column, name in zip(columns, self.names(made.text), strict=True))
+        stored = f"SELECT {', '.join(items)} FROM m"
+        self.expected(["CREATE OR REPLACE TABLE m LIKE sink", f"INSERT INTO m ({', '.join(columns)}) {made.text}"])
+        return self.expected([statement.replace(made.text, stored) for statement in statements])
+
+
+def main() -> bool:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=int(time.time()) * 100, help="the first; by default a new one")
+    parser.add_argument("--seeds", type=int, default=1, help="run at least so many")
+    parser.add_argument("--minutes", type=float, default=0, help="run at least so long")
+    options = parser.parse_args()
+    with mariadb(*MARIADB) as theirs, single_node(*PATIENT) as ours:
+        oracle = Oracle(ours.mysql_port, theirs.mysql_port)
+        seed, end = options.seed, time.monotonic() + 60 * options.minutes
+        while seed < options.seed + options.seeds or time.monotonic() < end:
+            oracle.run(seed)
+            seed += 1
+    print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in oracle.counts.most_common()))
+    return not oracle.counts.keys() <= PASSES or not oracle.counts["same"]
+
+
+if __name__ == "__main__":
+    sys.exit(main())
