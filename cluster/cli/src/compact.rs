@@ -1,0 +1,204 @@
+//! `tidegate compact`: starts a compaction on one node, and shows its progress until it ends.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::address::{CLIENT_DEFAULT, Node};
+use super::database::DatabaseAddress;
+use super::{Exit, Failure, Output, roles};
+use tidegate_node::config::units;
+
+const POLL_EVERY: Duration = Duration::from_millis(50);
+const BAR_WIDTH: u64 = 24;
+/// `status` suggests a compaction when this much of the database is free, and at least a tenth of it.
+const WORTHWHILE_BYTES: u64 = 1_000_000;
+
+/// Which node, and what it may cost the clients.
+#[derive(Args)]
+pub struct CompactArgs {
+    #[command(flatten)]
+    address: DatabaseAddress,
+    /// Longest pause of writes to plan for; the copy catches up until the rest fits
+    #[arg(long, value_name = "DURATION", value_parser = units::duration, default_value = "1s")]
+    max_pause: Duration,
+    /// How long to keep catching up and waiting for long reads before giving up
+    #[arg(long, value_name = "DURATION", value_parser = units::duration, default_value = "60s")]
+    wait: Duration,
+    /// Size of the write-ahead log at which to give up [default: the size of the database, at least 1GiB]
+    #[arg(long, value_name = "SIZE", value_parser = units::bytes)]
+    max_wal: Option<u64>,
+}
+
+/// Compacts. Exit code 1 when it is refused or fails, 2 when the node is lost meanwhile.
+pub async fn run(args: CompactArgs, output: Output) -> Result<Exit, Failure> {
+    let node = args.address.node(CLIENT_DEFAULT)?;
+    let limits = json!({
+        "max_pause_ms": args.max_pause.as_millis(),
+        "wait_ms": args.wait.as_millis(),
+        "max_wal_bytes": args.max_wal,
+    });
+    let (status, mut report) = node.order("compact", &limits).await?;
+    if status != 202 {
+        return Ok(roles::tell(status, &report, output));
+    }
+    let mut display = Display::default();
+    while report["step"] != "done" && report["step"] != "failed" {
+        if output == Output::Text {
+            display.show(&report);
+        }
+        tokio::time::sleep(POLL_EVERY).await;
+        report = follow(&node, &report["id"])
+            .await
+            .inspect_err(|_| display.clear())?;
+    }
+    display.clear();
+    let is_done = report["step"] == "done";
+    match output {
+        Output::Json => println!("{report}"),
+        Output::Text if is_done => println!("{}", summary(&report)),
+        Output::Text => {
+            let why = report["message"].as_str().unwrap_or_default();
+            return Err(Failure::failed(format!("not compacted: {why}")));
+        }
+    }
+    Ok(if is_done {
+        Exit::Success
+    } else {
+        Exit::Failure
+    })
+}
+
+/// The line of `tidegate status` about the size of the database.
+pub fn status_line(status: &Value) -> Option<String> {
+    let database = &status["database"];
+    let (bytes, free) = (
+        database["bytes"].as_u64()?,
+        database["free_bytes"].as_u64()?,
+    );
+    let running = database["compaction"]["step"].as_str();
+    let line = format!("database: {}", size(bytes));
+    Some(
+        match running.filter(|step| !["done", "failed"].contains(step)) {
+            Some(step) => format!("{line}; compaction in progress: {}", label(step)),
+            None if free < WORTHWHILE_BYTES.max(bytes / 10) => line,
+            None => format!(
+                "{line}, {} % free; `tidegate compact` would return at least {}",
+                free * 100 / bytes.max(1),
+                size(free)
+            ),
+        },
+    )
+}
+
+async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
+    let lost = |why: &str| Failure {
+        exit: Exit::Inconclusive,
+        message: format!(
+            "{why}. No data is lost either way; `tidegate status` shows whether the database was compacted"
+        ),
+    };
+    match node.get("/admin/v1/compact").await {
+        Ok((_, text)) => match serde_json::from_str::<Value>(&text) {
+            Ok(report) if report["id"] == *id => Ok(report),
+            _ => Err(lost(
+                "the node no longer reports this compaction: it has restarted or changed its role, or the database was dropped",
+            )),
+        },
+        Err(_) => Err(lost(&format!(
+            "{} stopped answering during the compaction",
+            node.base()
+        ))),
+    }
+}
+
+/// Progress on standard error: one line that is redrawn on a terminal, and elsewhere a line for each step.
+#[derive(Default)]
+struct Display {
+    step: String,
+}
+
+impl Display {
+    fn show(&mut self, report: &Value) {
+        let step = report["step"].as_str().unwrap_or_default();
+        if std::io::stderr().is_terminal() {
+            eprint!("\r\x1b[K{}", progress(report));
+        } else if step != self.step {
+            eprintln!("{}", label(step));
+        }
+        step.clone_into(&mut self.step);
+    }
+
+    fn clear(&self) {
+        if !self.step.is_empty() && std::io::stderr().is_terminal() {
+            eprint!("\r\x1b[K");
+        }
+    }
+}
+
+fn progress(report: &Value) -> String {
+    let number = |field: &str| report[field].as_u64().unwrap_or_default();
+    let step = label(report["step"].as_str().unwrap_or_default());
+    let (bytes, expected) = (number("bytes"), number("expected_bytes"));
+    let detail = match (bytes.min(expected) * BAR_WIDTH).checked_div(expected) {
+        Some(filled) => format!(
+            "{}{} {} of {}",
+            "█".repeat(filled as usize),
+            "░".repeat((BAR_WIDTH - filled) as usize),
+            size(bytes),
+            size(expected)
+        ),
+        None if number("passes") == 0 => String::new(),
+        None => format!("pass {}", number("passes")),
+    };
+    format!(
+        "{:5.1} s  {step:<24} {detail}",
+        number("took_ms") as f64 / 1e3
+    )
+}
+
+fn label(step: &str) -> &'static str {
+    match step {
+        "preparing" => "checking disk space",
+        "copying" => "copying",
+        "verifying" => "comparing the copy",
+        "checkpointing" => "checkpointing",
+        "checking" => "checking its pages",
+        "catching_up" => "catching up",
+        "waiting" => "waiting for reads to end",
+        "swapping" => "swapping the files",
+        "releasing" => "releasing the old file",
+        _ => "working",
+    }
+}
+
+fn summary(report: &Value) -> String {
+    let number = |field: &str| report[field].as_u64().unwrap_or_default();
+    let (before, after) = (number("bytes_before"), number("bytes_after"));
+    let gain = match before.saturating_sub(after) {
+        0 => "nothing to return".to_owned(),
+        returned => format!(
+            "{} returned ({} %)",
+            size(returned),
+            returned * 100 / before
+        ),
+    };
+    format!(
+        "compacted from {} to {} in {:.1} s: {gain}\nproven equal before the swap; writes paused for at most {} ms",
+        size(before),
+        size(after),
+        number("took_ms") as f64 / 1e3,
+        number("longest_pause_ms").max(1),
+    )
+}
+
+/// Bytes for people.
+pub fn size(bytes: u64) -> String {
+    match bytes {
+        ..999_500 => format!("{:.0} kB", bytes as f64 / 1e3),
+        999_500..999_950_000 => format!("{:.1} MB", bytes as f64 / 1e6),
+        _ => format!("{:.2} GB", bytes as f64 / 1e9),
+    }
+}

@@ -1,0 +1,98 @@
+//! The part of `tidegate converge` that asks the primary of every shard.
+
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use serde_json::{Value, json};
+use tidegate_databases::shards::map::FIRST;
+
+use super::{BROKEN_OFF, ConvergeArgs, Found, check, report};
+use crate::address::Node;
+use crate::figures::{items, word};
+use crate::moving::spinner;
+use crate::{Exit, Failure, Output};
+
+/// After the deadline, a shard gets so long to say what it has found.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// The reports of the shards to check. `None` if the check concerns only the node that is asked.
+pub(super) async fn chosen(
+    node: &Node,
+    status: &Value,
+    args: &ConvergeArgs,
+) -> Result<Option<Vec<Value>>, Failure> {
+    let Some(own) = status["databases"]["shard"]["name"].as_str() else {
+        return Ok(None);
+    };
+    let is_selected = node.base().ends_with(&format!("/shard/{own}"));
+    let is_of_default = args.table.is_some() || args.address.database().is_some();
+    if args.local || is_selected || is_of_default && own == FIRST.as_str() {
+        return Ok(None);
+    }
+    let mut all = items(&node.get_json("/admin/v1/shards").await?["shards"]).to_vec();
+    // A restored copy of a shard must not check or repair the original.
+    let is_member = all
+        .iter()
+        .any(|it| it["cluster_id"] == status["cluster_id"]);
+    if !is_member {
+        return Err(Failure {
+            exit: Exit::Inconclusive,
+            message: format!(
+                "this cluster is not shard {own} in service: ask a node of a shard, or use --local"
+            ),
+        });
+    }
+    all.retain(|it| !is_of_default || it["name"] == FIRST.as_str());
+    Ok(Some(all))
+}
+
+/// Checks them at once. One that is not checked completely, or is in doubt, gets an inconclusive verdict.
+pub(super) async fn check_each(
+    node: &Node,
+    all: &[Value],
+    args: &ConvergeArgs,
+    deadline: Instant,
+    output: Output,
+) -> Found {
+    let bar = spinner(output).with_message(format!("comparing in {} shards", all.len()));
+    let one = async |shard: &Value| {
+        let primary = node.in_shard(&word(&shard["name"]));
+        let label = |mut verdicts: Vec<Value>| {
+            for verdict in &mut verdicts {
+                verdict["shard"] = shard["name"].clone();
+            }
+            verdicts
+        };
+        let checking = async {
+            if shard["capacity"].is_null() {
+                return Ok(Found::default());
+            }
+            let status = primary.get_json("/status").await?;
+            let tell = |found: &[Value]| bar.suspend(|| report(&label(found.to_vec()), output, ""));
+            // Without a progress bar of its own.
+            check(&primary, &status, args, deadline, Output::Json, tell).await
+        };
+        let outcome = tokio::time::timeout_at((deadline + GRACE).into(), checking).await;
+        let outcome = outcome.unwrap_or_else(|_| Err(Failure::failed(BROKEN_OFF)));
+        let mut found = outcome.unwrap_or_else(|failure| Found {
+            note: failure.message,
+            ..Found::default()
+        });
+        let is_whole = found.expected > 0 && found.verdicts.len() >= found.expected;
+        let why = shard["problem"]
+            .as_str()
+            .or(Some(found.note.as_str()).filter(|it| !it.is_empty()));
+        if let Some(why) = why.or((!is_whole).then_some(BROKEN_OFF)) {
+            found.verdicts.push(
+                json!({"node": null, "database": "*", "verdict": "inconclusive", "detail": why}),
+            );
+        }
+        label(found.verdicts)
+    };
+    let verdicts = join_all(all.iter().map(one)).await.concat();
+    Found {
+        expected: verdicts.len(),
+        verdicts,
+        note: String::new(),
+    }
+}

@@ -1,0 +1,216 @@
+//! `tidegate db`: the named databases of a cluster.
+
+mod copies;
+pub(super) mod list;
+mod relocate;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use tidegate_databases::Name;
+
+use super::address::{Access, CLIENT_DEFAULT, Node};
+use super::{Exit, Failure, Output};
+use tidegate_node::config::units;
+
+/// What to do.
+#[derive(Subcommand)]
+pub enum DbCommand {
+    /// Lets the cluster have named databases. Earlier versions cannot open its data afterwards
+    Enable(Via),
+    /// Lists the named databases, and the dropped ones that are still kept
+    List(list::ListArgs),
+    /// Creates an empty database
+    Create {
+        #[command(flatten)]
+        target: Target,
+        /// Largest size of the database, such as 500MB
+        #[arg(long, value_name = "SIZE", value_parser = units::bytes)]
+        size_limit: Option<u64>,
+        /// Shard to create it on. Default: the one with the most free space
+        #[arg(long, value_name = "SHARD", value_parser = name)]
+        shard: Option<Name>,
+    },
+    /// Moves a database to another shard while it serves
+    Move(relocate::MoveArgs),
+    /// Drops a database and ends its sessions; its files are kept for databases.keep_dropped
+    Drop(Target),
+    /// Creates a database from an SQLite file
+    Import {
+        #[command(flatten)]
+        target: Target,
+        /// SQLite database file, of up to 1 GiB; it is not modified
+        file: PathBuf,
+    },
+    /// Creates a database as a copy of another
+    Fork {
+        /// Database to copy; may be `default`
+        #[arg(value_parser = name)]
+        from: Name,
+        #[command(flatten)]
+        target: Target,
+        /// Copies the archived state of this time or position, such as '5m ago'. Default: the present state
+        #[arg(long, value_name = "TIME|POSITION", value_parser = copies::at)]
+        at: Option<String>,
+    },
+    /// Brings back a dropped database, or returns one to an earlier state
+    Restore {
+        #[command(flatten)]
+        target: Target,
+        /// Replaces the database by its archived state of this time or position, such as '5m ago'
+        #[arg(long, value_name = "TIME|POSITION", value_parser = copies::at)]
+        at: Option<String>,
+    },
+    /// Changes one setting of a database: its size limit, or whether it serves embedded replicas
+    #[command(group = clap::ArgGroup::new("setting").required(true))]
+    Set {
+        #[command(flatten)]
+        target: Target,
+        /// Largest size of the database, such as 500MB, or `none`
+        #[arg(long, value_name = "SIZE", value_parser = size_or_none, group = "setting")]
+        size_limit: Option<Value>,
+        /// Serves embedded replicas of it, whatever sync.enabled says
+        #[arg(long, group = "setting")]
+        sync: bool,
+        /// Serves no embedded replicas of it, whatever sync.enabled says
+        #[arg(long, group = "setting")]
+        no_sync: bool,
+    },
+}
+
+/// Which database.
+#[derive(Args)]
+pub struct Target {
+    /// Name of the database: 1 to 64 of a-z, 0-9, `_` and `-`
+    #[arg(value_parser = name)]
+    name: Name,
+    #[command(flatten)]
+    via: Via,
+}
+
+/// Which node to ask.
+#[derive(Args)]
+pub struct Via {
+    /// Client address of any node
+    #[arg(long, value_name = "URL", env = "TIDEGATE_URL")]
+    url: Option<String>,
+    #[command(flatten)]
+    access: Access,
+}
+
+/// Runs it. Exit code 2 when a change may or may not take effect.
+pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
+    let (via, action, body, hint) = match command {
+        DbCommand::List(args) => return list::run(args, output).await,
+        DbCommand::Move(args) => return relocate::run(args, output).await,
+        DbCommand::Import { target, file } => {
+            let done = judge(copies::import(&target.via.node()?, &target.name, &file).await?)?;
+            return Ok(tell(&done, None, output));
+        }
+        DbCommand::Fork { from, target, at } => (
+            target.via,
+            "fork",
+            json!({"name": target.name, "from": from, "at": at}),
+            None,
+        ),
+        DbCommand::Restore { target, at } => (
+            target.via,
+            "restore",
+            json!({"name": target.name, "at": at}),
+            None,
+        ),
+        DbCommand::Enable(via) => (
+            via,
+            "enable",
+            json!({}),
+            Some("Create one with `tidegate db create NAME`.".to_owned()),
+        ),
+        DbCommand::Create {
+            target: Target { name, via },
+            size_limit,
+            shard,
+        } => {
+            let node = via.node()?;
+            let base = Some(node.base())
+                .filter(|base| base.starts_with("http"))
+                .unwrap_or("http://HOST:PORT");
+            let hint = format!("Its URL is {base}/db/{name}/");
+            (
+                via,
+                "create",
+                json!({"name": name, "size_limit": size_limit, "shard": shard}),
+                Some(hint),
+            )
+        }
+        DbCommand::Drop(Target { name, via }) => {
+            let hint = format!(
+                "`tidegate db restore {name}` brings it back, until databases.keep_dropped has passed."
+            );
+            (via, "drop", json!({"name": name}), Some(hint))
+        }
+        DbCommand::Set {
+            target: Target { name, via },
+            size_limit,
+            sync,
+            no_sync,
+        } => (
+            via,
+            "set",
+            match size_limit {
+                Some(limit) => json!({"name": name, "size_limit": limit}),
+                None => json!({"name": name, "sync": sync && !no_sync}),
+            },
+            None,
+        ),
+    };
+    let done = order(&via.node()?, action, &body).await?;
+    Ok(tell(&done, hint, output))
+}
+
+pub(super) fn tell(done: &Value, hint: Option<String>, output: Output) -> Exit {
+    if output == Output::Json {
+        println!("{done}");
+    } else {
+        println!("{}", done["message"].as_str().unwrap_or_default());
+        if let Some(hint) = hint {
+            eprintln!("{hint}");
+        }
+    }
+    Exit::Success
+}
+
+/// The answer to an order that was carried out.
+pub(super) async fn order(node: &Node, action: &str, body: &Value) -> Result<Value, Failure> {
+    judge(node.order(&format!("databases/{action}"), body).await?)
+}
+
+pub(super) fn judge((status, answer): (u16, Value)) -> Result<Value, Failure> {
+    let exit = match answer["code"].as_str() {
+        _ if status == 200 => return Ok(answer),
+        Some("TIDEGATE_INDETERMINATE") => Exit::Inconclusive,
+        Some("TIDEGATE_MALFORMED") => Exit::Usage,
+        _ => Exit::Failure,
+    };
+    let message = answer["message"]
+        .as_str()
+        .map_or_else(|| answer.to_string(), str::to_owned);
+    Err(Failure { exit, message })
+}
+
+impl Via {
+    pub(super) fn node(&self) -> Result<Node, Failure> {
+        self.access.node(self.url.as_deref(), CLIENT_DEFAULT)
+    }
+}
+
+pub(super) fn name(text: &str) -> Result<Name, String> {
+    Name::try_from(text.to_owned())
+}
+
+fn size_or_none(text: &str) -> Result<Value, String> {
+    match text {
+        "none" => Ok(Value::Null),
+        size => units::bytes(size).map(Value::from),
+    }
+}

@@ -1,0 +1,67 @@
+//! The command line. The crate `tidegate-cli` has every command but `tidegate serve`, which needs the daemon.
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+pub use tidegate_cli::{Exit, Failure, Output};
+use tidegate_cli::{ServeArgs, fit_into};
+use tidegate_node::options::to_usize;
+
+use crate::autosize::{Limits, Sizes};
+use crate::daemon::{self, Error};
+use crate::telemetry;
+
+/// For the runtime's threads to end.
+const THREADS_TIME: Duration = Duration::from_millis(500);
+
+/// Parses the command line and runs it.
+pub fn main() -> ExitCode {
+    tidegate_cli::main(serve)
+}
+
+/// Runs a node until it is told to stop.
+fn serve(args: ServeArgs) -> Result<Exit, Failure> {
+    // A pipe could not be read a second time.
+    let may_begin_again = args.flags.file.as_ref().is_none_or(|file| file.is_file());
+    let (config, extra, warnings) = args.flags.resolve_with_extra().map_err(Failure::usage)?;
+    let limits = Limits::read();
+    let sizes = Sizes::derive(&config, &limits);
+    if may_begin_again {
+        let memory = config.node.memory.unwrap_or(limits.memory);
+        let cpus = config.node.cpus.unwrap_or(limits.cpus.ceil() as u64);
+        fit_into(memory, cpus, sizes.result_bytes_max.value);
+    }
+    telemetry::init(&config.log).map_err(Failure::usage)?;
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(to_usize(sizes.workers.value))
+        .thread_name("tidegate-async")
+        // The blocking ones open the database and promote it, which parses its schema.
+        .thread_stack_size(tidegate_engine::STACK_BYTES)
+        .enable_all()
+        .build()
+        .map_err(Failure::failed)?;
+    let outcome = runtime.block_on(daemon::run_with(config, extra, args.until_stdin_closes));
+    // What is left was given its time; threads that still block end with the process. Those that are just
+    // ending must be waited for: `pthread_detach` of glibc 2.36 may read a thread's stack after the thread has
+    // freed it, and the process would end with a fault.
+    runtime.shutdown_timeout(THREADS_TIME);
+    match outcome {
+        Ok(()) => Ok(Exit::Success),
+        Err(error) => Err(Failure {
+            exit: exit_of(&error),
+            message: error.to_string(),
+        }),
+    }
+}
+
+fn exit_of(error: &Error) -> Exit {
+    match error {
+        Error::Fatal(_) => Exit::Fatal,
+        Error::Engine(error) if error.is_fatal() => Exit::Fatal,
+        Error::Engine(_) | Error::Task(..) | Error::Signals(_) => Exit::Failure,
+        Error::Listen(..) | Error::Scratch(..) | Error::Unsupported(_) => Exit::Usage,
+    }
+}
