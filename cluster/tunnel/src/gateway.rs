@@ -16,6 +16,7 @@ use tidegate_front::authentication::{Caller, Selected, principal};
 use tidegate_front::body::{BodyBudget, Held, held_until_read};
 use tidegate_front::error::WireError;
 use tidegate_front::hrana::baton::Holder;
+use tidegate_front::hrana::lost;
 use tokio::time::sleep;
 
 use crate::lock;
@@ -142,7 +143,7 @@ impl Gateway {
                 self.databases
                     .pass(name, true)
                     .await?
-                    .ok_or_else(stream_lost)?,
+                    .ok_or_else(|| lost::answer_to(&parcel.body))?,
             );
         } else if let Some(route) =
             holder.and_then(|it| self.databases.route_to_node(|node| it.is(node)))
@@ -150,7 +151,7 @@ impl Gateway {
             parcel.question.target = Target::Stream(name.cloned());
             match self.send(&route, &mut parcel).await {
                 Ok(response) => return Ok(Dispatched::Answered(response)),
-                Err(Refusal::NotOwner) => return Err(stream_lost()),
+                Err(Refusal::NotOwner) => return Err(lost::answer_to(&parcel.body)),
                 // The owner then answers as for any baton of another node.
                 Err(Refusal::Unavailable(_)) => {}
                 Err(failed) => return Err(failed.into()),
@@ -330,12 +331,4 @@ impl Gateway {
 
 fn is_feed(request: &Request) -> bool {
     request.uri().path().ends_with("/v1/changes")
-}
-
-fn stream_lost() -> WireError {
-    WireError::new(
-        "STREAM_LOST",
-        "the stream is lost: its database has moved to another shard; an open transaction was rolled back. Open a new \
-         stream and run the transaction again",
-    )
 }

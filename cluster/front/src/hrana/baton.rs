@@ -6,7 +6,7 @@
 //!
 //! The ticket is random and good for one use; the other fields only let a node say *why* it
 //! knows no such stream. A baton of an earlier process or epoch of this node is *lost*, unless its stream has reached
-//! the present epoch: its transaction died uncommitted, so the client may run it again. A baton of another node
+//! the present epoch: its transaction has ended, and [`super::lost`] decides what can be said of it. A baton of another node
 //! says nothing about its transaction. The kind tells whether there was anything to lose: a stream that
 //! held nothing goes on as a fresh one, on whichever node. What `last_insert_rowid()` and its kin answered
 //! goes with it as three numbers of 8 bytes, where it was known when the baton was given.
@@ -21,6 +21,9 @@ const HOLDING: u8 = 1;
 const EMPTY: u8 = 2;
 /// Of one that will hold nothing, with values that were not known yet.
 const WRITING: u8 = 3;
+/// This bit of the epoch marks a stream inside a transaction. A new kind would be garbage to earlier releases, which
+/// read the epoch of their own batons only.
+pub(super) const IN_TRANSACTION: u64 = 1 << 63;
 const LENGTH: usize = 1 + 4 + 8 + 8 + 16;
 const VALUES: usize = 3 * 8;
 
@@ -152,7 +155,7 @@ impl Issuer {
         };
         let is_here = bytes[1..5] == self.node;
         let is_now = bytes[5..13] == self.process
-            && epoch.is_none_or(|epoch| bytes[13..21] == epoch.to_le_bytes());
+            && epoch.is_none_or(|epoch| marked_epoch(&bytes) & !IN_TRANSACTION == epoch);
         match (is_here, is_now) {
             (true, true) => Reading::Ours(bytes[21..LENGTH].try_into().expect("sixteen bytes")),
             _ if bytes[0] != HOLDING => Reading::Empty(values),
@@ -160,6 +163,17 @@ impl Issuer {
             (false, _) => Reading::Elsewhere,
         }
     }
+}
+
+/// Tells whether a baton was certainly issued inside a transaction.
+pub(super) fn was_in_transaction(baton: &str) -> bool {
+    let mut bytes = [0u8; LENGTH + 2];
+    URL_SAFE_NO_PAD.decode_slice(baton, &mut bytes) == Ok(LENGTH)
+        && marked_epoch(&bytes) & IN_TRANSACTION != 0
+}
+
+fn marked_epoch(bytes: &[u8]) -> u64 {
+    u64::from_le_bytes(bytes[13..21].try_into().expect("eight bytes"))
 }
 
 fn random<const N: usize>() -> [u8; N] {

@@ -14,7 +14,6 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
-use super::Dialect;
 use super::baton::{Holds, Ticket};
 use super::pipeline::write_stream_fields_at;
 use super::request::{Batch, CursorRequest, Step};
@@ -22,6 +21,7 @@ use super::response::{write_columns, write_row};
 use super::stream::{Reply, Stream};
 use super::streams::Reserved;
 use super::value::write_integer;
+use super::{Dialect, lost};
 use crate::authentication::{address_of, sender};
 use crate::body::Held;
 use crate::error::WireError;
@@ -142,7 +142,8 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
             &who,
             address_of(&parts.extensions),
         )
-        .await?;
+        .await
+        .map_err(|error| lost::for_cursor(error, baton.as_deref(), &batch))?;
     let reserved = frontend.streams.reserve(frontend.epoch())?;
     let reading = Reading {
         frontend: frontend.clone(),
@@ -274,6 +275,9 @@ impl Producer {
         }
         write_terminator(&mut self.reply.out, self.reply.position);
         let holds = self.leaves.is_some().then(|| stream.holds());
+        if let Some(reserved) = &mut self.reserved {
+            reserved.is_in_transaction = !stream.is_autocommit();
+        }
         let last = self.take_piece(holds);
         // Before the end is sent: the client may use its baton as soon as it sees that.
         if let Some(reserved) = self.reserved.take() {

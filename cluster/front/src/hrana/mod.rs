@@ -26,6 +26,8 @@ pub mod baton;
 pub mod condition;
 pub mod cursor;
 pub mod error;
+#[doc(hidden)]
+pub mod lost;
 pub mod pipeline;
 mod push;
 pub mod request;

@@ -9,11 +9,11 @@ use axum::http::Response;
 use tidegate_access::auth::Who;
 use tidegate_engine::Seq;
 
-use super::Dialect;
 use super::request::{Pipeline, Request};
 use super::response::write_quoted_number;
 use super::stream::Reply;
 use super::value::{write_integer, write_string};
+use super::{Dialect, lost};
 use crate::authentication::{address_of, sender};
 use crate::error::WireError;
 use crate::reply::{error_reply, json_bytes_reply};
@@ -64,7 +64,10 @@ async fn run(
     let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend
         .stream_for(&parts.headers, pipeline.baton.as_deref(), who, address)
-        .await?;
+        .await
+        .map_err(|error| {
+            lost::for_pipeline(error, pipeline.baton.as_deref(), &pipeline.requests)
+        })?;
     if let Some(key) = key {
         stream.set_key(key);
     }

@@ -123,7 +123,7 @@ impl Pipeline {
 
 /// What a statement may leave on its stream.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Leaves {
+pub(super) enum Leaves {
     Nothing,
     /// What the session functions answer.
     Values,
@@ -133,7 +133,7 @@ enum Leaves {
 
 impl Leaves {
     /// Told by the first word; behind a comment or a semicolon anything may follow.
-    fn of(sql: &str) -> Self {
+    pub(super) fn of(sql: &str) -> Self {
         let text = sql.trim_start();
         let length = text.bytes().take_while(u8::is_ascii_alphabetic).count();
         match text[..length].to_ascii_uppercase().as_str() {

@@ -10,7 +10,8 @@ use std::collections::{BinaryHeap, HashMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::baton::{Holds, Issuer, Reading, Ticket};
+use super::baton::{Holds, IN_TRANSACTION, Issuer, Reading, Ticket};
+use super::lost;
 use super::stream::Stream;
 use crate::error::WireError;
 use tidegate_engine::session::SessionState;
@@ -42,6 +43,7 @@ pub enum Found {
 pub struct Reserved {
     ticket: Ticket,
     pub(super) epoch: u64,
+    pub(super) is_in_transaction: bool,
 }
 
 impl Reserved {
@@ -57,6 +59,8 @@ struct Shelf {
     /// With the state of those that held nothing else.
     expired: HashMap<Ticket, Option<SessionState>>,
     expired_order: VecDeque<Ticket>,
+    /// The tickets that were unused when a change of the primary closed their streams.
+    unused: VecDeque<Ticket>,
     /// What the last search found to evict, the longest idle first. A search for each new stream would hold up the node.
     evictable: BinaryHeap<Reverse<(Instant, Ticket)>>,
 }
@@ -93,19 +97,10 @@ impl Streams {
 
     /// The same for a client of this name, who finds its own streams only.
     pub fn take_for(&self, who: Option<&str>, baton: &str, epoch: u64) -> Result<Found, WireError> {
-        let reading = match self.issuer.read(baton, epoch) {
-            Reading::Lost => self.outlasting(who, baton, epoch),
-            reading => reading,
-        };
-        match reading {
+        match self.issuer.read(baton, epoch) {
             Reading::Ours(ticket) => self.take_ticket(ticket, who),
             Reading::Empty(values) => Ok(Found::Values(values)),
-            Reading::Lost => Err(WireError::new(
-                "STREAM_LOST",
-                "the stream is lost: this node was restarted or promoted since; an open \
-                 transaction was rolled back and none of its statements took effect. Open a new \
-                 stream and run the transaction again",
-            )),
+            Reading::Lost => self.take_ticket(self.outlasting(who, baton, epoch)?, who),
             Reading::Elsewhere => Err(WireError::new(
                 "STREAM_NOT_FOUND",
                 "this baton belongs to another node: send all requests of a stream to the node \
@@ -117,7 +112,8 @@ impl Streams {
 
     /// Keeps a stream for its next request; gives its baton.
     pub fn put(&self, stream: Stream, epoch: u64) -> Result<String, WireError> {
-        let reserved = self.reserve(epoch)?;
+        let mut reserved = self.reserve(epoch)?;
+        reserved.is_in_transaction = !stream.is_autocommit();
         let baton = self.baton(&reserved, stream.holds());
         self.shelve(reserved, stream, Some(Instant::now()));
         Ok(baton)
@@ -134,7 +130,13 @@ impl Streams {
 
     /// The baton of a place, for a stream that will hold this.
     pub fn baton(&self, reserved: &Reserved, holds: Holds) -> String {
-        self.issuer.issue(reserved.ticket, reserved.epoch, holds)
+        let mark = if reserved.is_in_transaction {
+            IN_TRANSACTION
+        } else {
+            0
+        };
+        self.issuer
+            .issue(reserved.ticket, reserved.epoch | mark, holds)
     }
 
     /// Keeps a place for a stream whose request is still running.
@@ -155,7 +157,11 @@ impl Streams {
         shelf.slots.insert(ticket, Slot::Busy);
         drop(shelf);
         drop(evicted);
-        Ok(Reserved { ticket, epoch })
+        Ok(Reserved {
+            ticket,
+            epoch,
+            is_in_transaction: false,
+        })
     }
 
     /// Puts the stream where its baton finds it. It is idle from [`Self::answer_was_read`] on.
@@ -214,7 +220,14 @@ impl Streams {
             Slot::Idle { stream, .. } => !stream.let_go(),
             Slot::Busy => true,
         };
-        let closed: Vec<_> = self.lock().slots.extract_if(cannot).collect();
+        let mut shelf = self.lock();
+        let closed: Vec<_> = shelf.slots.extract_if(cannot).collect();
+        for (ticket, slot) in &closed {
+            if matches!(slot, Slot::Idle { .. }) {
+                shelf.note_unused(*ticket);
+            }
+        }
+        drop(shelf);
         drop(closed);
     }
 
@@ -230,9 +243,9 @@ impl Streams {
 
     /// A node learns of a new epoch later than a transaction that it has forwarded to the new primary. So the stream
     /// decides whether a baton of the epoch before is lost. If it is, the stream is closed, as its client will be told.
-    fn outlasting(&self, who: Option<&str>, baton: &str, epoch: u64) -> Reading {
+    fn outlasting(&self, who: Option<&str>, baton: &str, epoch: u64) -> Result<Ticket, WireError> {
         let Reading::Ours(ticket) = self.issuer.read_in(baton, None) else {
-            return Reading::Lost;
+            return Err(lost::unrecorded());
         };
         let mut shelf = self.lock();
         let is_lost = |slot: &Slot| match slot {
@@ -240,12 +253,20 @@ impl Streams {
             Slot::Busy => false,
         };
         if !shelf.slots.get(&ticket).is_none_or(is_lost) {
-            return Reading::Ours(ticket);
+            return Ok(ticket);
         }
         let closed = shelf.slots.remove(&ticket);
+        if closed.is_some() {
+            shelf.note_unused(ticket);
+        }
+        let was_unused =
+            shelf.unused.contains(&ticket) || matches!(shelf.expired.get(&ticket), Some(None));
         drop(shelf);
         drop(closed);
-        Reading::Lost
+        Err(match was_unused {
+            true => lost::rolled_back(),
+            false => lost::unrecorded(),
+        })
     }
 
     fn take_ticket(&self, ticket: Ticket, who: Option<&str>) -> Result<Found, WireError> {
@@ -305,6 +326,12 @@ impl Streams {
 }
 
 impl Shelf {
+    /// Past [`EXPIRED_MAX`] the oldest ticket is forgotten, and a COMMIT under it is called indeterminate.
+    fn note_unused(&mut self, ticket: Ticket) {
+        self.unused.truncate(EXPIRED_MAX - 1);
+        self.unused.push_front(ticket);
+    }
+
     /// Takes out the longest idle stream that nobody would miss.
     fn evict(&mut self) -> Option<Slot> {
         let idle_since = |slot: &Slot| match slot {

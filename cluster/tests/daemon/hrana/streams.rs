@@ -84,6 +84,40 @@ async fn a_transaction_outlasts_the_news_of_its_own_epoch_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_may_have_committed_is_not_called_undone() {
+    const UNKNOWN: &str = "TIDEGATE_INDETERMINATE";
+    const INSERT: &str = "INSERT INTO t VALUES (1)";
+    // A second node of the same name is to a baton what the first is after a restart.
+    let (node, restarted) = (Node::start().await, Node::start().await);
+    node.run(&["CREATE TABLE t (v)"]).await;
+    for (opening, resent, code) in [
+        ("BEGIN", &["COMMIT"][..], UNKNOWN),
+        ("BEGIN", &[INSERT, "/* done */ end"], UNKNOWN),
+        ("BEGIN", &["ROLLBACK", INSERT], UNKNOWN),
+        ("SAVEPOINT s", &["RELEASE s"], UNKNOWN),
+        ("PRAGMA foreign_keys = OFF", &[INSERT], UNKNOWN),
+        ("BEGIN", &[INSERT, "SELECT 1"], "STREAM_LOST"),
+        ("BEGIN", &["ROLLBACK"], "STREAM_LOST"),
+    ] {
+        let opened = node.pipeline(&Value::Null, json!([execute(opening)])).await;
+        let mut requests: Vec<_> = resent.iter().copied().map(execute).collect();
+        let cursor = json!({"baton": opened["baton"], "batch": {"steps": requests}});
+        requests.push(json!({"type": "close"}));
+        let pipeline = json!({"baton": opened["baton"], "requests": requests});
+        assert_eq!(node.json("/v3/pipeline", pipeline.clone()).await.0, 200);
+        node.status.send_modify(|status| status.epoch += 1);
+        for asked in [&node, &restarted] {
+            for (path, body) in [("/v3/pipeline", &pipeline), ("/v3/cursor", &cursor)] {
+                let (_, reply) = asked.json(path, body.clone()).await;
+                assert_eq!(reply["code"], code, "{resent:?} at {path}");
+                assert_eq!(reply["retryable"], code != UNKNOWN);
+            }
+        }
+    }
+    assert_eq!(node.value("SELECT count(*) FROM t").await, integer(3));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_cursor_gives_lines_and_its_baton_goes_on_in_a_pipeline() {
     let node = Node::start().await;
     let batch = json!({"steps": [
