@@ -16,8 +16,8 @@ use crate::text;
 
 /// Renewed files are in use after this time at the latest.
 const PERIOD: Duration = Duration::from_secs(10);
-/// No certificate or key is larger, and no list of some 10,000 tokens.
-const FILE_BYTES_MAX: u64 = 1 << 20;
+/// A larger file is refused. The limit holds 100,000 tokens with every field, and the longest names of token and database.
+pub(crate) const FILE_BYTES_MAX: u64 = 32 << 20;
 
 /// Something made of files, and what they held.
 pub struct Reloadable<C, T> {

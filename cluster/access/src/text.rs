@@ -24,7 +24,7 @@ pub fn normalize(bytes: Vec<u8>) -> Vec<u8> {
     }
     let lines = bytes.split_inclusive(|byte| *byte == b'\n');
     let lines = lines.map(|line| line.strip_prefix(BOM).unwrap_or(line));
-    lines.flatten().copied().collect()
+    lines.collect::<Vec<_>>().concat()
 }
 
 fn from_utf_16(bytes: &[u8]) -> Option<String> {

@@ -7,11 +7,11 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::certs::certificates;
-use tidegate_e2e::node::{binary, free_port};
+use tidegate_e2e::node::{binary, free_port, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions, tokens};
 
-use super::command;
+use super::{command, signal};
 
 /// The public half of a key that was made for tests, and a JWT that it signed for the audience `shop`.
 const KEY: &str = "6kpsY-KcUgq-9VB7Ey7F-ZVHdq6-vnuSQh7qaRRG0iw";
@@ -47,6 +47,43 @@ async fn tokens_are_created_and_revoked_in_the_file_behind_a_link() -> Result<()
         "{left}"
     );
     ensure!(link.is_symlink());
+    Ok(())
+}
+
+#[tokio::test]
+async fn one_of_a_hundred_thousand_tokens_is_revoked_beside_a_broken_key_file() -> Result<()> {
+    let dir = TempDir::new()?;
+    let [file, keys] = ["tokens", "keys"].map(|name| dir.path().join(name).display().to_string());
+    let token = tokens::create(&file, "app", "write").await?;
+    let mut text = fs::read_to_string(&file)?;
+    text.extend((1..100_000).map(|n| format!("t{n:035} write {n:064x} 2099-01-01 db=d{n:035}\n")));
+    fs::write(&file, text)?;
+    fs::write(&keys, KEY)?;
+    let mut node = started(&dir, &["--tokens-file", &file, "--jwt-key-file", &keys]).await?;
+    let client = node.client().with_token(&token);
+    ensure!(client.execute("SELECT 1", &[]).await.is_acknowledged());
+
+    fs::write(&keys, "half a key")?;
+    command(&["token", "revoke", "app", "--file", &file]).await?;
+    signal(node.pid().expect("it runs"), "HUP")?;
+    let is_out = async || matches!(client.get("/status").await, Ok((401, _)));
+    node.wait_for("to refuse the token", READY_LIMIT, is_out)
+        .await
+}
+
+#[tokio::test]
+async fn no_command_reports_success_for_a_tokens_file_that_nodes_refuse() -> Result<()> {
+    let dir = TempDir::new()?;
+    let file = dir.path().join("tokens").display().to_string();
+    tokens::create(&file, "app", "write").await?;
+    let text = fs::read_to_string(&file)? + &"#".repeat(32 << 20);
+    fs::write(&file, &text)?;
+    for change in [&["revoke", "app"][..], &["create", "new", "--role=read"]] {
+        let words = [&["token"], change, &["--file", &file]].concat();
+        let (code, said) = tidegate(&words, READY_LIMIT).await?;
+        ensure!(code == 1 && said.contains("nodes refuse"), "{said}");
+        ensure!(fs::read_to_string(&file)? == text);
+    }
     Ok(())
 }
 

@@ -68,21 +68,27 @@ pub struct Authenticator {
     /// Whether those without a credential are served.
     mode: Enforcement,
     sources: Sources,
-    known: Reloadable<Contents, Known>,
+    known: Reloadable<String, Known>,
+    /// The keys are reloaded separately, so that a fault in their file delays no revocation.
+    signers: Reloadable<String, Signers>,
     accepted: AtomicU64,
     missing: AtomicU64,
     refused: AtomicU64,
     forbidden: AtomicU64,
 }
 
-#[derive(PartialEq, Eq)]
-struct Contents {
-    tokens: Option<String>,
-    keys: Option<String>,
-}
-
+/// The tokens of the tokens file. No request scans them, because there may be 100,000.
+#[derive(Default)]
 struct Known {
     own: HashMap<Hash, Holder>,
+    named: HashMap<Arc<str>, Hash>,
+    /// The times at which tokens expire, in ascending order.
+    ends: Vec<i64>,
+}
+
+/// The keys that sign JWTs.
+#[derive(Default)]
+struct Signers {
     keys: Keys,
     /// Signed tokens that were found good.
     remembered: Mutex<HashMap<Hash, Holder>>,
@@ -121,38 +127,6 @@ impl AuthStatus {
     }
 }
 
-impl Sources {
-    fn read(&self) -> Result<Contents, String> {
-        Ok(Contents {
-            tokens: self.tokens.as_deref().map(text).transpose()?,
-            keys: self.keys.as_deref().map(text).transpose()?,
-        })
-    }
-
-    fn known(&self, contents: &Contents) -> Result<Known, String> {
-        let at = |path: &Option<PathBuf>, why: String| match path {
-            Some(path) => format!("{}: {why}", path.display()),
-            None => why,
-        };
-        let entries = tokens::parse_scoped(contents.tokens.as_deref().unwrap_or_default())
-            .map_err(|why| at(&self.tokens, why))?;
-        let own = entries.into_iter().map(|(entry, scope)| {
-            let ends = entry.ends();
-            let who = Who {
-                name: Some(entry.name.into()),
-                role: entry.role,
-            };
-            (entry.hash, Holder { who, scope, ends })
-        });
-        let keys = contents.keys.as_deref().map(Keys::parse).transpose();
-        Ok(Known {
-            own: own.collect(),
-            keys: keys.map_err(|why| at(&self.keys, why))?.unwrap_or_default(),
-            remembered: Mutex::default(),
-        })
-    }
-}
-
 impl Holder {
     fn if_good(&self) -> Result<Who, Unknown> {
         match self.ends {
@@ -173,11 +147,37 @@ fn now() -> i64 {
 }
 
 impl Known {
-    fn find(&self, credential: &str, audience: Option<&str>) -> Result<(Who, Scope), Unknown> {
-        let hash = tokens::hash(credential);
-        if let Some(own) = self.own.get(&hash) {
-            return own.scoped();
+    fn parse(text: &str) -> Result<Self, String> {
+        let mut known = Self::default();
+        for (entry, scope) in tokens::parse_scoped(text)? {
+            let (ends, name) = (entry.ends(), Arc::<str>::from(entry.name));
+            known.named.insert(name.clone(), entry.hash);
+            known.ends.extend(ends);
+            let who = Who {
+                name: Some(name),
+                role: entry.role,
+            };
+            known.own.insert(entry.hash, Holder { who, scope, ends });
         }
+        known.ends.sort_unstable();
+        Ok(known)
+    }
+}
+
+impl Signers {
+    fn parse(text: &str) -> Result<Self, String> {
+        Ok(Self {
+            keys: Keys::parse(text)?,
+            remembered: Mutex::default(),
+        })
+    }
+
+    fn find(
+        &self,
+        credential: &str,
+        hash: Hash,
+        audience: Option<&str>,
+    ) -> Result<(Who, Scope), Unknown> {
         let now = now();
         let mut remembered = self
             .remembered
@@ -215,15 +215,16 @@ impl Known {
 impl Authenticator {
     /// Reads the files.
     pub fn open(mode: Enforcement, sources: Sources) -> Result<Self, String> {
-        let contents = sources.read()?;
-        let known = sources.known(&contents)?;
-        if mode == Enforcement::Require && known.own.is_empty() && contents.keys.is_none() {
+        let known = load(sources.tokens.as_deref(), Known::parse)?;
+        let signers = load(sources.keys.as_deref(), Signers::parse)?;
+        if mode == Enforcement::Require && known.get().own.is_empty() && sources.keys.is_none() {
             tracing::warn!("no tokens exist yet: create one with `tidegate token create`");
         }
         Ok(Self {
             mode,
             sources,
-            known: Reloadable::new(contents, known),
+            known,
+            signers,
             accepted: AtomicU64::default(),
             missing: AtomicU64::default(),
             refused: AtomicU64::default(),
@@ -273,13 +274,20 @@ impl Authenticator {
                 Enforcement::Require => Err(Unknown::Missing),
             };
         };
-        let audience = self.sources.audience.as_deref();
         let found = match credential.len() <= CREDENTIAL_BYTES_MAX {
-            true => self.known.get().find(credential, audience).and_then(accept),
+            true => self.find(credential).and_then(accept),
             false => Err(Unknown::Wrong),
         };
         self.count(&found);
         found
+    }
+
+    fn find(&self, credential: &str) -> Result<(Who, Scope), Unknown> {
+        let (hash, audience) = (tokens::hash(credential), self.sources.audience.as_deref());
+        match self.known.get().own.get(&hash) {
+            Some(own) => own.scoped(),
+            None => self.signers.get().find(credential, hash, audience),
+        }
     }
 
     /// Whose own token has this name, if `proves` finds it proven: it is given the token's hash. For protocols in
@@ -290,8 +298,7 @@ impl Authenticator {
         proves: impl Fn(&Hash) -> bool,
     ) -> Result<(Who, Hash), Unknown> {
         let known = self.known.get();
-        let mut own = known.own.iter();
-        let found = own.find(|(_, own)| own.who.name.as_deref() == Some(name));
+        let found = known.named.get(name).map(|hash| (hash, &known.own[hash]));
         let found = match found {
             Some((hash, own)) if proves(hash) => own.if_good().map(|who| (who, *hash)),
             _ => Err(Unknown::Wrong),
@@ -325,11 +332,9 @@ impl Authenticator {
     /// Counts the tokens that are still valid but expire soon. It names none, because `/readyz` needs no token.
     pub fn expiry_warning(&self) -> Option<String> {
         let (known, now) = (self.known.get(), now());
-        let ends = known.own.values().filter_map(|own| own.ends);
-        let soon: Vec<i64> = ends
-            .filter(|ends| now < *ends && expiry::is_near(*ends, now))
-            .collect();
-        let first = expiry::utc(*soon.iter().min()?);
+        let valid = &known.ends[known.ends.partition_point(|ends| *ends <= now)..];
+        let soon = &valid[..valid.partition_point(|ends| expiry::is_near(*ends, now))];
+        let first = expiry::utc(*soon.first()?);
         let which = match soon.len() {
             1 => format!("a token expires at {first}"),
             count => format!("{count} tokens expire soon, the first at {first}"),
@@ -342,7 +347,7 @@ impl Authenticator {
         let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         AuthStatus {
             mode: self.mode.as_str(),
-            problem: self.known.problem(),
+            problem: self.known.problem().or_else(|| self.signers.problem()),
             requests: [
                 ("accepted", count(&self.accepted)),
                 ("missing", count(&self.missing)),
@@ -355,9 +360,29 @@ impl Authenticator {
 
 impl Renew for Authenticator {
     fn renew(&self) {
-        let read = || self.sources.read();
-        let make = |contents: &Contents| self.sources.known(contents);
-        self.known.renew("tokens", read, make);
+        reload(&self.known, self.sources.tokens.as_deref(), Known::parse);
+        reload(&self.signers, self.sources.keys.as_deref(), Signers::parse);
+    }
+}
+
+type Parser<T> = fn(&str) -> Result<T, String>;
+
+fn load<T: Default>(
+    path: Option<&Path>,
+    parse: Parser<T>,
+) -> Result<Reloadable<String, T>, String> {
+    let Some(path) = path else {
+        return Ok(Reloadable::new(String::new(), T::default()));
+    };
+    let text = text(path)?;
+    let made = parse(&text).map_err(|why| format!("{}: {why}", path.display()))?;
+    Ok(Reloadable::new(text, made))
+}
+
+fn reload<T>(loaded: &Reloadable<String, T>, path: Option<&Path>, parse: Parser<T>) {
+    if let Some(path) = path {
+        let make = |text: &String| parse(text).map_err(|why| format!("{}: {why}", path.display()));
+        loaded.renew("tokens", || text(path), make);
     }
 }
 

@@ -20,6 +20,7 @@ use tidegate_engine::Freshness;
 use time::{Date, Month, OffsetDateTime};
 
 use super::{Role, Scope};
+use crate::reload::FILE_BYTES_MAX;
 
 /// Begins every token, so that one that lies around is recognised.
 const PREFIX: &str = "tgt_";
@@ -86,6 +87,18 @@ pub fn parse_scoped(text: &str) -> Result<Vec<(Entry, Scope)>, String> {
         entries.push((entry, scope));
     }
     Ok(entries)
+}
+
+/// Fails if a node would refuse a file of this text for its size.
+#[doc(hidden)]
+pub fn check_size(text: &str) -> Result<(), String> {
+    match text.len() as u64 {
+        ..=FILE_BYTES_MAX => Ok(()),
+        size => Err(format!(
+            "nodes refuse a file of {size} bytes, because their limit is {FILE_BYTES_MAX}: remove comments and unused \
+             tokens, or use JWTs"
+        )),
+    }
 }
 
 fn parse_line(line: &str) -> Result<(Entry, Scope), String> {
