@@ -10,11 +10,15 @@ pub fn test_data(name: &str) -> Option<PathBuf> {
     beside_project("TIDEGATE_TEST_DATA", "data", name)
 }
 
-/// `name` in the directory that `variable` names, else in `../shared/{folder}` from the project.
-pub(crate) fn beside_project(variable: &str, folder: &str, name: &str) -> Option<PathBuf> {
+/// The directory that `variable` names, else `../shared/{folder}` from the project.
+pub(crate) fn outside(variable: &str, folder: &str) -> PathBuf {
     let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
-    let dir = std::env::var_os(variable).map_or_else(|| shared.join(folder), PathBuf::from);
-    let path = dir.join(name);
+    std::env::var_os(variable).map_or_else(|| shared.join(folder), PathBuf::from)
+}
+
+/// Finds `name` in the directory [`outside`], or lists the test as skipped.
+pub(crate) fn beside_project(variable: &str, folder: &str, name: &str) -> Option<PathBuf> {
+    let path = outside(variable, folder).join(name);
     if !path.exists() {
         skip(&format!(
             "{name} is absent; set {variable} to a directory that has it"

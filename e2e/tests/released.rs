@@ -12,7 +12,7 @@ use tidegate_e2e::client::as_integer;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIRST, Release, SECOND, THIRD};
+use tidegate_e2e::released::{FIRST, FOURTH, Release, SECOND, THIRD};
 use tidegate_e2e::{Node, NodeOptions};
 
 #[path = "released/feed_keys.rs"]
@@ -23,6 +23,8 @@ mod functions;
 mod keys;
 #[path = "released/paths.rs"]
 mod paths;
+#[path = "released/shards.rs"]
+mod shards;
 #[path = "released/stored.rs"]
 mod stored;
 #[path = "released/texts.rs"]
@@ -165,6 +167,11 @@ async fn a_pair_is_upgraded_from_the_third_release_in_either_order() -> Result<(
     is_upgraded_in_either_order(THIRD).await
 }
 
+#[tokio::test]
+async fn a_pair_is_upgraded_from_the_fourth_release_in_either_order() -> Result<()> {
+    is_upgraded_in_either_order(FOURTH).await
+}
+
 async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
     let Some(release) = Release::find(commit)? else {
         return Ok(());
@@ -176,7 +183,7 @@ async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
         if replica_first {
             update(&mut replica).await?;
             shows_both_versions(&mut replica, &release).await?;
-            if commit != THIRD {
+            if matches!(commit, FIRST | SECOND) {
                 let (code, said) =
                     tidegate(&["compact", &primary.client().url()], READY_LIMIT).await?;
                 ensure!(code == 1 && said.contains("older version"), "{said}");

@@ -1,4 +1,4 @@
-"""Stored forms beside release fcfe799, other clients and C SQLite: test_forms.py SCRATCH RELEASED_DAEMON
+"""Stored forms beside release fcfe799, other clients and C SQLite: test_forms.py SCRATCH [RELEASED_DAEMON]
 
 SCRATCH holds that release's `pair-stopped`. TIDEGATE_BIN is the daemon under test.
 """
@@ -10,7 +10,7 @@ from pathlib import Path
 
 from nodes import DAEMON, Node, succeeds, tidegate
 
-SCRATCH, RELEASED = Path(sys.argv[1]), sys.argv[2]
+SCRATCH = Path(sys.argv[1])
 NEW_TABLE = """(id INT PRIMARY KEY, name VARCHAR(20), big BIGINT UNSIGNED, amount DECIMAL(30,10), code VARBINARY(8),
     at TIMESTAMP NULL, UNIQUE KEY name (name), KEY big (big), KEY amount (amount), KEY code (code), KEY at (at))"""
 
@@ -118,19 +118,31 @@ def other_clients_and_exports(stack, primary, replica):
     holds_one_of_equal_names(empty)
 
 
+def upgraded_in_turns(stack, released):
+    primary = Node(stack, SCRATCH / "pair-stopped/n1", released)
+    replica = Node(stack, SCRATCH / "pair-stopped/n2", DAEMON, primary)
+    forms_wait_for(replica, "earliest")
+    replica.stop()
+    primary.stop()
+    primary.start_as(DAEMON)
+    replica.start_as(released)
+    forms_wait_for(primary, "early")
+    primary.converge()
+    replica.stop()
+    replica.start_as(DAEMON)
+    return primary, replica
+
+
+def upgraded_while_stopped(stack):
+    """Until its replica returns, the primary must assume that the replica runs the release."""
+    primary = Node(stack, SCRATCH / "pair-stopped/n1")
+    forms_wait_for(primary, "early")
+    return primary, Node(stack, SCRATCH / "pair-stopped/n2", DAEMON, primary)
+
+
 def main():
     with ExitStack() as stack:
-        primary = Node(stack, SCRATCH / "pair-stopped/n1", RELEASED)
-        replica = Node(stack, SCRATCH / "pair-stopped/n2", DAEMON, primary)
-        forms_wait_for(replica, "earliest")
-        replica.stop()
-        primary.stop()
-        primary.start_as(DAEMON)
-        replica.start_as(RELEASED)
-        forms_wait_for(primary, "early")
-        primary.converge()
-        replica.stop()
-        replica.start_as(DAEMON)
+        primary, replica = upgraded_in_turns(stack, sys.argv[2]) if sys.argv[2:] else upgraded_while_stopped(stack)
         conversion_names_collisions(primary, replica)
         other_clients_and_exports(stack, primary, replica)
         an_index_of_an_expression_orders_rows(primary)

@@ -179,6 +179,7 @@ def test_the_last_of_many_tables_has_its_size() -> None:
 if __name__ == "__main__":
     test_other_weights_are_replaced_and_colliding_rows_stay()
     test_words_of_another_fingerprint_are_indexed_again()
-    test_words_are_folded_once_every_member_can(sys.argv[1], 0)
-    test_words_are_folded_once_every_member_can(sys.argv[1], 1)
+    for released in sys.argv[1:]:
+        test_words_are_folded_once_every_member_can(released, 0)
+        test_words_are_folded_once_every_member_can(released, 1)
     test_the_last_of_many_tables_has_its_size()

@@ -1,4 +1,4 @@
-"""The searches, vectors and MySQL tables that release 7e62d81 stored answer as they did: test_queries.py SCRATCH
+"""The searches, vectors and MySQL tables that a release stored answer as they did: test_queries.py SCRATCH
 
 SCRATCH holds that release's data. TIDEGATE_BIN is the daemon under test.
 """

@@ -1,12 +1,12 @@
 //! Named databases and earlier releases.
 
-use tidegate_e2e::released::Release;
+use tidegate_e2e::released::{FIRST, Release, SECOND, THIRD};
 
 use super::*;
 
 #[tokio::test]
 async fn enabling_waits_for_the_rolling_update_and_then_shuts_earlier_releases_out() -> Result<()> {
-    for release in Release::all()? {
+    for release in Release::of(&[FIRST, SECOND, THIRD])? {
         let dir = TempDir::new()?;
         let first = NodeOptions {
             program: Some(release.program.clone()),

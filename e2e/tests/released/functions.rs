@@ -4,11 +4,11 @@ use std::path::Path;
 
 use anyhow::{Result, ensure};
 use tempfile::TempDir;
-use tidegate_e2e::Node;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, THIRD};
+use tidegate_e2e::released::{Release, Stored, THIRD};
+use tidegate_e2e::{Node, NodeOptions};
 
 use super::{pair_of, run, update};
 
@@ -85,6 +85,24 @@ async fn exports(node: &Node, dir: &Path, eights: &str) -> Result<()> {
         ensure!(found == expected, "{sql}: {found}");
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn stored_indexes_of_wrong_functions_are_rebuilt_and_colliding_rows_stay() -> Result<()> {
+    let dir = Stored::own(THIRD).unpack()?;
+    let first = NodeOptions::primary("n1", &dir.path().join("wrong-indexes/n1"))?;
+    let second = NodeOptions::replica_of(&first, "n2", &dir.path().join("wrong-indexes/n2"))?;
+    let mut primary = Node::start(first)?;
+    // For all that the primary knows, its replica still runs the release.
+    answers(&mut primary, APPENDED, "[1]").await?;
+    let mut pair = [primary, Node::start(second)?];
+    logs(&pair[0], "unique index second: row ids 1 and 2").await?;
+    for node in &mut pair {
+        answers(node, APPENDED, "[1,null]").await?;
+        answers(node, EIGHTS, "1,2").await?;
+    }
+    is_sound(&mut pair).await?;
+    is_sound_for_sqlite(pair)
 }
 
 #[tokio::test]

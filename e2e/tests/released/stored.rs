@@ -3,26 +3,18 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::text;
 use tidegate_e2e::lab::{self, Entered};
 use tidegate_e2e::listed::{LIMIT, run, run_soon, stop_and_compare};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{binary, converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, SECOND, THIRD};
+use tidegate_e2e::released::{ALL, FOURTH, Stored, THIRD};
 use tidegate_e2e::{Node, NodeOptions, certs, skipped};
 use tidegate_engine::clock;
 
 /// A moment at which the release's certificates are valid.
 const CERTIFICATES_VALID_MS: i64 = 1_800_000_000_000;
-
-/// The files of a release in a directory of their own.
-fn unpacked(release: &Release) -> Result<TempDir> {
-    let dir = TempDir::new()?;
-    release.unpack_data(dir.path())?;
-    Ok(dir)
-}
 
 /// The lines of a dump in one order. Schema texts lose their spaces, of which the released versions added some.
 fn lines(dump: &str) -> Vec<String> {
@@ -51,8 +43,8 @@ async fn holds_what_was_stored(node: &Node, dir: &Path) -> Result<()> {
 
 #[tokio::test]
 async fn stopped_and_killed_pairs_of_every_release_hold_every_row() -> Result<()> {
-    for release in Release::all()? {
-        let dir = unpacked(&release)?;
+    for release in Stored::of(&ALL) {
+        let dir = release.unpack()?;
         for pair in ["pair-stopped", "pair-killed"] {
             let data = dir.path().join(pair);
             let first = NodeOptions::primary("n1", &data.join("n1"))?;
@@ -67,7 +59,7 @@ async fn stopped_and_killed_pairs_of_every_release_hold_every_row() -> Result<()
             ensure!(code == 0, "{} {pair}: {said}", release.commit);
             match release.commit {
                 // C SQLite lacks the function in the indexes of its MySQL tables, so it cannot check these files.
-                THIRD => replica.stop_in_order().and(primary.stop_in_order())?,
+                THIRD | FOURTH => replica.stop_in_order().and(primary.stop_in_order())?,
                 _ => stop_and_compare(&mut [&mut replica, &mut primary])?,
             }
         }
@@ -75,10 +67,17 @@ async fn stopped_and_killed_pairs_of_every_release_hold_every_row() -> Result<()
     Ok(())
 }
 
-/// The members remember each other's ports, which are free in a network namespace of the test's own.
 #[test]
 fn managed_trios_of_every_release_elect_a_primary_and_take_writes() -> Result<()> {
-    let releases = Release::all()?;
+    on_their_own_ports(&ALL, trio_goes_on)
+}
+
+/// The members remember each other's ports, which are free in a network namespace of the test's own.
+pub(super) fn on_their_own_ports(
+    commits: &[&'static str],
+    test: impl AsyncFn(&Stored) -> Result<()>,
+) -> Result<()> {
+    let releases = Stored::of(commits);
     let entered = lab::enter(|_| {
         let up = std::process::Command::new("ip")
             .args(["link", "set", "lo", "up"])
@@ -87,7 +86,7 @@ fn managed_trios_of_every_release_elect_a_primary_and_take_writes() -> Result<()
         let runtime = tokio::runtime::Runtime::new()?;
         releases
             .iter()
-            .try_for_each(|release| runtime.block_on(trio_goes_on(release)))
+            .try_for_each(|release| runtime.block_on(test(release)))
     })?;
     if let Entered::Skipped(why) = entered {
         skipped::skip(&why);
@@ -95,8 +94,8 @@ fn managed_trios_of_every_release_elect_a_primary_and_take_writes() -> Result<()
     Ok(())
 }
 
-async fn trio_goes_on(release: &Release) -> Result<()> {
-    let dir = unpacked(release)?;
+async fn trio_goes_on(release: &Stored) -> Result<()> {
+    let dir = release.unpack()?;
     let ports: [[u16; 3]; 3] =
         serde_json::from_slice(&std::fs::read(dir.path().join("ports.json"))?)?;
     let mut all = Vec::new();
@@ -124,7 +123,7 @@ async fn trio_goes_on(release: &Release) -> Result<()> {
 
 #[tokio::test]
 async fn the_copies_and_the_encrypted_archives_of_the_releases_are_restored() -> Result<()> {
-    for release in Release::of(&[SECOND, THIRD])? {
+    for release in Stored::of(&ALL[1..]) {
         backups_are_restored(&release)
             .await
             .context(release.commit)?;
@@ -132,8 +131,8 @@ async fn the_copies_and_the_encrypted_archives_of_the_releases_are_restored() ->
     Ok(())
 }
 
-async fn backups_are_restored(release: &Release) -> Result<()> {
-    let dir = unpacked(release)?;
+async fn backups_are_restored(release: &Stored) -> Result<()> {
+    let dir = release.unpack()?;
     let path = |name: &str| dir.path().join(name).display().to_string();
     let key = ["--backup-key-file", &path("backup.key")];
     for (backup, key) in [("copy", &key[..0]), ("archive", &key[..])] {
@@ -150,14 +149,14 @@ async fn backups_are_restored(release: &Release) -> Result<()> {
 
 #[tokio::test]
 async fn the_certificates_and_tokens_of_the_releases_serve() -> Result<()> {
-    for release in Release::of(&[SECOND, THIRD])? {
+    for release in Stored::of(&ALL[1..]) {
         credentials_serve(&release).await.context(release.commit)?;
     }
     Ok(())
 }
 
-async fn credentials_serve(release: &Release) -> Result<()> {
-    let dir = unpacked(release)?;
+async fn credentials_serve(release: &Stored) -> Result<()> {
+    let dir = release.unpack()?;
     let path = |name: &str| dir.path().join(name).display().to_string();
     let offset = (CERTIFICATES_VALID_MS - clock::now_ms()).to_string();
     let mut options = NodeOptions::primary("n1", &dir.path().join("new"))?;

@@ -1,0 +1,178 @@
+"""Has a released daemon store our rows, and packs its files as COMMIT.tar.xz beside this script.
+
+Usage: e2e/harness/python e2e/released/write.py COMMIT DAEMON. README.md describes the archive.
+"""
+
+import json
+import os
+import secrets
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable
+from contextlib import ExitStack, chdir
+from pathlib import Path
+from typing import Any
+
+import pymysql
+from harness.hrana import CLOSE, Client, execute, responses
+from harness.ports import HOST
+from harness.servers import Node
+from harness.shards import shards
+from harness.waiting import wait_for
+from rows import MYSQL, QUERIES, SQLITE, WRONG_INDEXES
+
+RELEASES = ["19a7c31", "fcfe799", "7e62d81", "9c83ae1"]
+TABLE = "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)"
+
+
+def tidegate(*words: str) -> str:
+    return subprocess.check_output([os.environ["TIDEGATE_BIN"], *words], text=True)
+
+
+def answer(node: Node, protocol: str, sql: str) -> Any:
+    if protocol == "hrana":
+        with Client(node.client_port) as client:
+            return [list(row) for row in client.run(sql)]
+    with pymysql.connect(host=HOST, port=node.mysql_port, user="app", database="tidegate", autocommit=True) as link:
+        cursor = link.cursor()
+        cursor.execute(sql)
+        return cursor.fetchall()
+
+
+def start(stack: ExitStack, release: int, nodes: list[Node]) -> list[Node]:
+    for node in nodes:
+        node.command = [word for word in node.command if release > 1 or not word.startswith("--mysql-addr")]
+        stack.enter_context(node)
+    for node in nodes:
+        node.wait_ready()
+    return nodes
+
+
+def start_pair(stack: ExitStack, release: int, *flags: str) -> list[Node]:
+    primary = Node("n1", *flags)
+    return start(stack, release, [primary, Node("n2", f"--primary={primary.peer_url}", *flags)])
+
+
+def keep(folder: str, nodes: Iterable[Node]) -> None:
+    for node in nodes:
+        shutil.copytree(node.data, Path(folder, node.name), ignore=shutil.ignore_patterns("*.sock", "LOCK"))
+
+
+def write_pairs(stack: ExitStack, release: int) -> None:
+    flags = []
+    if release >= 2:
+        Path("backup.key").write_text(secrets.token_hex(32))
+        flags = [f"--backup-to={Path('archive').resolve()}", "--backup-key-file=backup.key", "--backup-every=1s"]
+    primary, replica = nodes = start_pair(stack, release, *flags)
+    for protocol, statements in ("hrana", SQLITE), ("mysql", MYSQL):
+        for since, sql in statements:
+            if since <= release:
+                # Only the second release takes both spellings of the name in one unique key.
+                answer(primary, protocol, sql if release == 2 else sql.replace("МОСКВА", "Тверь"))
+    primary.converge()
+    Path("expected.sql").write_text(tidegate("sql", primary.url, "-c", ".dump"))
+    if release >= 2:
+        items = answer(primary, "mysql", "SELECT * FROM item ORDER BY id")
+        Path("expected-mysql.txt").write_text("".join(f"{row!r}\n" for row in items))
+        tidegate("backup", primary.url, "--to", "copy")
+        wait_for("a base backup", lambda: list(Path("archive").rglob("base.json")))
+    if release >= 3:
+        answers = [(*query, repr(answer(primary, *query))) for query in QUERIES]
+        Path("expected-queries.json").write_text(json.dumps(answers))
+    # The files of a frozen process are those that a kill would leave.
+    with primary.frozen(), replica.frozen():
+        keep("pair-killed", nodes)
+    replica.stop()
+    primary.stop()
+    keep("pair-stopped", nodes)
+
+
+def write_trio(stack: ExitStack, release: int) -> None:
+    roles = {"n1": "data", "n2": "data", "n3": "witness"}
+    nodes = [Node(name, "--mode=managed", "--ack=1", f"--role={role}") for name, role in roles.items()]
+    for node in nodes:
+        node.command += [f"--peer={peer.name}={peer.peer_url}" for peer in nodes if peer is not node]
+    start(stack, release, nodes)
+    for sql in TABLE, "INSERT INTO t (v) VALUES ('one'), ('two')":
+        answer(nodes[0], "hrana", sql)
+    for node in nodes:
+        node.stop()
+    keep("trio-stopped", nodes)
+    Path("ports.json").write_text(json.dumps([ports_of(node)[:3] for node in nodes]))
+
+
+def ports_of(node: Node) -> list[int]:
+    return [node.client_port, node.peer_port, node.health_port, node.mysql_port]
+
+
+def write_credentials(_stack: ExitStack, _release: int) -> None:
+    tidegate("certs", "init", "certs", "--cluster=shop", "--node=n1", f"--client-host={HOST}")
+    Path("certs/ca.key").unlink()
+    Path("reader.token").write_text(tidegate("token", "create", "reader", "--role=read", "--file=tokens"))
+
+
+def write_wrong_indexes(stack: ExitStack, release: int) -> None:
+    primary, replica = nodes = start_pair(stack, release)
+    for sql in WRONG_INDEXES:
+        answer(primary, "hrana", sql)
+    primary.converge()
+    replica.stop()
+    primary.stop()
+    keep("wrong-indexes", nodes)
+
+
+def write_shards(stack: ExitStack, _release: int) -> None:
+    cluster = stack.enter_context(shards(f"--backup-to={Path('shards-archive').resolve()}", "--backup-every=1s"))
+
+    def run(name: str, *statements: str) -> None:
+        requests = [*map(execute, statements), CLOSE]
+        responses(cluster.primary("s1").call(f"/db/{name}/v3/pipeline", {"requests": requests}), *requests)
+
+    def is_archived() -> bool:
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "moved.db")
+            words = [os.environ["TIDEGATE_BIN"], "restore", "shards-archive", "--database=moved", f"--file={file}"]
+            subprocess.run(words, capture_output=True, check=False)
+            return file.exists() and b"after" in file.read_bytes()
+
+    for name in "stays", "moved", "dropped":
+        cluster.create(name, "s1")
+        run(name, TABLE, f"INSERT INTO t (v) VALUES ('{name}')")
+    tidegate("db", "fork", "stays", "forked", "--url", cluster.primary("s1").url)
+    cluster.order("databases/drop", name="dropped")
+    cluster.move("moved", "s2")
+    run("moved", "INSERT INTO t (v) VALUES ('after')")
+    wait_for("the archive", is_archived, pause=1)
+    nodes = [node for members in cluster.nodes.values() for node in members]
+    for node in nodes:
+        node.kill()
+    keep("shards-killed", nodes)
+    ports = {shard: list(map(ports_of, members)) for shard, members in cluster.nodes.items()}
+    rows = {"stays": ["stays"], "forked": ["stays"], "moved": ["moved", "after"]}
+    Path("shards.json").write_text(json.dumps({"ports": ports, "rows": rows}))
+
+
+def main() -> None:
+    if len(sys.argv) != 3 or sys.argv[1] not in RELEASES:
+        sys.exit(f"usage: write.py {'|'.join(RELEASES)} DAEMON")
+    release = RELEASES.index(sys.argv[1]) + 1
+    os.environ["TIDEGATE_BIN"] = str(Path(sys.argv[2]).resolve())
+    archive = Path(__file__).resolve().with_name(f"{sys.argv[1]}.tar.xz")
+    with tempfile.TemporaryDirectory() as folder, chdir(folder):
+        for applies, write in [
+            (True, write_pairs),
+            (True, write_trio),
+            (release >= 2, write_credentials),
+            (release == 3, write_wrong_indexes),
+            (release >= 4, write_shards),
+        ]:
+            if applies:
+                with ExitStack() as stack:
+                    write(stack, release)
+        subprocess.run(["tar", "--create", "--xz", "--numeric-owner", "--sort=name", "--file", archive, "."], check=True)
+
+
+if __name__ == "__main__":
+    main()
