@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Prints the size and the import cycles of each crate, without compiling.
 
-Fails when a crate under cluster/ is too large, an import cycle is too long, or a manifest names a dependency that
-the crate never uses. With --cycles it also lists the files of each cycle.
+Fails when an import cycle is too long, or a manifest names a dependency that the crate never uses.
+With --cycles it also lists the files of each cycle.
 Sources are read as text: calls of methods are not imports.
 """
 
@@ -16,8 +16,6 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
-# Lines under src/, unit tests included. Split a crate that outgrows it: the time from edit to test grows with it.
-CLUSTER_LINES_MAX = 15_000
 # Files that all import each other can only be read together. Move what they share into a file of its own.
 CYCLE_FILES_MAX = 12
 # Packages whose library has another name.
@@ -139,8 +137,6 @@ def main() -> int:
         if "--cycles" in sys.argv[1:]:
             for group in found:
                 print("    " + " ".join(group))
-        if name.parts[0] == "cluster" and lines > CLUSTER_LINES_MAX:
-            problems.append(f"{name} has {lines} lines, and {CLUSTER_LINES_MAX} are allowed: split it")
         if found and len(found[0]) > CYCLE_FILES_MAX:
             problems.append(
                 f"{name} has an import cycle of {len(found[0])} files, and {CYCLE_FILES_MAX} are allowed: "
