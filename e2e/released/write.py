@@ -60,6 +60,14 @@ def keep(folder: str, nodes: Iterable[Node]) -> None:
         shutil.copytree(node.data, Path(folder, node.name), ignore=shutil.ignore_patterns("*.sock", "LOCK"))
 
 
+def is_archived(value: bytes, *source: str) -> bool:
+    """Tells whether a proven restore holds the value."""
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder, "restored.db")
+        words = [os.environ["TIDEGATE_BIN"], "restore", *source, f"--file={file}"]
+        return subprocess.run(words, capture_output=True, check=False).returncode == 0 and value in file.read_bytes()
+
+
 def write_pairs(stack: ExitStack, release: int) -> None:
     flags = []
     if release >= 2:
@@ -71,13 +79,14 @@ def write_pairs(stack: ExitStack, release: int) -> None:
             if since <= release:
                 # Only the second release takes both spellings of the name in one unique key.
                 answer(primary, protocol, sql if release == 2 else sql.replace("МОСКВА", "Тверь"))
+    answer(primary, "hrana", "INSERT INTO note (body) VALUES ('the last')")
     primary.converge()
     Path("expected.sql").write_text(tidegate("sql", primary.url, "-c", ".dump"))
     if release >= 2:
         items = answer(primary, "mysql", "SELECT * FROM item ORDER BY id")
         Path("expected-mysql.txt").write_text("".join(f"{row!r}\n" for row in items))
         tidegate("backup", primary.url, "--to", "copy")
-        wait_for("a base backup", lambda: list(Path("archive").rglob("base.json")))
+        wait_for("the archive", lambda: is_archived(b"the last", "archive", "--backup-key-file=backup.key"), pause=3)
     if release >= 3:
         answers = [(*query, repr(answer(primary, *query))) for query in QUERIES]
         Path("expected-queries.json").write_text(json.dumps(answers))
@@ -130,13 +139,6 @@ def write_shards(stack: ExitStack, _release: int) -> None:
         requests = [*map(execute, statements), CLOSE]
         responses(cluster.primary("s1").call(f"/db/{name}/v3/pipeline", {"requests": requests}), *requests)
 
-    def is_archived() -> bool:
-        with tempfile.TemporaryDirectory() as folder:
-            file = Path(folder, "moved.db")
-            words = [os.environ["TIDEGATE_BIN"], "restore", "shards-archive", "--database=moved", f"--file={file}"]
-            subprocess.run(words, capture_output=True, check=False)
-            return file.exists() and b"after" in file.read_bytes()
-
     for name in "stays", "moved", "dropped":
         cluster.create(name, "s1")
         run(name, TABLE, f"INSERT INTO t (v) VALUES ('{name}')")
@@ -144,7 +146,7 @@ def write_shards(stack: ExitStack, _release: int) -> None:
     cluster.order("databases/drop", name="dropped")
     cluster.move("moved", "s2")
     run("moved", "INSERT INTO t (v) VALUES ('after')")
-    wait_for("the archive", is_archived, pause=1)
+    wait_for("the archive", lambda: is_archived(b"after", "shards-archive", "--database=moved"), pause=1)
     nodes = [node for members in cluster.nodes.values() for node in members]
     for node in nodes:
         node.kill()

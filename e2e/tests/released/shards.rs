@@ -112,7 +112,7 @@ async fn are_equal(shards: &[Managed]) -> Result<()> {
 
 #[test]
 fn killed_shards_of_a_release_serve_every_database_through_every_node() -> Result<()> {
-    on_their_own_ports(&[FOURTH], async |stored| {
+    on_their_own_ports(&Stored::of(&[FOURTH]), async |stored| {
         let dir = stored.unpack()?;
         let (mut shards, mut rows) = start(dir.path(), None).await?;
         write(&mut shards, &mut rows).await?;
@@ -125,7 +125,7 @@ fn shards_of_a_release_are_upgraded_node_by_node() -> Result<()> {
     let Some(release) = Release::find(FOURTH)? else {
         return Ok(());
     };
-    on_their_own_ports(&[FOURTH], async |stored| {
+    on_their_own_ports(&[Stored::own(FOURTH)], async |stored| {
         let dir = stored.unpack()?;
         let (mut shards, mut rows) = start(dir.path(), Some(&release.program)).await?;
         write(&mut shards, &mut rows).await?;
@@ -149,7 +149,9 @@ async fn the_named_databases_of_a_release_are_restored_from_its_archive() -> Res
                 LIMIT,
             )
             .await?;
-            ensure!(code == 0, "{name}: {said}");
+            // A node that was killed may not have archived the digests of its last changes.
+            let is_unproven = code == 2 && said.contains("complete, but unproven");
+            ensure!(code == 0 || is_unproven, "{name}: {said}");
             let sqlite = rusqlite::Connection::open(file)?;
             let found: Vec<String> = sqlite
                 .prepare(VALUES)?

@@ -69,15 +69,14 @@ async fn stopped_and_killed_pairs_of_every_release_hold_every_row() -> Result<()
 
 #[test]
 fn managed_trios_of_every_release_elect_a_primary_and_take_writes() -> Result<()> {
-    on_their_own_ports(&ALL, trio_goes_on)
+    on_their_own_ports(&Stored::of(&ALL), trio_goes_on)
 }
 
 /// The members remember each other's ports, which are free in a network namespace of the test's own.
 pub(super) fn on_their_own_ports(
-    commits: &[&'static str],
+    releases: &[Stored],
     test: impl AsyncFn(&Stored) -> Result<()>,
 ) -> Result<()> {
-    let releases = Stored::of(commits);
     let entered = lab::enter(|_| {
         let up = std::process::Command::new("ip")
             .args(["link", "set", "lo", "up"])
