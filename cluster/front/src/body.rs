@@ -170,7 +170,7 @@ impl BodyBudget {
         WireError::new(
             "TIDEGATE_TOO_LARGE",
             format!(
-                "the body is larger than {} bytes (http.request_bytes_max)",
+                "the body is larger than {} bytes (http.request_bytes_max): send less at a time, or raise that setting",
                 self.one_max
             ),
         )

@@ -38,6 +38,11 @@ pub mod v1;
 pub mod value;
 pub mod websocket;
 
+/// Most steps of a batch that are sent to the primary at once,
+const AHEAD_STEPS_MAX: usize = 500;
+/// and most bytes of them.
+const AHEAD_BYTES_MAX: usize = 1 << 20;
+
 /// How doubles that are not finite are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Dialect {

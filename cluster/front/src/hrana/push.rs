@@ -1,30 +1,48 @@
-//! Makes a push of a Turso embedded replica take effect once.
+//! Applies a push of a Turso embedded replica once, and by its net effect (ADR 367).
 //!
 //! The client reads its marker, the number of the last change that the server has. In a second request it sends one batch:
-//! BEGIN, the changes behind the marker, the new marker, and COMMIT. Each step runs while the transaction is open, whatever
-//! became of those before. So an old marker repeats changes, and a step that fails is never sent again.
+//! BEGIN, the changes behind the marker, the new marker, and COMMIT. So an old marker repeats changes, and a change that
+//! fails is never sent again once the marker has passed it.
 //!
 //! The protocol has no word for a push. It is recognized by the exact texts of `turso_sync_engine` 0.7 and 0.8.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `change` | what a step does to which row |
+//! | `drops` | the schema changes that a push may not make |
+//! | `order`, `cycles` | when each change of a row runs |
+//! | `keys` | the foreign keys on which that depends |
+//! | `errors` | which errors drop one change, and which roll the push back |
 
-use std::collections::HashSet;
+mod change;
+mod cycles;
+mod drops;
+mod errors;
+mod keys;
+mod order;
 
-use tidegate_engine::Rights;
-use tidegate_engine::ddl::fold;
+use std::collections::BTreeMap;
+
+use tidegate_engine::locking::Isolation;
 use tidegate_engine::result::{Params, ResultSet};
-use tidegate_sql::stored_text::{unquoted, words};
+use tidegate_engine::{Rights, Value};
 
 use super::request::{Sql, Step};
 use crate::error::WireError;
 use crate::session::Session;
+use change::{Change, Shapes, run};
+use cycles::Cycles;
+use order::Order;
 
-const CREATE_MARKERS: &str = "CREATE TABLE IF NOT EXISTS turso_sync_last_change_id (client_id TEXT PRIMARY KEY, pull_gen INTEGER, change_id INTEGER)";
+const BEGIN: &str = "BEGIN IMMEDIATE";
+pub(super) const CREATE_MARKERS: &str = "CREATE TABLE IF NOT EXISTS turso_sync_last_change_id (client_id TEXT PRIMARY KEY, pull_gen INTEGER, change_id INTEGER)";
 const READ_MARKER: &str =
     "SELECT pull_gen, change_id FROM turso_sync_last_change_id WHERE client_id = ?";
 const SET_MARKER: &str = "INSERT INTO turso_sync_last_change_id(client_id, pull_gen, change_id) VALUES (?, ?, ?) ON CONFLICT(client_id) DO UPDATE SET pull_gen=excluded.pull_gen, change_id=excluded.change_id";
 /// Added to [`SET_MARKER`]. A push that was held up on its way must not follow its own repetition.
 const IF_IT_ADVANCES: &str = " WHERE excluded.pull_gen > pull_gen OR (excluded.pull_gen = pull_gen AND excluded.change_id > change_id)";
-/// How errors name a table or a column that does not exist.
-const MISSING: [&str; 3] = ["no such table", "no such column", "has no column"];
+/// BEGIN and [`CREATE_MARKERS`] come before the first change.
+const OPENING_STEPS: usize = 2;
 
 /// A statement that does not run as its stream would run it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,14 +55,16 @@ pub(super) enum Exception {
 
 /// A batch that is a push.
 pub(super) struct Push {
-    /// The step that sets the marker.
-    marker_at: Option<usize>,
-    /// A statement was not allowed, so the server may lack a table or a column that later rows need.
-    lacks_schema: bool,
-    /// It drops a table or a column, whose rows the other changes may be meant to save.
-    drops: bool,
-    /// The step that drops a column behind changes of its table. The client has named their columns as they stand after it.
-    misnames_at: Option<usize>,
+    changes: Vec<Change>,
+    /// The arguments of [`SET_MARKER`].
+    marker: Option<Vec<Value>>,
+}
+
+/// A push that has been committed.
+pub(super) struct Pushed {
+    pub commit: ResultSet,
+    /// The errors of the changes that were dropped, by step.
+    pub dropped: BTreeMap<usize, WireError>,
 }
 
 impl Exception {
@@ -73,73 +93,101 @@ impl Exception {
 }
 
 impl Push {
-    /// `None` for any other batch. Otherwise its marker can only advance from now on.
-    pub fn guard(steps: &mut [Step]) -> Option<Self> {
-        steps.get(1).filter(|step| text(step) == CREATE_MARKERS)?;
-        let marker_at = steps.iter().rposition(|step| text(step) == SET_MARKER);
-        if let Some(at) = marker_at {
-            steps[at].statement.sql = Sql::Text([SET_MARKER, IF_IT_ADVANCES].concat().into());
-        }
-        let (mut drops, mut misnames_at, mut written) = (false, None, HashSet::new());
-        for (at, sql) in steps.iter().map(text).enumerate() {
-            match Vec::from_iter(head(sql).iter().map(String::as_str))[..] {
-                ["update", table, ..] | ["insert" | "delete", _, table, ..] => {
-                    written.insert(table.to_owned());
-                }
-                ["drop", "table", ..] => drops = true,
-                ["alter", "table", table, "drop", ..]
-                | ["alter", "table", _, ".", table, "drop"] => {
-                    drops = true;
-                    misnames_at = misnames_at.or(written.contains(table).then_some(at));
-                }
-                _ => {}
-            }
-        }
-        Some(Self {
-            marker_at,
-            lacks_schema: false,
-            drops,
-            misnames_at,
-        })
+    pub fn is_one(steps: &[Step]) -> bool {
+        matches!(steps, [first, second, .., last] if [first, second, last].map(text) == [BEGIN, CREATE_MARKERS, "COMMIT"])
+            && steps
+                .iter()
+                .all(|it| !text(it).is_empty() && it.statement.named_args.is_empty())
     }
 
-    /// An error if the push must be rolled back after this step, so that the client sends all of it again.
-    ///
-    /// While its transaction is open, it goes on past a change that can never succeed, which would block all later pushes.
-    pub fn check(
-        &mut self,
-        index: usize,
-        outcome: &Result<ResultSet, WireError>,
-        is_open: bool,
-    ) -> Result<(), WireError> {
-        let error = match outcome {
-            Ok(result) if self.marker_at == Some(index) && result.changes == 0 => {
-                let message = "another request has applied this push meanwhile: push again";
-                return Err(WireError::new("SQLITE_BUSY_SNAPSHOT", message));
-            }
-            Ok(_) if self.misnames_at == Some(index) => {
-                let message = "this push drops a column behind changes of its table, which the client has sent for wrong \
-                               columns. Save its rows, delete the local files, and drop the column on the server";
-                return Err(WireError::new("TIDEGATE_REFUSED", message));
-            }
-            Ok(_) => return Ok(()),
-            Err(error) => error,
+    /// The steps must have passed [`Self::is_one`].
+    pub fn new(mut steps: Vec<Step>) -> Self {
+        steps.pop();
+        let marker = steps.pop_if(|step| text(step) == SET_MARKER);
+        let mut shapes = Shapes::default();
+        let change = |(at, step): (usize, Step)| Change {
+            at,
+            shape: shapes.of(text(&step), step.statement.args.len()),
+            values: step.statement.args,
         };
-        let is_final = match &*error.code {
-            _ if !is_open || self.drops || self.marker_at.is_some_and(|at| at <= index) => false,
-            "TIDEGATE_FORBIDDEN" | "TIDEGATE_REFUSED" => {
-                self.lacks_schema = true;
-                true
-            }
-            "SQLITE_ERROR" => {
-                !(self.lacks_schema && MISSING.iter().any(|it| error.message.contains(it)))
-            }
-            code => code == "SQLITE_MISMATCH" || code.starts_with("SQLITE_CONSTRAINT"),
-        };
-        match is_final {
-            true => Ok(()),
-            false => Err(error.clone()),
+        Self {
+            changes: steps
+                .into_iter()
+                .enumerate()
+                .skip(OPENING_STEPS)
+                .map(change)
+                .collect(),
+            marker: marker.map(|step| step.statement.args),
         }
+    }
+
+    /// After an error the push has been rolled back, so that the client sends all of it again.
+    pub async fn apply(
+        mut self,
+        session: &mut Session,
+        rights: Option<Rights>,
+    ) -> Result<Pushed, WireError> {
+        let mut cycles = Cycles::default();
+        loop {
+            let error = match self.attempt(session, rights, &mut cycles).await {
+                Ok(pushed) => return Ok(pushed),
+                Err(error) => error,
+            };
+            session.roll_back().await;
+            if !cycles.wants_another_attempt() {
+                return Err(errors::with_way_out(error));
+            }
+        }
+    }
+
+    async fn attempt(
+        &mut self,
+        session: &mut Session,
+        rights: Option<Rights>,
+        cycles: &mut Cycles,
+    ) -> Result<Pushed, WireError> {
+        self.begin(session, rights).await?;
+        let drops = drops::check(session, &mut self.changes).await?;
+        let mut order = Order::new(session);
+        for part in self
+            .changes
+            .chunk_by(|a, b| !a.is_barrier() && !b.is_barrier())
+        {
+            order.take(part).await?;
+            cycles.settle(&mut order).await?;
+        }
+        let dropped = order.dropped;
+        if let Some(error) = dropped.values().next().filter(|_| drops) {
+            return Err(drops::incomplete(error));
+        }
+        let commit = run(session, "COMMIT", &[]).await;
+        let commit = commit.inspect_err(|error| cycles.note_refused_commit(error))?;
+        Ok(Pushed { commit, dropped })
+    }
+
+    /// Opens the transaction, and advances the marker in it.
+    async fn begin(&self, session: &mut Session, rights: Option<Rights>) -> Result<(), WireError> {
+        let begin = match session.is_whole(BEGIN, ["COMMIT"].into_iter()) {
+            true => Isolation::Serial.begin_sql(),
+            false => BEGIN,
+        };
+        run(session, begin, &[]).await?;
+        match Exception::of(CREATE_MARKERS, rights) {
+            Some(it) => {
+                Box::pin(it.execute(session, CREATE_MARKERS, Params::default(), false)).await?
+            }
+            None => run(session, CREATE_MARKERS, &[]).await?,
+        };
+        if let Some(marker) = &self.marker
+            && run(session, &[SET_MARKER, IF_IT_ADVANCES].concat(), marker)
+                .await?
+                .changes
+                == 0
+        {
+            let message = "another request has applied this push meanwhile: push again";
+            return Err(WireError::new("SQLITE_BUSY_SNAPSHOT", message));
+        }
+        Ok(())
     }
 }
 
@@ -148,10 +196,4 @@ fn text(step: &Step) -> &str {
         Sql::Text(text) => text,
         Sql::Stored(_) => "",
     }
-}
-
-/// The first tokens, in lower case and without quotes. The client sends an ALTER as it was typed, with its comments.
-fn head(sql: &str) -> Vec<String> {
-    let tokens = words(sql).take(6);
-    Vec::from_iter(tokens.map(|(_, place)| fold(&unquoted(&sql[place]))))
 }

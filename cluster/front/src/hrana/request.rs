@@ -10,11 +10,12 @@ use tidegate_engine::Value;
 
 use super::baton::Holds;
 use super::condition::{Condition, WireCondition};
+use super::push::CREATE_MARKERS;
 use super::value::WireValue;
 
 /// Most requests of one pipeline.
 pub const PIPELINE_REQUESTS_MAX: usize = 10_000;
-/// Most steps of one batch.
+/// Most steps of one batch. Only its bytes bound a push, which its client cannot split.
 pub const BATCH_STEPS_MAX: usize = 100_000;
 
 /// What a client asks of a stream.
@@ -321,7 +322,9 @@ impl WireStatement<'_> {
 
 impl WireBatch<'_> {
     fn decode(self) -> Result<Batch, Malformed> {
-        if self.steps.len() > BATCH_STEPS_MAX {
+        if self.steps.len() > BATCH_STEPS_MAX
+            && self.steps[1].stmt.sql.as_deref() != Some(CREATE_MARKERS)
+        {
             return malformed(format!("more than {BATCH_STEPS_MAX} steps"));
         }
         let steps = self.steps.into_iter().enumerate().map(|(own, step)| {

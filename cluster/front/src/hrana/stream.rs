@@ -1,6 +1,6 @@
 //! A stream: one session with the texts stored on it, and how it answers requests.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -15,12 +15,12 @@ use tidegate_engine::session::SessionState;
 use tidegate_engine::{Freshness, Rights, Seq, Value};
 use tidegate_replica::wire::Step as Ahead;
 
-use super::Dialect;
 use super::baton::Holds;
 use super::condition::Condition;
 use super::push::{Exception, Push};
 use super::request::{Batch, Request, Sql, Statement, Step};
 use super::response;
+use super::{AHEAD_BYTES_MAX, AHEAD_STEPS_MAX, Dialect};
 use crate::authentication::note_refused;
 use crate::error::WireError;
 use crate::position::Position;
@@ -31,10 +31,6 @@ use crate::session::Session;
 const STORED_SQL_MAX: usize = 1_024;
 /// Most bytes of them.
 const STORED_SQL_BYTES_MAX: usize = 16 << 20;
-/// Most steps of a batch that are sent to the primary at once,
-const AHEAD_STEPS_MAX: usize = 500;
-/// and most bytes of them.
-const AHEAD_BYTES_MAX: usize = 1 << 20;
 
 /// Texts stored by number.
 #[derive(Debug, Default)]
@@ -397,11 +393,13 @@ impl Stream {
 
     /// Runs a batch and writes `{"step_results":…,"step_errors":…}`.
     pub async fn batch(&mut self, mut batch: Batch, reply: &mut Reply) {
+        if Push::is_one(&batch.steps) {
+            return Box::pin(self.push(batch.steps, reply)).await;
+        }
         self.spare_conflicts(batch.steps.iter_mut().map(|step| &mut step.statement));
         let mut succeeded = Vec::with_capacity(batch.steps.len());
         let mut errors = Vec::new();
         let forbidden = self.forbidden(&batch.steps);
-        let (mut push, mut given_up) = (Push::guard(&mut batch.steps), None);
         let mut steps: VecDeque<Step> = batch.steps.into();
         let mut ahead = VecDeque::new();
         reply.out.extend_from_slice(br#"{"step_results":["#);
@@ -411,8 +409,7 @@ impl Stream {
                 reply.out.push(b',');
                 errors.push(b',');
             }
-            let runs = given_up.is_none()
-                && forbidden.is_none_or(|only| only == index)
+            let runs = forbidden.is_none_or(|only| only == index)
                 && step
                     .condition
                     .is_none_or(|c| c.holds(&succeeded, self.is_autocommit()));
@@ -423,15 +420,8 @@ impl Stream {
             let outcome = match (runs, ahead.pop_front()) {
                 (true, Some(outcome)) => Some(self.note(outcome, reply)),
                 (true, None) => Some(self.execute(step.statement, reply).await),
-                // The client overlooks the errors of some steps, but not of its COMMIT.
-                (false, _) => given_up.take_if(|_| steps.is_empty()).map(Err),
+                (false, _) => None,
             };
-            if let (true, Some(push), Some(outcome)) = (runs, &mut push, &outcome)
-                && let Err(error) = push.check(index, outcome, !self.is_autocommit())
-            {
-                Box::pin(self.session.roll_back()).await;
-                given_up = Some(error);
-            }
             succeeded.push(matches!(outcome, Some(Ok(_))));
             match &outcome {
                 Some(Ok(result)) => {
@@ -447,6 +437,36 @@ impl Stream {
         reply.out.extend_from_slice(br#"],"step_errors":["#);
         reply.out.append(&mut errors);
         reply.out.extend_from_slice(b"]}");
+    }
+
+    /// Clients read only the errors of a push. They overlook those of some steps, but not that of the COMMIT.
+    async fn push(&mut self, steps: Vec<Step>, reply: &mut Reply) {
+        let last = steps.len() - 1;
+        let (commit, mut errors) =
+            match Push::new(steps).apply(&mut self.session, self.rights).await {
+                Ok(pushed) => (Ok(pushed.commit), pushed.dropped),
+                Err(error) => (Err(error), BTreeMap::new()),
+            };
+        errors.values().for_each(|error| self.note_told(error));
+        let commit = self.note(commit, reply);
+        reply.out.extend_from_slice(br#"{"step_results":["#);
+        reply.out.extend(b"null,".repeat(last));
+        match commit {
+            Ok(result) => response::write_result(&mut reply.out, &result, reply.dialect),
+            Err(error) => {
+                errors.insert(last, error);
+                reply.out.extend_from_slice(b"null");
+            }
+        }
+        reply.out.extend_from_slice(br#"],"step_errors":["#);
+        for at in 0..=last {
+            match errors.get(&at) {
+                Some(error) => error.write(&mut reply.out),
+                None => reply.out.extend_from_slice(b"null"),
+            }
+            reply.out.push(if at < last { b',' } else { b']' });
+        }
+        reply.out.push(b'}');
     }
 
     /// Runs a script.

@@ -1,0 +1,89 @@
+//! Which errors drop one change of a push, and which roll all of it back.
+//!
+//! A change that can never succeed is dropped, because it would block all later pushes. Any other stays with its client, and
+//! the error then says how it can be delivered.
+
+use super::change::{Change, Verb};
+use crate::error::WireError;
+
+/// The way out for a push that the server will never accept.
+pub(super) const START_AGAIN: &str = "read the unsent rows from the local file, delete the client's files, sync again and write the rows again";
+
+/// These errors show that a change was made for another schema.
+const OTHER_SCHEMA: [&str; 4] = [
+    "no such table",
+    "no such column",
+    "has no column",
+    "ON CONFLICT clause does not match",
+];
+
+const ORPHAN: &str = "FOREIGN KEY constraint failed";
+
+/// `Ok` has the error of a change that may be dropped. `refused` is the error of an earlier schema statement of the push.
+pub(super) fn judge(
+    change: &Change,
+    error: WireError,
+    refused: Option<&WireError>,
+) -> Result<WireError, WireError> {
+    let lacks_schema = OTHER_SCHEMA.iter().any(|it| error.message.contains(it));
+    match (&*error.code, refused) {
+        ("SQLITE_ERROR", Some(cause)) if lacks_schema => Err(advise(
+            cause.clone(),
+            &format!(
+                "Nothing was pushed ({}). Change the schema on the server, and push again",
+                error.message
+            ),
+        )),
+        ("SQLITE_ERROR", None) if lacks_schema && change.shape.verb != Verb::Other => Err(advise(
+            error,
+            &format!(
+                "Nothing was pushed, because the client has another schema. If a column was renamed, pull and push again. \
+                 Otherwise restore the table or column on the server until the client has pushed, or {START_AGAIN}"
+            ),
+        )),
+        ("SQLITE_ERROR" | "SQLITE_MISMATCH", _) => Ok(error),
+        (code, _) if is_refusal(&error) || code.starts_with("SQLITE_CONSTRAINT") => Ok(error),
+        _ => Err(error),
+    }
+}
+
+pub(super) fn is_refusal(error: &WireError) -> bool {
+    matches!(&*error.code, "TIDEGATE_FORBIDDEN" | "TIDEGATE_REFUSED")
+}
+
+pub(super) fn orphan() -> WireError {
+    WireError::new("SQLITE_CONSTRAINT_FOREIGNKEY", ORPHAN)
+}
+
+pub(super) fn is_orphan(error: &WireError) -> bool {
+    error.message.starts_with(ORPHAN)
+}
+
+/// The unique key that a change has violated, as `table.a, table.b`.
+pub(super) fn taken_key(error: &WireError) -> Option<&str> {
+    error.message.strip_prefix("UNIQUE constraint failed: ")
+}
+
+/// Adds the way out to an error that has ended a push, and that would end its repetition too.
+pub(super) fn with_way_out(error: WireError) -> WireError {
+    let remedy = match &*error.code {
+        _ if error.message.contains(START_AGAIN) => return error,
+        "TIDEGATE_TOO_LARGE" => "Raise the limit (node.memory for a whole push)",
+        "TIDEGATE_TXN_TIMEOUT" => "If this recurs, raise sql.transaction_total",
+        code if code.starts_with("SQLITE_CONSTRAINT") => {
+            "Change the server's rows so that the constraint holds"
+        }
+        _ => return error,
+    };
+    advise(
+        error,
+        &format!("Nothing was pushed. {remedy} and push again, or {START_AGAIN}"),
+    )
+}
+
+pub(super) fn advise(error: WireError, advice: &str) -> WireError {
+    WireError {
+        message: format!("{}. {advice}", error.message),
+        ..error
+    }
+}
