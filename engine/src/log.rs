@@ -23,6 +23,7 @@ use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::names;
 
+pub(crate) mod column_origins;
 pub mod former_keys;
 pub mod logged;
 pub mod meta;

@@ -5,8 +5,7 @@ mod objects;
 mod portable;
 
 pub use generations::Generations;
-pub(crate) use generations::TABLE as GENERATIONS_TABLE;
-pub use objects::{Schema, Table};
+pub use objects::{Contents, Schema, Table};
 pub use portable::Definition;
 
 use crate::batch::finals::{self, HeaderValues, Sequence};
@@ -16,6 +15,15 @@ use crate::error::{Error, Result};
 use crate::log::view::ReadView;
 
 impl Engine {
+    /// True if the newest schema has an FTS5 table that a mirror can show.
+    pub fn has_search_tables(&self) -> bool {
+        let facts = self.shared().facts.get();
+        facts
+            .of_gate()
+            .search_tables()
+            .any(|it| objects::is_shared(&it.name))
+    }
+
     /// Waits until this position is acknowledged. An error unless this node is still the primary then.
     pub async fn confirm_as_primary(&self, position: Seq) -> Result<()> {
         self.shared().check_writable()?;

@@ -1,15 +1,20 @@
 //! The mirror of one database on its primary. Requests that arrive during one step share the next.
+//!
+//! Turso clients cannot open a file with an FTS5 table. Once they ask for such a database, its keeper gets a second, **plain**
+//! keeper for them. Until then both kinds of client share one mirror.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use tidegate_engine::mirror::Generations;
 use tidegate_engine::{Engine, Error, Role, Seq};
 use tidegate_front::error::WireError;
 use tidegate_front::{Frontend, closed};
 use tidegate_node::blocking::blocking;
 use tidegate_replica::source::followers::Followers;
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
 use crate::lineage::{lineage, tenure};
@@ -45,10 +50,14 @@ pub struct Source {
 /// See the module's head.
 pub(crate) struct Keeper {
     pub node: Arc<Node>,
-    pub source: Source,
+    pub source: Arc<Source>,
     pub rounds: Rounds,
     pub used: Mutex<Instant>,
     pub sent_bytes: AtomicU64,
+    plain: OnceLock<Arc<Keeper>>,
+    is_plain: bool,
+    /// The positions from which the two keepers need the change log, by `is_plain`.
+    needed: Arc<Mutex<[Option<Seq>; 2]>>,
     acknowledged: Mutex<Option<State>>,
     work: tokio::sync::Mutex<Work>,
 }
@@ -59,6 +68,9 @@ struct Work {
     tenure: ([u8; 16], Weak<Engine>),
     /// Of a build that has failed. Clients must walk through each one that is given out.
     unused: Option<Generations>,
+    /// Those of the next mirror. A libSQL client syncs inside its own transaction, so a replacement that waited for the write
+    /// lock would wait for that client.
+    reserved: Option<JoinHandle<Result<Generations, Error>>>,
     next_step: Instant,
     compared: Instant,
     /// The answer for all who have asked before this moment.
@@ -67,11 +79,17 @@ struct Work {
 
 impl Keeper {
     pub fn new(node: Arc<Node>, source: Source) -> Arc<Self> {
+        Self::beside(None, node, Arc::new(source))
+    }
+
+    /// Makes a plain keeper if the database has a `first` one.
+    fn beside(first: Option<&Self>, node: Arc<Node>, source: Arc<Source>) -> Arc<Self> {
         let now = Instant::now();
         let work = Work {
             mirror: None,
             tenure: Default::default(),
             unused: None,
+            reserved: None,
             next_step: now,
             compared: now,
             answer: None,
@@ -82,6 +100,9 @@ impl Keeper {
             rounds: Rounds::default(),
             used: now.into(),
             sent_bytes: 0.into(),
+            plain: OnceLock::new(),
+            is_plain: first.is_some(),
+            needed: first.map(|it| it.needed.clone()).unwrap_or_default(),
             acknowledged: Mutex::default(),
             work: work.into(),
         })
@@ -99,6 +120,25 @@ impl Keeper {
         tokio::spawn(async move { this.answer(asked).await })
             .await
             .map_err(|_| closed())?
+    }
+
+    /// The same from a mirror that Turso clients can open.
+    pub async fn current_without_searches(self: &Arc<Self>) -> Result<State, WireError> {
+        let _open = self.source.frontend.engine.acquire().await?;
+        if self.plain.get().is_none() && !self.engine()?.has_search_tables() {
+            let state = self.current().await?;
+            // An FTS5 table may have been created meanwhile.
+            if !state.files.has_searches {
+                return Ok(state);
+            }
+        }
+        let new = || Self::beside(Some(self), self.node.clone(), self.source.clone());
+        self.plain.get_or_init(new).current().await
+    }
+
+    /// This keeper, and its plain one if it has one.
+    pub fn with_plain(self: &Arc<Self>) -> impl Iterator<Item = &Arc<Self>> {
+        std::iter::once(self).chain(self.plain.get())
     }
 
     /// Advances it between requests, so that the change log can be trimmed, and compares it when that is due.
@@ -166,8 +206,7 @@ impl Keeper {
         if !present.ptr_eq(&work.tenure.1) {
             let found = blocking(move || tenure(&engine)).await?;
             if std::mem::replace(&mut work.tenure, (found, present)).0 != found {
-                work.unused = None;
-
+                (work.unused, work.reserved) = (None, None);
                 self.keep(work, None);
             }
         }
@@ -209,21 +248,11 @@ impl Keeper {
     }
 
     async fn build(self: &Arc<Self>, work: &mut Work) -> Result<(), Error> {
-        // Before its turn, because this waits for the database's write lock.
-        let generations = match work.unused {
-            Some(unused) => unused,
-            None => {
-                let (engine, node) = (work.engine()?, self.node.frontend.clone());
-                *work.unused.insert(
-                    blocking(move || engine.next_generation(lineage(&engine, &node)?)).await?,
-                )
-            }
-        };
+        // Before its turn, because this may wait for the database's write lock.
+        let generations = self.generations(work).await?;
         let _turn = self.node.turn.acquire().await;
         let engine = work.engine()?;
-        self.source
-            .followers
-            .keep_for_mirror(Some(engine.head().borrow().seq));
+        self.retain_log(Some(engine.head().borrow().seq));
         let build = move |job: Job<'_>| Mirror::build(job, generations);
         let mirror = self
             .run(engine, build)
@@ -240,6 +269,25 @@ impl Keeper {
         Ok(())
     }
 
+    /// Committed numbers for a new mirror. It also begins to reserve the next ones.
+    async fn generations(&self, work: &mut Work) -> Result<Generations, Error> {
+        if let Some(unused) = work.unused {
+            return Ok(unused);
+        }
+        let reserve = |engine: Arc<Engine>| {
+            let node = self.node.frontend.clone();
+            blocking(move || engine.next_generation(lineage(&engine, &node)?))
+        };
+        let generations = match OptionFuture::from(work.reserved.take()).await {
+            Some(Ok(Ok(reserved))) => reserved,
+            _ => reserve(work.engine()?).await?,
+        };
+        if !self.is_plain {
+            work.reserved = Some(tokio::spawn(reserve(work.engine()?)));
+        }
+        Ok(*work.unused.insert(generations))
+    }
+
     /// The work ends early when the database closes, sync is turned off, or the disk fills.
     async fn run(
         self: &Arc<Self>,
@@ -252,6 +300,7 @@ impl Keeper {
             work(Job {
                 engine,
                 settings,
+                shows_searches: !this.is_plain,
                 may_go_on: &|| {
                     (this.source.check)().map_err(|_| Error::Closed)?;
                     this.engine().and_then(|_| check_space(settings, 0))
@@ -262,13 +311,19 @@ impl Keeper {
     }
 
     fn keep(&self, work: &mut Work, mirror: Option<Mirror>) {
-        self.source
-            .followers
-            .keep_for_mirror(mirror.as_ref().map(|it| it.position));
+        self.retain_log(mirror.as_ref().map(|it| it.position));
         if mirror.is_none() {
             (*lock(&self.acknowledged), work.answer) = (None, None);
         }
         work.mirror = mirror;
+    }
+
+    fn retain_log(&self, from: Option<Seq>) {
+        let mut needed = lock(&self.needed);
+        needed[usize::from(self.is_plain)] = from;
+        self.source
+            .followers
+            .keep_for_mirror(needed.iter().flatten().min().copied());
     }
 
     fn is_behind(&self, work: &Work) -> Result<bool, Error> {
@@ -295,6 +350,6 @@ impl Work {
 
 impl Drop for Keeper {
     fn drop(&mut self) {
-        self.source.followers.keep_for_mirror(None);
+        self.retain_log(None);
     }
 }

@@ -12,7 +12,7 @@ use std::fs::File;
 
 use tidegate_engine::ddl::fold;
 use tidegate_engine::log::meta;
-use tidegate_engine::mirror::{Generations, Schema, Table};
+use tidegate_engine::mirror::{Contents, Generations, Table};
 use tidegate_engine::{Error, ReadView, Result, Seq, disk};
 
 use crate::columns::Columns;
@@ -39,7 +39,7 @@ pub(crate) struct Mirror {
     /// The newest, which may not be acknowledged yet.
     pub state: State,
     pub position: Seq,
-    schema: Schema,
+    contents: Contents,
     schema_version: i64,
     /// By folded name.
     tables: BTreeMap<String, Rows>,
@@ -51,6 +51,7 @@ impl Mirror {
         Job {
             engine,
             settings,
+            shows_searches,
             may_go_on,
         }: Job<'_>,
         generations: Generations,
@@ -73,13 +74,14 @@ impl Mirror {
 
         let mut reader = engine.store().reader()?;
         let mut view = ReadView::begin_long(&mut reader, engine.store().gate())?;
-        let (position, schema_version, schema) = (
+        let (position, schema_version, contents) = (
             view.head(),
             view.schema_version()?,
-            Schema::read(&mut view)?,
+            Contents::read(&mut view, shows_searches)?,
         );
         let mut copying = Copying::new(&mut view, to, may_go_on);
-        let tables = schema
+        let tables = contents
+            .schema
             .tables
             .iter()
             .map(|it| Ok((fold(&it.name), add_table(&mut copying, it)?)));
@@ -89,32 +91,24 @@ impl Mirror {
         drop(view);
         drop((reader, engine));
 
-        for sql in &schema.others {
-            may_go_on()?;
-            match to.execute(sql, []).map_err(failed) {
-                Err(Error::Diverging(why)) => {
-                    tracing::debug!(why, "the mirror omits an index or a view")
-                }
-                made => drop(made?),
-            }
-        }
+        add_others(to, &contents, may_go_on)?;
         // With the cookie of its former file, an open client would keep that one's schema.
         let last = format!(
             "PRAGMA schema_version = {}; PRAGMA journal_mode = WAL",
             generations.current
         );
         to.execute_batch(&last).map_err(failed)?;
-        let columns = read_columns(to, &schema).map_err(failed)?;
+        let columns = read_columns(to, &contents).map_err(failed)?;
         drop(sqlite);
         let state = State {
-            files: Files::new(dir, generations, columns)?,
+            files: Files::new(dir, generations, columns, !contents.searches.is_empty())?,
             frames: 0,
         };
         Ok(Self {
             sqlite: None,
             state,
             position,
-            schema,
+            contents,
             schema_version,
             tables,
         })
@@ -127,6 +121,7 @@ impl Mirror {
         Job {
             engine,
             settings,
+            shows_searches,
             may_go_on,
         }: Job<'_>,
         compares: bool,
@@ -139,7 +134,7 @@ impl Mirror {
         } else {
             ReadView::begin(&mut reader, gate)
         }?;
-        if let Some(why) = self.outdated(&mut view)? {
+        if let Some(why) = self.outdated(&mut view, shows_searches)? {
             return Err(Error::SnapshotRequired(why.to_owned()));
         }
         let touched = view.touched(self.position, view.head())?;
@@ -188,7 +183,11 @@ impl Mirror {
         self.sqlite = None;
     }
 
-    fn outdated(&mut self, view: &mut ReadView<'_>) -> Result<Option<&'static str>> {
+    fn outdated(
+        &mut self,
+        view: &mut ReadView<'_>,
+        shows_searches: bool,
+    ) -> Result<Option<&'static str>> {
         let (version, behind) = (
             view.schema_version()?,
             view.head().get().checked_sub(self.position.get()),
@@ -199,7 +198,7 @@ impl Mirror {
             } else if behind.is_none_or(|it| it > STEP_MAX) || meta::floor(view)? > self.position {
                 Some("it is too far behind")
             } else if std::mem::replace(&mut self.schema_version, version) != version
-                && Schema::read(view)? != self.schema
+                && Contents::read(view, shows_searches)? != self.contents
             {
                 Some("the schema has changed")
             } else {
@@ -209,13 +208,44 @@ impl Mirror {
     }
 }
 
+/// Adds the indexes, the views and the FTS5 tables.
+fn add_others(
+    to: &rusqlite::Connection,
+    contents: &Contents,
+    may_go_on: &dyn Fn() -> Result<()>,
+) -> Result<()> {
+    for sql in &contents.schema.others {
+        may_go_on()?;
+        match to.execute(sql, []).map_err(failed) {
+            Err(Error::Diverging(why)) => {
+                tracing::debug!(why, "the mirror omits an index or a view")
+            }
+            made => drop(made?),
+        }
+    }
+    // Running the statement would create shadow tables, which the mirror already has, and without row ids.
+    to.pragma_update(None, "writable_schema", true)
+        .map_err(failed)?;
+    for (name, sql) in &contents.searches {
+        to.execute(
+            "INSERT INTO sqlite_schema VALUES ('table', ?1, ?1, 0, ?2)",
+            [name, sql],
+        )
+        .map_err(failed)?;
+    }
+    to.pragma_update(None, "writable_schema", false)
+        .map_err(failed)
+}
+
 /// With the generated ones.
-fn read_columns(mirror: &rusqlite::Connection, schema: &Schema) -> rusqlite::Result<Columns> {
+fn read_columns(mirror: &rusqlite::Connection, contents: &Contents) -> rusqlite::Result<Columns> {
     let mut select = mirror.prepare("SELECT name FROM pragma_table_xinfo(?) ORDER BY cid")?;
     let mut columns = Columns::default();
-    for table in &schema.tables {
+    for table in &contents.schema.tables {
         let names = select.query_map([&table.name], |row| row.get(0))?;
-        columns.add_table(&table.name, &names.collect::<Result<Vec<_>, _>>()?);
+        columns.add_table(&table.name, names.collect::<Result<_, _>>()?, |it| {
+            contents.origin(&table.name, it)
+        });
     }
     Ok(columns)
 }

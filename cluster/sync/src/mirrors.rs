@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::keeper::{Keeper, Source};
 use crate::node::{DOWNLOADS_MAX, Node, Settings};
+use crate::pages::State;
 use crate::report::{MirrorReport, Report};
 use crate::{check_build, frames, lock, updates};
 
@@ -98,10 +99,11 @@ impl Mirrors {
     /// For `status` and the metrics.
     pub fn report(&self) -> Report {
         let describe = |keeper: &Arc<Keeper>| {
-            keeper.last().map(|state| MirrorReport {
+            let states = Vec::from_iter(keeper.with_plain().filter_map(|it| it.last()));
+            states.first().map(|state| MirrorReport {
                 database: keeper.source.name.clone(),
                 generation: state.files.generations.current,
-                bytes: state.bytes(),
+                bytes: states.iter().map(State::bytes).sum(),
                 sent_bytes: keeper.sent_bytes.load(Relaxed),
                 idle_seconds: lock(&keeper.used).elapsed().as_secs(),
             })
@@ -140,7 +142,12 @@ impl Mirrors {
                     .await
                     .ok();
             }
-            let all = Vec::from_iter(lock(&self.keepers).values().cloned());
+            let all = Vec::from_iter(
+                lock(&self.keepers)
+                    .values()
+                    .flat_map(Keeper::with_plain)
+                    .cloned(),
+            );
             for keeper in all {
                 // A long comparison goes on beside the others.
                 timeout(Duration::from_secs(1), tokio::spawn(keeper.maintain()))
@@ -166,7 +173,9 @@ impl Mirrors {
         let is_wanted =
             |it: &Keeper| leads && is_recent(*lock(&it.used)) && (it.source.check)().is_ok();
         keepers
-            .extract_if(|_, it| Arc::strong_count(it) == 1 && !is_wanted(it))
+            .extract_if(|_, it| {
+                it.with_plain().all(|it| Arc::strong_count(it) == 1) && !is_wanted(it)
+            })
             .collect()
     }
 }

@@ -58,6 +58,8 @@ impl Node {
 pub(crate) struct Job<'a> {
     pub engine: Arc<Engine>,
     pub settings: &'a Settings,
+    /// The mirror has the FTS5 tables, which make a file unreadable for Turso clients.
+    pub shows_searches: bool,
     /// An error ends the work.
     pub may_go_on: &'a dyn Fn() -> Result<()>,
 }

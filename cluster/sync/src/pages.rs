@@ -28,6 +28,8 @@ pub(crate) struct Files {
     dir: TempDir,
     pub generations: Generations,
     pub columns: Columns,
+    /// The mirror has an FTS5 table.
+    pub has_searches: bool,
     pub base_pages: u32,
     log: Mutex<(Vec<Page>, Reservation)>,
 }
@@ -51,13 +53,19 @@ pub(crate) struct State {
 
 impl Files {
     /// The base must be complete.
-    pub fn new(dir: TempDir, generations: Generations, columns: Columns) -> io::Result<Arc<Self>> {
+    pub fn new(
+        dir: TempDir,
+        generations: Generations,
+        columns: Columns,
+        has_searches: bool,
+    ) -> io::Result<Arc<Self>> {
         let pages = dir.path().join(BASE_FILE).metadata()?.len() / PAGE_BYTES as u64;
         let base_pages = pages.try_into().map_err(io::Error::other)?;
         Ok(Arc::new(Self {
             dir,
             generations,
             columns,
+            has_searches,
             base_pages,
             log: Mutex::default(),
         }))

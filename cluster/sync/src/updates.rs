@@ -76,7 +76,7 @@ pub(crate) async fn pull(
     let deadline = Instant::now() + Duration::from_millis(question.poll_ms.into()).min(POLL_MAX);
     loop {
         let changes = frontend.engine.get().map(|engine| engine.head());
-        let state = keeper.current().await?;
+        let state = keeper.current_without_searches().await?;
         let mirror = format!("{database}{}:", state.files.name());
         let held = place
             .strip_prefix(&mirror)
@@ -84,11 +84,11 @@ pub(crate) async fn pull(
             .filter(|it| state.size_after(*it).is_some());
         if held.is_none()
             && may_push
-            && let Some(column) = state.files.columns.moved_since(columns)
+            && let Some(change) = state.files.columns.change_since(columns)
         {
             return Ok(refusal(&format!(
-                "the column {column} has moved within its table, so a pull would put unsent changes into wrong columns. \
-                 Push them first. Then delete the local file"
+                "{change}, so a pull would put unsent changes into wrong columns. \
+                 Push them first, and follow the error if that fails. Then delete the local file"
             )));
         }
         if held != Some(state.frames) || Instant::now() >= deadline {

@@ -30,7 +30,7 @@ use crate::bulk;
 use crate::change::Seq;
 use crate::ddl::{self, DdlEffect};
 use crate::error::{Error, Result};
-use crate::log::{DELETE_RECORD, INSERT_RECORD};
+use crate::log::{DELETE_RECORD, INSERT_RECORD, column_origins};
 use crate::names;
 use crate::schema::texts::Change;
 use crate::stored_text::print;
@@ -193,7 +193,8 @@ pub fn run_ddl(connection: &mut Connection, sql: &str) -> Result<bool> {
     if effect == DdlEffect::Trigger {
         tick(connection)?;
     } else {
-        log_ddl(connection, sql)?;
+        let at = log_ddl(connection, sql)?;
+        column_origins::note(connection, &statement, at, run_ddl)?;
     }
     Ok(true)
 }

@@ -5,15 +5,13 @@ use crate::adapter::{Connection, table_exists};
 use crate::disk::nonce;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
+use crate::log::column_origins::GENERATIONS_TABLE as TABLE;
 use crate::log::logged::{self, Ledger};
 use crate::log::meta;
 use crate::log::openings::{self, EPOCHS_APART};
 use crate::threads::commit::{CommitFailure, commit};
 use crate::threads::members;
 use crate::value::Value;
-
-/// One replicated row.
-pub(crate) const TABLE: &str = "_tidegate_aux_sync";
 
 /// Numbers that one lost epoch may have used, and the most epochs that are allowed for.
 const SKIP: u64 = 200;

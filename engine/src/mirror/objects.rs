@@ -5,15 +5,27 @@ use std::collections::HashMap;
 use tidegate_sql::markers;
 
 use super::portable::{self, Definition, is_portable};
-use crate::ddl::parse_one;
+use crate::ddl::{fold, parse_one};
 use crate::error::Result;
 use crate::known_names::Names;
+use crate::log::column_origins::{self, Origins};
 use crate::log::view::ReadView;
 use crate::names;
 use crate::schema::TableShape;
 use crate::schema::texts::{self, Texts};
 use crate::statement_gate::{SchemaFacts, is_without_rowid};
 use crate::stored_text::{layout, print};
+
+/// Everything but the rows from which a mirror is built. The mirror is replaced when this changes.
+#[derive(Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Contents {
+    /// Its tables include the shadow tables of `searches`.
+    pub schema: Schema,
+    /// The name and the CREATE VIRTUAL TABLE of each FTS5 table.
+    pub searches: Vec<(String, String)>,
+    origins: Origins,
+}
 
 /// Without triggers, search tables, vector indexes, TEMP tables and auxiliary objects.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -35,26 +47,57 @@ pub struct Table {
     pub definitions: [Definition; 2],
 }
 
+impl Contents {
+    /// Those of a view's snapshot, with or without its FTS5 tables.
+    pub fn read(view: &mut ReadView<'_>, shows_searches: bool) -> Result<Self> {
+        let (names, facts) = (Names::read(view)?, view.with(SchemaFacts::read)?);
+        let shown = facts
+            .search_tables()
+            .filter(|it| shows_searches && is_shared(&it.name));
+        let mut searches = Vec::from_iter(shown.map(|it| {
+            let name = names.table(&it.name).to_owned();
+            let sql = format!("CREATE VIRTUAL TABLE {}{}", names::quote(&name), it.using);
+            (name, sql)
+        }));
+        searches.sort_unstable();
+        Ok(Self {
+            schema: Schema::of(view, &names, &facts, shows_searches)?,
+            searches,
+            origins: view.with(column_origins::read)?,
+        })
+    }
+
+    /// An identity of a column within its table, which outlasts a rename and ends with a drop.
+    pub fn origin(&self, table: &str, column: &str) -> String {
+        let names = (fold(table), fold(column));
+        self.origins.get(&names).cloned().unwrap_or(names.1)
+    }
+}
+
 impl Schema {
     /// That of a view's snapshot.
     pub fn read(view: &mut ReadView<'_>) -> Result<Self> {
-        let (names, texts, facts) = (
-            Names::read(view)?,
-            Texts::read(view)?,
-            view.with(SchemaFacts::read)?,
-        );
+        Contents::read(view, false).map(|it| it.schema)
+    }
+
+    fn of(
+        view: &mut ReadView<'_>,
+        names: &Names,
+        facts: &SchemaFacts,
+        shows_shadows: bool,
+    ) -> Result<Self> {
+        let texts = Texts::read(view)?;
         let is_hidden = |name: &str| {
-            names::is_auxiliary(name)
-                || names::is_temporary(name)
+            !is_shared(name)
                 || facts.search_table(name).is_some()
-                || facts.shadow_table(name).is_some()
+                || (!shows_shadows && facts.shadow_table(name).is_some())
         };
         let mut objects = texts::objects(view, None)?;
         // Indexes come before tables.
         objects.sort_by(|a, b| (&a.kind, &a.name).cmp(&(&b.kind, &b.name)));
         let (mut schema, mut defaults) = (Self::default(), HashMap::<&str, Vec<&str>>::new());
         for object in objects.iter().filter(|it| !is_hidden(&it.table)) {
-            let shown = texts.shown(&object.kind, &object.name, &object.sql, &names);
+            let shown = texts.shown(&object.kind, &object.name, &object.sql, names);
             match object.kind.as_str() {
                 "index" if markers::default(&parse_one(&object.sql)?).is_some() => {
                     defaults.entry(&object.table).or_default().push(&object.sql)
@@ -85,4 +128,9 @@ impl Schema {
         }
         Ok(schema)
     }
+}
+
+/// True for the name of an object that all sessions see.
+pub(super) fn is_shared(name: &str) -> bool {
+    !names::is_auxiliary(name) && !names::is_temporary(name)
 }

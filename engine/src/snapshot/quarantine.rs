@@ -37,6 +37,7 @@ use crate::batch::rows::json_list;
 use crate::change::{LogItem, Seq};
 use crate::disk::create_dir;
 use crate::error::{Error, Result};
+use crate::log::column_origins;
 use crate::log::meta;
 use crate::log::view::ReadView;
 use crate::log::{self, COMMIT_RECORD};
@@ -215,8 +216,12 @@ fn write_items(connection: &mut Connection, file: &mut Writing, items: &[LogItem
     }
     for (table, keys) in plan::plan(items)?.puts {
         if names::is_user(&table)
-            && ![names::FORMER_KEYS_TABLE, crate::mirror::GENERATIONS_TABLE]
-                .contains(&table.as_str())
+            && ![
+                names::FORMER_KEYS_TABLE,
+                column_origins::GENERATIONS_TABLE,
+                column_origins::TABLE,
+            ]
+            .contains(&table.as_str())
         {
             let shape = table_shape(connection, &table)?.ok_or_else(|| {
                 Error::Corrupt(format!("the log names table {table}, which does not exist"))
