@@ -11,6 +11,11 @@ function libsql(path, url, authToken, options) {
   return {
     read: async (sql) => (await db.execute(sql)).rows.map((row) => Array.from(row)),
     write: async (...sql) => void (await (sql.length > 1 ? db.batch(sql, "write") : db.execute(sql[0]))),
+    transact: async (sql) => {
+      const transaction = await db.transaction("write");
+      await transaction.execute(sql);
+      await transaction.commit();
+    },
     pull: () => db.sync(),
     push: () => {},
     close: () => db.close(),

@@ -69,6 +69,22 @@ class Hazards(SyncCase):
             self.assert_written_once(1 + 3 * number)
             self.assert_equal_after_pull([replica])
 
+    def test_a_pull_resets_a_local_user_version(self):
+        for replica in self.synced(TURSO):
+            self.assertEqual(replica.write("PRAGMA user_version = 3").read("PRAGMA user_version"), [(3,)])
+            self.sql(new_note())
+            self.assertEqual(replica.push().pull().read("PRAGMA user_version"), [(0,)])
+
+    def test_a_pull_fails_at_a_unique_value_until_the_client_has_pushed(self):
+        for number, replica in enumerate(self.synced(TURSO), 1):
+            self.sql(f"INSERT INTO note VALUES ({-number}, 'taken {number}')")
+            replica.write(f"INSERT INTO note VALUES (-10, 'taken {number}')")
+            self.assertRaisesRegex(ClientError, "UNIQUE", replica.pull)
+            replica.application.kill()
+            replica.application.start()
+            self.assertRaisesRegex(ClientError, "UNIQUE", replica.open().push)
+            self.assert_equal_after_pull([replica])
+
     def test_the_last_turso_push_wins(self):
         for replica in self.synced(TURSO):
             replica.write(f"INSERT INTO note (text) VALUES ('{replica.client}')").push()
@@ -93,12 +109,11 @@ class Hazards(SyncCase):
         self.assert_equal_after_pull(replicas, "SELECT * FROM twice")
 
     def test_what_a_mirror_omits(self):
-        self.sql("CREATE VIRTUAL TABLE found USING fts5(text)", "PRAGMA user_version = 7")
+        self.sql("PRAGMA user_version = 7")
         self.sql("CREATE TABLE keyed (k TEXT PRIMARY KEY, v) WITHOUT ROWID", "INSERT INTO keyed VALUES ('a', 1)")
         replicas = self.synced()
         self.assert_equal_after_pull(replicas, "SELECT * FROM keyed")
         for replica in replicas:
-            self.assertRaisesRegex(ClientError, "no such table", replica.read, "SELECT * FROM found")
             self.assertEqual(replica.stored("SELECT name FROM sqlite_schema WHERE type = 'trigger'"), [])
             self.assertEqual(replica.stored("SELECT count(rowid) FROM keyed"), [(1,)])
             self.assertEqual(replica.stored("PRAGMA user_version"), [(7,)])

@@ -74,6 +74,13 @@ class Sync(SyncCase):
             self.assertEqual(self.sql(f"SELECT * FROM t{number}"), [(1, 2)])
             self.assert_equal_after_pull(replicas, f"SELECT * FROM t{number}")
 
+    def test_a_transaction_does_not_hold_up_the_mirror_that_its_client_waits_for(self):
+        [replica] = self.synced(["@libsql/client"])
+        for number in range(2):
+            self.sql(f"CREATE VIEW v{number} AS SELECT 1")
+            replica.call("transact", new_note())
+        self.assert_written_once(3)
+
     def test_a_compaction_causes_no_full_download(self):
         self.sql(FILL, "DELETE FROM note WHERE id % 2")
         with Balancer(self.nodes[-1]) as balancer:
