@@ -56,6 +56,7 @@ pub(crate) struct Rebuild {
     is_deferring: bool,
     /// Something has run without the engine's checks.
     has_gone_unchecked: bool,
+    was_exempted: bool,
     history: History,
 }
 
@@ -162,7 +163,9 @@ impl Rebuild {
         let events = self
             .history
             .events_of(connection, facts, known, !self.is_deferring)?;
-        let done = match self.is_deferring || self.history.exempts(&events, known, facts) {
+        let is_exempt = !self.is_deferring && self.history.exempts(&events, known, facts);
+        self.was_exempted |= is_exempt;
+        let done = match self.is_deferring || is_exempt {
             true => self.run_deferred(connection, known, run)?,
             false => run(connection)?,
         };
@@ -222,8 +225,18 @@ impl Rebuild {
         outcome
     }
 
-    /// Refuses a COMMIT that would lose children, or leave a TEMP table or orphans that were not there before. `before`
-    /// reads the committed state.
+    /// Refuses a COMMIT that would lose the children of a rebuilt table.
+    pub(crate) fn check_children(&self, connection: &mut Connection, facts: &Facts) -> Result<()> {
+        self.history.check(connection, facts.of_gate())
+    }
+
+    /// True when checks were left to COMMIT without `PRAGMA defer_foreign_keys`.
+    pub(crate) fn was_exempted(&self) -> bool {
+        self.was_exempted
+    }
+
+    /// Refuses a COMMIT that would leave a TEMP table, or orphans that were not there before. `before` reads the
+    /// committed state.
     pub(crate) fn check(
         &self,
         connection: &mut Connection,
@@ -235,7 +248,6 @@ impl Rebuild {
                 return Err(statement_gate::TEMP.refuse(name));
             }
         }
-        self.history.check(connection, facts.of_gate())?;
         if !self.has_gone_unchecked {
             return Ok(());
         }
@@ -249,7 +261,7 @@ impl Rebuild {
         let mut grown =
             (left.iter()).filter(|(parent, count)| **count > *known.get(*parent).unwrap_or(&0));
         match grown.next() {
-            Some((parent, _)) if self.history.has_spared(parent) => Err(left_behind(parent)),
+            Some((parent, _)) if self.was_exempted => Err(left_behind(parent)),
             Some((parent, _)) => Err(violation(parent, facts)),
             None => Ok(()),
         }
@@ -260,8 +272,8 @@ fn left_behind(parent: &str) -> Error {
     Error::Sql {
         code: keys::VIOLATION,
         message: format!(
-            "FOREIGN KEY constraint failed: other tables refer to rows that were dropped with {parent}. Copy all its \
-             rows to its replacement, or delete them before dropping it"
+            "FOREIGN KEY constraint failed: rows would refer to rows of {parent} that do not exist. Delete or correct \
+             them first. To keep them, send the migration as one script with PRAGMA foreign_keys = OFF before BEGIN"
         ),
     }
 }

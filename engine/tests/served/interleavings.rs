@@ -2,6 +2,9 @@
 //!
 //! One task drives all sessions, and no statement waits for a lock: it fails, and its transaction goes on. C SQLite
 //! then runs what was committed, one transaction after another, and must give each compared answer and the same rows.
+//!
+//! Each statement is described before it runs, as libSQL's native client does. Some are settings, which must not reach the
+//! other sessions.
 
 use std::time::Duration;
 
@@ -29,6 +32,13 @@ const SCHEMA: [&str; 10] = [
     "INSERT INTO job(id) VALUES (1), (2), (3), (4), (5), (6), (7), (8)",
 ];
 
+const SETTINGS: [&str; 4] = [
+    "PRAGMA foreign_keys = OFF",
+    "PRAGMA foreign_keys = ON",
+    "PRAGMA cache_size = 100",
+    "ANALYZE",
+];
+
 /// The rows and the count of changes, or whether the error was a violated constraint.
 type Answer = Result<(Vec<Vec<Sqlite>>, u64), bool>;
 
@@ -39,6 +49,8 @@ enum Role {
     Read,
     /// A locking read, a read of the transaction's own rows, or a savepoint.
     Compared,
+    /// Inside a transaction it changes no answer.
+    Setting,
 }
 
 struct Statement {
@@ -81,7 +93,7 @@ impl Choices {
             mirror: Some(mirror),
             role: Role::Write,
         };
-        match self.below(if is_inside { 20 } else { 13 }) {
+        match self.below(if is_inside { 22 } else { 13 }) {
             0 => generating(
                 format!("INSERT INTO u(name, n) VALUES ('n{k}', 1) RETURNING id"),
                 format!("INSERT INTO u VALUES (?1, 'n{k}', 1) RETURNING id"),
@@ -146,6 +158,7 @@ impl Choices {
                 Role::Compared,
                 format!("SELECT id FROM job WHERE owner = {number} ORDER BY id"),
             ),
+            19 | 20 => plain(Role::Setting, SETTINGS[k % SETTINGS.len()].into()),
             _ => plain(
                 Role::Compared,
                 ["SAVEPOINT s", "ROLLBACK TO s"][job % 2].into(),
@@ -165,8 +178,14 @@ fn for_sqlite(value: &Value) -> Sqlite {
 }
 
 async fn ask(session: &mut Session, sql: &str) -> Result<Answer, Error> {
+    let described = session.describe(sql).await;
     match run(session, sql).await {
         Ok(result) => {
+            assert_eq!(
+                described.expect(sql).columns.len(),
+                result.columns.len(),
+                "{sql}"
+            );
             let rows = result
                 .rows
                 .iter()
@@ -213,6 +232,10 @@ impl Transaction {
                 return false;
             }
         };
+        if statement.role == Role::Setting {
+            assert!(answer.is_ok(), "{}", statement.sql);
+            return true;
+        }
         // A read that locks nothing, and a write that left nothing, are not promised to stay true.
         let is_committed_read = self.isolation == Some(Isolation::ReadCommitted);
         let may_keep_rows = statement.sql.contains("OR FAIL");

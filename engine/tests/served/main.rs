@@ -14,6 +14,7 @@ mod lease;
 mod limits;
 mod locks;
 mod rebuilds;
+mod replaced_tables;
 mod replays;
 mod roles;
 mod sessions;

@@ -116,7 +116,7 @@ pub(super) fn has_orphans(
     Ok(false)
 }
 
-fn has_rows(connection: &mut Connection, query: &str) -> Result<bool> {
+pub(super) fn has_rows(connection: &mut Connection, query: &str) -> Result<bool> {
     Ok(!connection
         .query_all(&format!("{query} LIMIT 1"), &[])?
         .is_empty())

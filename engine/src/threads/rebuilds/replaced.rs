@@ -15,6 +15,7 @@ use crate::change::Seq;
 use crate::ddl::{DdlEffect, fold};
 use crate::error::{Error, Result};
 use crate::log::logged;
+use crate::names::quote;
 use crate::schema::texts;
 use crate::statement_gate::{Kind, SchemaFacts};
 use crate::stored_text::{unquoted, words};
@@ -176,11 +177,6 @@ impl History {
         Ok(late)
     }
 
-    /// True when the children of this table were spared.
-    pub(super) fn has_spared(&self, table: &str) -> bool {
-        self.spared().any(|(_, name, _)| name == table)
-    }
-
     /// True for the name that a spared table was moved to before it was replaced. Its children keep referring to that
     /// name, as in SQLite without foreign keys.
     pub(super) fn was_set_aside(&self, table: &str) -> bool {
@@ -198,6 +194,9 @@ impl History {
             let Event::Dropped(parent, Fate::Changed(children)) = event else {
                 continue;
             };
+            if children.is_empty() || self.is_reset(connection, facts, at, parent)? {
+                continue;
+            }
             for child in children {
                 let (name, is_dropped) = self.follow(at, &child.table);
                 let names = [name, child.table.as_str()];
@@ -220,6 +219,26 @@ impl History {
             }
         }
         Ok(())
+    }
+
+    /// True for a table that was dropped without a copy, and created again without rows. That is no rebuild.
+    fn is_reset(
+        &self,
+        connection: &mut Connection,
+        facts: &SchemaFacts,
+        dropped: usize,
+        table: &str,
+    ) -> Result<bool> {
+        let is_created = self
+            .since(dropped)
+            .any(|event| matches!(event, Event::Created(name) if name == table));
+        if !is_created || self.is_copied(dropped, table) || facts.table(table).is_none() {
+            return Ok(false);
+        }
+        Ok(!children::has_rows(
+            connection,
+            &format!("SELECT 1 FROM {}", quote(table)),
+        )?)
     }
 
     fn since(&self, at: usize) -> impl Iterator<Item = &Event> {
@@ -312,8 +331,8 @@ fn loss(parent: &str, child: &str, is_set_aside: bool) -> Error {
     Error::Sql {
         code: keys::VIOLATION,
         message: format!(
-            "this rebuild would lose data, and was not committed: foreign keys are on, so DROP TABLE {parent} has \
-             deleted or changed rows of {child}. Roll back, and run it again with PRAGMA foreign_keys = OFF as the first \
+            "this rebuild would lose data: foreign keys are on, so DROP TABLE {parent} has \
+             deleted or changed rows of {child}. Run it again with PRAGMA foreign_keys = OFF as the first \
              statement inside the transaction or the migration{order}. If the loss is intended, delete the rows of \
              {parent} before dropping it"
         ),

@@ -20,21 +20,29 @@ impl Transaction<'_> {
             self.roll_back();
             return Err(sql_error("cannot commit - a schema statement has failed"));
         }
-        if self.state.changed_schema && self.state.rebuild.has_gone_unchecked() {
-            let facts = self.facts()?;
-            let late = self
-                .state
-                .rebuild
-                .late_actions(&mut self.connection, &facts)?;
-            if !late.writes.is_empty() {
-                // It cannot stay open after a failure: it might yet replace a table whose children are gone.
-                let outcome = self
-                    .apply(&late, step, time_left)
-                    .and_then(|()| self.check_and_commit());
-                return outcome.inspect_err(|_| self.roll_back());
-            }
+        if !self.state.changed_schema || !self.is_writing() {
+            return self.check_and_commit();
         }
-        self.check_and_commit()
+        // These failures end the transaction. Lost children cannot be put right in it, and if it stayed open,
+        // `@libsql/client` would report the error of its own ROLLBACK in their place.
+        self.settle_children(step, time_left)
+            .inspect_err(|_| self.roll_back())?;
+        let outcome = self.check_and_commit();
+        if outcome.is_err() && self.state.rebuild.was_exempted() {
+            self.roll_back();
+        }
+        outcome
+    }
+
+    fn settle_children(&mut self, step: &Request, time_left: Duration) -> Result<()> {
+        let facts = self.facts()?;
+        let rebuild = &self.state.rebuild;
+        rebuild.check_children(&mut self.connection, &facts)?;
+        let late = rebuild.late_actions(&mut self.connection, &facts)?;
+        match late.writes.is_empty() {
+            true => Ok(()),
+            false => self.apply(&late, step, time_left),
+        }
     }
 
     fn check_and_commit(&mut self) -> Result<ResultSet> {
