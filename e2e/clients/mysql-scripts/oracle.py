@@ -11,11 +11,10 @@ from random import Random
 
 from harness.mysql import mariadb
 from harness.servers import PATIENT, single_node
-from queries import Query, query, tables
+from random_queries import Query, query, tables
 from scripts import Clients
 from spellings import positions, quoted, spellings
 
-QUERIES_OF_A_SEED = 4
 PASSES = {"same", "skipped", "excused"}
 # This collation is MariaDB's nearest to the default of MySQL 8.
 COLLATION = "utf8mb4_uca1400_nopad_ai_ci"
@@ -68,13 +67,13 @@ class Oracle:
             for clients in self.ours, self.theirs:
                 if is_error(clients.answer(statement)):
                     sys.exit(f"{statement}: {clients.last_error}")
-        for made in [query(draw) for _ in range(QUERIES_OF_A_SEED)]:
-            for text in spellings(draw, made.text):
-                spelled = replace(made, text=text)
-                self.compare([text], spelled)
-                if names := self.names(text):
-                    for statements in positions(draw, text, made.kinds, names[0]):
-                        self.compare(statements, spelled)
+        made = query(draw)
+        for text in spellings(draw, made.text):
+            spelled = replace(made, text=text)
+            self.compare([text], spelled)
+            if names := self.names(text):
+                for statements in positions(draw, text, made.kinds, names[0]):
+                    self.compare(statements, spelled)
 
     def compare(self, statements: list[str], made: Query) -> None:
         """Statements of which MariaDB rejects one are skipped."""

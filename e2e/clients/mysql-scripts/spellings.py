@@ -8,10 +8,11 @@ import re
 from collections.abc import Iterator
 from random import Random
 
-from queries import COLUMNS
+from random_queries import COLUMNS
 
 STYLES = ["parentheses", "aliases", "qualification", "case", "quoting", "comments"]
-MARKS = re.compile(r"'(?:[^']|'')*'|[{} ]|[@~]\w+|\$\w[.!]\w+|[A-Z_]+")
+# No comment follows a comma, because MariaDB, unlike MySQL 8, would begin the name of a select item with it.
+MARKS = re.compile(r", |'(?:[^']|'')*'|[{} ]|[@~]\w+|\$\w[.!]\w+|[A-Z_]+")
 
 
 class Speller:
