@@ -35,8 +35,14 @@ pub(super) fn fold(logged: &[SchemaChange]) -> Vec<SchemaChange> {
             .next_if(|next| is_index_of(&next.sql, &table) || is_of_engine(&next.sql))
             .is_some()
         {}
-        // The engine's copy is followed by the client's own statement.
-        if head(&first.sql).any(|name| name == MYSQL_REBUILD_TABLE) {
+        // The copy for a DROP COLUMN is followed by the client's own statement.
+        let is_told = |next: &&SchemaChange| {
+            let words = Vec::from_iter(head(&next.sql).map(str::to_ascii_lowercase));
+            matches!(&words[..], [_, _, name, verb, ..] if *name == table && verb == "drop")
+        };
+        if head(&first.sql).any(|name| name == MYSQL_REBUILD_TABLE)
+            || !logged.peek().is_some_and(is_told)
+        {
             folded.push(SchemaChange {
                 sql: format!("ALTER TABLE {}", names::quote(&table)),
                 ..*first
@@ -46,7 +52,7 @@ pub(super) fn fold(logged: &[SchemaChange]) -> Vec<SchemaChange> {
     folded
 }
 
-/// If `first` begins a copy: the table, and where among the rest the copy takes its name.
+/// If `first` begins a copy: the table, and where among the rest the copy takes its name or is dropped.
 fn copied_table<'a>(
     first: &SchemaChange,
     rest: impl Iterator<Item = &'a SchemaChange>,
@@ -71,6 +77,8 @@ fn copied_table<'a>(
         match DdlEffect::of(&step.sql).ok()? {
             _ if is_of_engine(&step.sql) => {}
             DdlEffect::DropTable(table) if dropped.is_none() => dropped = Some(table),
+            DdlEffect::CreateTable(table) if dropped.as_ref() == Some(&table) => {}
+            DdlEffect::DropTable(table) if table == copy => return Some((dropped?, at)),
             DdlEffect::RenameTable { from, to }
                 if from == copy && dropped.as_ref() == Some(&to) =>
             {
@@ -113,4 +121,30 @@ fn is_internal(sql: &str) -> bool {
 fn is_index_of(sql: &str, table: &str) -> bool {
     let words: Vec<&str> = head(sql).collect();
     matches!(words.as_slice(), ["CREATE", .., "ON", name] if names::same(name, table))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_table_that_is_made_again_is_listed_as_altered() {
+        let logged = [
+            "CREATE TABLE tidegate_rebuild (c0, c1)",
+            "DROP TABLE \"t\"",
+            "CREATE TABLE t (a, b)",
+            "DROP TABLE tidegate_rebuild",
+            "CREATE INDEX i ON t (a)",
+            "ALTER TABLE t DROP b",
+        ]
+        .map(|sql| SchemaChange {
+            position: 1,
+            committed_ms: 0,
+            before: 0,
+            sql: sql.into(),
+        });
+        let listed = |count| Vec::from_iter(fold(&logged[..count]).into_iter().map(|it| it.sql));
+        assert_eq!(listed(5), ["ALTER TABLE \"t\""]);
+        assert_eq!(listed(6), ["ALTER TABLE t DROP b"]);
+    }
 }
