@@ -155,7 +155,7 @@ As in libSQL, `ALTER TABLE t ALTER COLUMN c TO c TEXT NOT NULL DEFAULT 'x'` repl
 change the type, the default, the collation, NOT NULL, CHECK and REFERENCES. Indexes, triggers and the rows of other tables stay.
 
 - The statement rebuilds the table. This needs a transaction of about three times the table's size, and replicates every row.
-  It does not work on a TEMP table.
+  It does not work on a TEMP table, or on one that a MySQL client has defined.
 - libSQL leaves existing rows as they are. Here their values take the new type, so that `'007'` becomes 7 in an INTEGER column.
   If a row would violate NOT NULL, CHECK or a unique key, or lose its parent, the statement fails and changes nothing.
 - As in libSQL, existing rows are not checked against a new REFERENCES clause. `PRAGMA foreign_key_check` lists the orphans.

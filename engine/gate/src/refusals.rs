@@ -255,8 +255,8 @@ pub(crate) const OPTIMIZE_INDEX: Refusal = Refusal {
 /// The forms of ALTER COLUMN that are not supported.
 pub const ALTER_COLUMN: Refusal = Refusal {
     reason: "alter_column",
-    what: "ALTER COLUMN that changes a column's name, or whether it is PRIMARY KEY, the row id, AUTOINCREMENT, UNIQUE or generated",
-    why: "it changes only the type, the default, the collation, NOT NULL, CHECK and REFERENCES",
+    what: "ALTER COLUMN that changes more than the type, the default, the collation, NOT NULL, CHECK or REFERENCES",
+    why: "a column keeps its name, and whether it is PRIMARY KEY, the row id, AUTOINCREMENT, UNIQUE or generated",
     instead: "repeat those parts of the definition; to change them, use RENAME COLUMN or CREATE UNIQUE INDEX, or rebuild the table",
 };
 

@@ -89,7 +89,11 @@ impl Temporary {
 
 fn parsed(sql: &str) -> Option<Cmd> {
     let separated = || parse_command(&super::not_null_keys::separated(sql)?).ok();
-    parse_command(sql).ok().or_else(separated)
+    let shortened = || parse_command(&super::altered_columns::shortened(sql)?).ok();
+    parse_command(sql)
+        .ok()
+        .or_else(shortened)
+        .or_else(separated)
 }
 
 /// A schema statement with the names of `printed` and the definitions of `written`, which the catalog then shows.

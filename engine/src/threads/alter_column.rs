@@ -4,6 +4,7 @@
 //! edits the table's text, and leaves rows that contradict it. A replica could not insert those, so here the values take
 //! the new type, and must satisfy NOT NULL and CHECK.
 
+use tidegate_sql::builtins::DEFINITIONS_TABLE;
 use turso_parser::ast::{AlterTableBody, ColumnConstraint, CreateTableBody, Stmt};
 
 use crate::adapter::Connection;
@@ -58,6 +59,7 @@ impl<'f> AlteredColumn<'f> {
     /// Carries out the client's statement, or changes nothing.
     pub(super) fn run(&self, connection: &mut Connection, sql: &str) -> Result<()> {
         let Remake { facts, table, .. } = self.remake;
+        self.check_origin(connection)?;
         let edit = |create: &str| self.edited(create, &carried::declared(sql));
         keys::undone_on_error(connection, |connection| {
             let (orphans, contents) = (self.orphans(connection)?, self.contents(connection)?);
@@ -77,6 +79,28 @@ impl<'f> AlteredColumn<'f> {
             contents
                 .iter()
                 .try_for_each(|it| it.follow(connection).map(drop))
+        })
+    }
+
+    /// The definition that a MySQL client has given a table would not follow.
+    fn check_origin(&self, connection: &mut Connection) -> Result<()> {
+        let name = self.remake.table.name.as_str();
+        let sql = format!("SELECT 1 FROM {DEFINITIONS_TABLE} WHERE name = ? COLLATE NOCASE");
+        if self
+            .remake
+            .facts
+            .of_gate()
+            .table(DEFINITIONS_TABLE)
+            .is_none()
+            || connection.query_all(&sql, &[name.into()])?.is_empty()
+        {
+            return Ok(());
+        }
+        Err(Error::Sql {
+            code: "SQLITE_ERROR",
+            message: format!(
+                "a MySQL client has defined table {name}; use MODIFY COLUMN in such a client"
+            ),
         })
     }
 

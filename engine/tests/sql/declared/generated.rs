@@ -116,9 +116,13 @@ impl Generator {
         let (t, o) = (self.name(&table.name), self.name(&other.name));
         let (a, b) = (self.one_of(&table.columns), self.one_of(&table.columns));
         let theirs = self.one_of(&other.columns);
-        let sql = match self.below(14) {
+        let sql = match self.below(15) {
             0..=2 => self.create_table(&other),
             3 => format!("create index i{number}_on {t}~({a}_desc,~abs({b}))_where {b}~<>~'b'"),
+            14 => {
+                let schema = self.pick(&["", "", "main."]);
+                format!("create unique index i{number}_on {t}~({a})_where {schema}{t}~.~{b}~>~0")
+            }
             // With one table twice and only one alias, the engine does not follow RENAME COLUMN.
             4 if table.name == other.name => {
                 format!("create view v{number}_as select {a} as p_from {t}_where {t}.{b}~==~'t'")
@@ -146,6 +150,20 @@ impl Generator {
             }
         };
         self.laid_out(&sql)
+    }
+
+    /// Gives a column a new definition, and returns the statement.
+    async fn alter_column(&mut self, bench: &mut Bench, tables: &[Table]) -> Option<String> {
+        let (table, other) = (self.pick(tables), self.pick(tables));
+        let column = self.pick(&table.columns);
+        let definition = self.column(&column, &other);
+        let (table, definition) = (table.name, self.laid_out(&definition));
+        let sql = format!("ALTER TABLE [{table}] ALTER COLUMN [{column}] TO {definition}");
+        match bench.alter_column(&table, &column, &definition).await {
+            Ok(()) => Some(sql),
+            Err(error) if error.contains("the row id") => None,
+            Err(error) => panic!("{sql}: {error}"),
+        }
     }
 }
 
@@ -180,14 +198,25 @@ async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
         bench.run(&script).await;
         let mut known = tables(&mut bench).await;
         for number in 0..STATEMENTS {
-            let sql = generator.statement(&known, number);
-            if bench.try_run(&sql).await {
+            let done = if generator.below(8) == 0 {
+                generator.alter_column(&mut bench, &known).await
+            } else {
+                let sql = generator.statement(&known, number);
+                bench.try_run(&sql).await.then_some(sql)
+            };
+            if let Some(sql) = done {
                 ran += 1;
                 script = format!("{script};\n{sql}");
                 bench.as_declared(&format!("seed {seed}:\n{script}")).await;
                 known = tables(&mut bench).await;
             }
         }
+        // This compiles every index and CHECK.
+        assert_eq!(
+            bench.answer("PRAGMA integrity_check").await,
+            ["'ok'"],
+            "seed {seed}:\n{script}"
+        );
     }
     assert!(
         ran > seeds * STATEMENTS as u64 / 2,

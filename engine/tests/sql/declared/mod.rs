@@ -1,5 +1,6 @@
 //! Texts, types and defaults come back as they were declared: migration tools compare them with their own.
 
+mod altered;
 mod generated;
 
 use crate::inspected::Bench;

@@ -181,6 +181,40 @@ impl Bench {
         ran
     }
 
+    /// Runs libSQL's ALTER COLUMN on the primary. If that succeeds, SQLite's text of the table is edited as libSQL does it.
+    pub async fn alter_column(
+        &mut self,
+        table: &str,
+        column: &str,
+        definition: &str,
+    ) -> Result<(), String> {
+        let alter = format!("ALTER TABLE [{table}] ALTER COLUMN [{column}] TO {definition}");
+        self.primary.ask(&alter).await?;
+        let read = "SELECT sql FROM sqlite_schema WHERE name = ?";
+        let mut text: String = self
+            .sqlite
+            .query_row(read, [table], |row| row.get(0))
+            .unwrap();
+        let mut columns = tidegate_sql::stored_text::layout::columns(&text).into_iter();
+        let place = columns.find(|it| it.name == column).unwrap().place;
+        drop(columns);
+        text.replace_range(place, definition);
+        self.sqlite
+            .execute_batch("PRAGMA writable_schema = ON")
+            .unwrap();
+        let write = "UPDATE sqlite_schema SET sql = ? WHERE name = ?";
+        self.sqlite.execute(write, [text.as_str(), table]).unwrap();
+        self.sqlite
+            .execute_batch("PRAGMA writable_schema = RESET")
+            .unwrap();
+        Ok(())
+    }
+
+    /// Repairs what a primary repairs in tables when it begins.
+    pub fn renew_tables(&self) {
+        self.primary.engine().renew_tables().unwrap();
+    }
+
     /// Demands SQLite's texts, types and defaults of both nodes. `after` is for the message.
     pub async fn as_declared(&mut self, after: &str) {
         self.ship();
