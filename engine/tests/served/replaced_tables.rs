@@ -120,7 +120,8 @@ async fn other_transactions_that_drop_a_parent_end_as_in_sqlite() {
             format!("{OFF}; DROP TABLE author; SAVEPOINT s; CREATE TABLE author (id); ROLLBACK TO s"),
             format!("SAVEPOINT s; {AUTHOR}; ROLLBACK TO s; DELETE FROM book WHERE id = 1"),
             format!("DELETE FROM author; {AUTHOR}"),
-            format!("DROP TABLE author; DROP TABLE page; DROP TABLE book; DROP TABLE other; {}; DELETE FROM book", schema(action)),
+            format!("DROP TABLE author; DROP TABLE page; DROP TABLE book; DROP TABLE other; {}; DELETE FROM book;
+                 INSERT INTO book SELECT rowid, id FROM author", schema(action)),
             format!(
                 "CREATE TABLE b AS SELECT * FROM book; CREATE TABLE p AS SELECT * FROM page; {AUTHOR};
                  DELETE FROM book; INSERT INTO book SELECT * FROM b; INSERT INTO page SELECT * FROM p"

@@ -198,11 +198,11 @@ impl History {
                 continue;
             }
             for child in children {
-                let (name, is_dropped) = self.follow(at, &child.table);
+                let (name, dropped) = self.follow(at, &child.table);
                 let names = [name, child.table.as_str()];
-                let is_rebuild = match is_dropped {
-                    true => names.iter().any(|it| self.is_copied(self.events.len(), it)),
-                    false => self.is_replaced(at, parent),
+                let is_rebuild = match dropped {
+                    Some(dropped) => names.iter().any(|it| self.is_copied(dropped, it)),
+                    None => self.is_replaced(at, parent),
                 };
                 let table = names.into_iter().find_map(|it| facts.table(it));
                 let Some(table) = table.filter(|_| is_rebuild) else {
@@ -285,14 +285,17 @@ impl History {
         self.gives_name(dropped, table)
     }
 
-    /// The last name of a table or of its replacement, and whether it was dropped on the way.
-    fn follow<'a>(&'a self, since: usize, table: &'a str) -> (&'a str, bool) {
-        self.since(since)
-            .fold((table, false), |(name, is_dropped), event| match event {
-                Event::Renamed { from, to } if from == name => (to.as_str(), is_dropped),
-                Event::Dropped(dropped, _) if dropped == name => (name, true),
-                _ => (name, is_dropped),
-            })
+    /// The last name of a table or of its replacement, and the event that has dropped it on the way.
+    fn follow<'a>(&'a self, since: usize, table: &'a str) -> (&'a str, Option<usize>) {
+        let (mut name, mut dropped) = (table, None);
+        for (at, event) in self.since(0).enumerate().skip(since) {
+            match event {
+                Event::Renamed { from, to } if from == name => name = to.as_str(),
+                Event::Dropped(gone, _) if gone == name => dropped = dropped.or(Some(at)),
+                _ => {}
+            }
+        }
+        (name, dropped)
     }
 }
 
