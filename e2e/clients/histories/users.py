@@ -1,9 +1,11 @@
 """The steps that the user of a device takes, and what each must achieve."""
 
+from contextlib import suppress
 from dataclasses import dataclass
 
 from control import Control, without_keys
 from devices import JAVASCRIPT, Database, Device
+from embedding import ClientError
 from harness.sessions import Rows, SqlError
 from plans import Step
 from pushes import Push, applied, may_collide
@@ -95,21 +97,28 @@ class OfflineUser(User):
         self.device.call("calls", ["BEGIN"] * is_transaction)
         for change in step.statements:
             assert isinstance(change, Change)
+            [[(last,)]] = self.device.read("SELECT coalesce(max(change_id), 0) FROM turso_cdc")
             if self.run("calls", [change.sql(VERSIONS[self.version])]):
                 if is_transaction:
                     del self.unsent[committed:]
                 return
             after = self.local_state()
-            self.unsent += [Change("delete", *row, {}) for row in before if row not in after]
-            for row in after:
-                if row != change.row and (cleared := dict(after[row].items() - before[row].items())):
-                    self.unsent.append(Change("update", *row, cleared))
-            if change.row in after and change.verb != "update":
-                self.unsent.append(Change("upsert", *change.row, after[change.row]))
-            elif change.row in after and (update := change.within(VERSIONS[self.version])).values:
-                self.unsent.append(update)
+            [recorded] = self.device.read(f"SELECT table_name FROM turso_cdc WHERE change_id > {last}")
+            self.note(change, before, after, {change.table, *(table for (table,) in recorded)})
             before = after
         self.device.call("calls", ["COMMIT"] * is_transaction)
+
+    def note(self, change: Change, before: State, after: State, tables: set[str]) -> None:
+        """Adds to the unsent changes what one statement has done in the tables for which the client has recorded it."""
+        for row in (it for it in before if it[0] in tables):
+            if row not in after:
+                self.unsent.append(Change("delete", *row, {}))
+            elif row != change.row and (cleared := dict(after[row].items() - before[row].items())):
+                self.unsent.append(Change("update", *row, cleared))
+        if change.row in after and change.verb != "update":
+            self.unsent.append(Change("upsert", *change.row, after[change.row]))
+        elif change.row in after and (update := change.within(VERSIONS[self.version])).values:
+            self.unsent.append(update)
 
     def migrate(self, step: Step) -> None:
         """Migrates the file, however old its rows are. The server may get the same migration before the push."""
@@ -171,8 +180,9 @@ class OfflineUser(User):
         if not self.attempt("pull"):
             self.repeat_unsent(VERSIONS[max(self.version, self.control.version)])
         self.log.append("    -- reopen, push")
-        self.reopen()
-        self.push()
+        with suppress(ClientError):  # After such a failure, the client may be unable to open its file.
+            self.reopen()
+            self.push()
         self.start_over()
 
     def repeat_unsent(self, schema: Schema) -> State:
