@@ -62,6 +62,12 @@ class Device:
         self.call("close")
         self.call("open", self.url, self.kind.has_file)
 
+    def reopen_copy(self) -> None:
+        """Opens a copy of the files, of which the client has cached nothing, as after a restart of its process."""
+        self.call("close")
+        self.path = Path(shutil.copytree(self.path.parent, self.path.parent / "copy")) / self.path.name
+        self.call("open", self.url, self.kind.has_file)
+
     def delete(self) -> None:
         self.attempt("close")
         shutil.rmtree(self.path.parent, ignore_errors=True)

@@ -22,6 +22,13 @@ def may_collide(change: Change, changes: list[Change], state: State) -> bool:
     return any(values.get(column) in taken for values in own for column in UNIQUE)
 
 
+def net_of(changes: list[Change], place: int) -> list[Change]:
+    """Returns the changes of a row that may be judged together with one of them, as their net effect."""
+    if changes[place].verb == "delete":
+        return [changes[place]]
+    return changes[max((at for at in range(place + 1) if changes[at].verb != "update"), default=0) :]
+
+
 @dataclass
 class Push:
     changes: list[Change]
@@ -46,7 +53,7 @@ class Push:
             # A delete and a later insert of the same key are an update.
             if change.verb != "delete" or all(later.verb != "upsert" for later in changes[place:]):
                 changed = [applied(change, it, self.schema) for it in outcomes]
-                may_be_dropped = self.error and self.may_violate(change)
+                may_be_dropped = self.error and any(map(self.may_violate, net_of(changes, place)))
                 outcomes = changed + [it for it in outcomes if may_be_dropped and it not in changed]
         return [it and self.after_actions(it) for it in outcomes]
 

@@ -10,7 +10,7 @@ from harness.sessions import Rows, SqlError
 from plans import Step
 from pushes import Push, applied, may_collide
 from states import Change, State, require, require_equal, shape_of, state_of
-from versions import NAMES, VERSIONS, Schema, has_edit, migration
+from versions import EDITS, NAMES, VERSIONS, Schema, has_edit, migration
 
 
 @dataclass
@@ -86,6 +86,7 @@ class OfflineUser(User):
         self.version = self.pulled_version = control.version
         self.unsent: list[Change] = []
         self.has_unsent_migration = False
+        self.pulled_state = state_of(control, control.schema)
 
     def local_state(self) -> State:
         return state_of(self.device, VERSIONS[self.version])
@@ -133,6 +134,12 @@ class OfflineUser(User):
         """A Turso client has foreign keys off unless it asks for them."""
         self.device.call("calls", ["PRAGMA foreign_keys = ON"])
 
+    def adds_former_column(self) -> bool:
+        """Tells whether the unsent migration adds a column that the server has since had, and dropped or renamed."""
+        added = [edit.split()[1:] for edit in EDITS[NAMES[self.version]] if edit.startswith("add")]
+        is_missing = any(column not in self.control.schema[table].columns.values() for table, column in added)
+        return is_missing and self.control.version > self.version
+
     def markers(self) -> Rows:
         try:
             return self.server.read("SELECT * FROM turso_sync_last_change_id ORDER BY 1")[0]
@@ -143,6 +150,8 @@ class OfflineUser(User):
 
     def push(self) -> bool:
         """Returns False if the push was refused whole, so that the client still has its changes."""
+        if self.has_unsent_migration and self.adds_former_column():
+            self.start_over()
         markers, audited = self.markers(), self.control.audited()
         error = self.attempt("push")
         if error and self.markers() == markers:
@@ -173,24 +182,32 @@ class OfflineUser(User):
             self.recover(error, state, before)
             return
         self.version = self.pulled_version = self.control.version
-        require_equal(self.local_state(), self.repeat_unsent(self.control.schema), "the local file")
+        found, has_news, self.pulled_state = self.local_state(), state != self.pulled_state, state
+        # Without news from the server, the client need not repeat its changes.
+        if has_news or not self.unsent or found != before:
+            require_equal(found, self.repeat_unsent(self.control.schema, found), "the local file")
 
     def pull_under_migration(self) -> None:
         """The client may fail to repeat its migration. Whatever it pushes afterwards must be right or refused."""
         if not self.attempt("pull"):
-            self.repeat_unsent(VERSIONS[max(self.version, self.control.version)])
+            schema, found = VERSIONS[max(self.version, self.control.version)], {}
+            with suppress(ClientError):
+                found = state_of(self.device, schema)
+            self.repeat_unsent(schema, found)
         self.log.append("    -- reopen, push")
-        with suppress(ClientError):  # After such a failure, the client may be unable to open its file.
-            self.reopen()
-            self.push()
+        self.device.reopen_copy()
+        self.push()
         self.start_over()
 
-    def repeat_unsent(self, schema: Schema) -> State:
+    def repeat_unsent(self, schema: Schema, found: State) -> State:
         """Applies the unsent changes to the pulled rows, as the client does, and forgets those that find no row."""
         state, repeated = state_of(self.control, self.control.schema), []
         for change in self.unsent:
             old = state.pop(change.row, None)
             if new := applied(change, old, schema):
+                if change.verb == "upsert":  # It may clear the columns that were added since.
+                    local = found.get(change.row, {})
+                    new |= {it: None for it in new if it not in change.values and local.get(it) is None}
                 state[change.row] = new
             if old or new:
                 repeated.append(change._replace(values=new) if new and change.verb == "upsert" else change)
@@ -205,7 +222,7 @@ class OfflineUser(User):
         is_outdated |= "failed to replay" in error and any(it.table in renamed for it in self.unsent)
         require(collides or is_outdated, "a pull has failed")
         self.log.append("    -- reopen, push")
-        self.reopen()
+        self.device.reopen_copy()
         require_equal(self.local_state(), before, "the local file after a failed pull")
         if not self.push() or is_outdated:
             self.start_over()
@@ -214,6 +231,7 @@ class OfflineUser(User):
         self.log.append("    -- delete the file")
         self.device.delete()
         self.device.create()
+        self.pulled_state = state_of(self.control, self.control.schema)
         self.version = self.pulled_version = self.control.version
         self.unsent, self.has_unsent_migration = [], False
 
