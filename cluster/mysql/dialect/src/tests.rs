@@ -86,9 +86,8 @@ fn a_select_names_its_columns_and_says_their_types() {
     };
     assert_eq!(
         step.sql,
-        "SELECT \"posts\".\"id\" AS \"id\", \"posts\".\"price\" AS \"price\", count(1) AS \"count(1)\", \
+        "SELECT \"posts\".\"id\" AS \"id\", \"posts\".\"price\" AS \"price\", count(1) AS \"COUNT( 1 )\", \
          \"posts\".\"title\" AS \"t\" FROM \"posts\" AS \"posts\" WHERE \"posts\".\"title\" = ?1 LIMIT 3 OFFSET 2"
-            .replace("count(1)\"", "COUNT(1)\"")
     );
     let Answers::Rows(columns) = &step.answers else {
         panic!("rows")
