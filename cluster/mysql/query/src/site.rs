@@ -51,7 +51,7 @@ pub struct Site {
     pub is_in_condition: bool,
     /// In a statement that stores rows or deletes them.
     pub is_write: bool,
-    /// In the query of an INSERT … SELECT.
+    /// In an INSERT … SELECT.
     pub copies_rows: bool,
     /// A division by zero is an error.
     pub refuses_zero: bool,

@@ -6,7 +6,6 @@ use tidegate_mysql_query::scope::{Scope, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_query::typed::{Bond, Shape, Typed};
 use tidegate_mysql_query::variables::uses;
-use tidegate_mysql_query::{Scoped, Site};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
 use tidegate_mysql_schema::mark::called;
@@ -333,11 +332,7 @@ impl Writer<'_> {
             forgives_null: !strict,
         };
         let more = self.left_out(table, columns, strict)?;
-        let site = Site {
-            copies_rows: true,
-            ..self.site()
-        };
-        let (sql, outputs, has_digits) = self.at(site, |this| this.query_with_digits(source))?;
+        let (sql, outputs, has_digits) = self.query_with_digits(source)?;
         if outputs.len() != columns.len() {
             let message = "Column count doesn't match value count at row 1";
             return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));

@@ -24,7 +24,7 @@ mod views;
 mod writer;
 mod written_keys;
 
-use sqlparser::ast::Statement;
+use sqlparser::ast::{SetExpr, Statement};
 use tidegate_mysql_query::moments::TimeChecks;
 use tidegate_mysql_query::{Input, Scoped, Site, Translator, Variant, Within};
 use tidegate_mysql_schema::ddl::Ddl;
@@ -74,6 +74,8 @@ fn site_of_write(statement: &Statement, modes: Modes) -> Site {
         };
     Site {
         is_write: true,
+        copies_rows: matches!(statement, Statement::Insert(insert)
+            if insert.source.as_ref().is_some_and(|it| !matches!(*it.body, SetExpr::Values(_)))),
         refuses_zero: is_strict && modes.division_errors,
         refuses_words: is_strict,
         time_checks: match statement {
