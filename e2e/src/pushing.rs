@@ -14,6 +14,9 @@ const READ_MARKER: &str =
 const SET_MARKER: &str = "INSERT INTO turso_sync_last_change_id(client_id, pull_gen, change_id) VALUES (?, ?, ?) ON CONFLICT(client_id) DO UPDATE SET pull_gen=excluded.pull_gen, change_id=excluded.change_id";
 const CLIENT_ID: &str = "pusher";
 
+/// A statement and its arguments.
+pub type Change = (String, Vec<Value>);
+
 /// The first request: the last change that the server has.
 pub async fn read_marker(client: &Client) -> Result<i64> {
     let step = json!({"stmt": {"sql": READ_MARKER, "args": [text(CLIENT_ID)]}});
@@ -26,14 +29,30 @@ pub async fn read_marker(client: &Client) -> Result<i64> {
 
 /// The second request: the changes behind `marker`, up to `last`.
 pub async fn send(client: &Client, marker: i64, last: i64) -> Result<()> {
+    let insert = |n| {
+        (
+            r#"INSERT INTO "pushed"("n") VALUES (?)"#.to_owned(),
+            vec![integer(n)],
+        )
+    };
+    send_changes(
+        client,
+        &Vec::from_iter((marker + 1..=last).map(insert)),
+        last,
+    )
+    .await
+}
+
+/// The same with any changes, of which the last has this number.
+pub async fn send_changes(client: &Client, changes: &[Change], last: i64) -> Result<()> {
     let within = json!({"type": "not", "cond": {"type": "is_autocommit"}});
     let step = |sql: &str, args: &[Value]| json!({"stmt": {"sql": sql, "args": args}, "condition": within});
     let mut steps = vec![
         json!({"stmt": {"sql": "BEGIN IMMEDIATE"}}),
         step(CREATE_MARKERS, &[]),
     ];
-    steps.extend((marker + 1..=last).map(|n| step("INSERT INTO pushed VALUES (?)", &[integer(n)])));
-    if last > marker {
+    steps.extend(changes.iter().map(|(sql, args)| step(sql, args)));
+    if !changes.is_empty() {
         let values = [text(CLIENT_ID), integer(0), integer(last)];
         steps.push(step(SET_MARKER, &values));
     }

@@ -30,7 +30,7 @@ fn texts(replica: &Embedded, sql: &str) -> Result<Vec<String>> {
 async fn check_equal(replicas: &mut [Embedded], client: &Client, queries: &[&str]) -> Result<()> {
     for replica in replicas {
         match replica.sync(&client.url()).await {
-            Err(error) if error.to_string().contains("has moved") => {
+            Err(error) if error.to_string().contains("into wrong columns") => {
                 [_, *replica] = Embedded::both()?;
                 replica.sync(&client.url()).await?;
             }
@@ -156,6 +156,7 @@ async fn a_local_file_has_no_byte_of_what_clients_cannot_read() -> Result<()> {
     let (client, mut replicas) = (create(&node.client(), "shop").await?, Embedded::both()?);
     run(&client, "PRAGMA change_feed_keys = ON").await?;
     run(&client, "CREATE TABLE u (k TEXT PRIMARY KEY)").await?;
+    run(&client, "CREATE VIRTUAL TABLE f USING fts5 (body)").await?;
     let mut generations = Vec::new();
     for round in 0..2 {
         let mut stream = client.stream();
@@ -167,9 +168,8 @@ async fn a_local_file_has_no_byte_of_what_clients_cannot_read() -> Result<()> {
         for sql in [
             "DELETE FROM u",
             "CREATE TEMP TABLE own AS SELECT 'secret' AS v",
-            &format!("CREATE VIRTUAL TABLE f{round} USING fts5 (secret)"),
             &format!(
-                "CREATE TRIGGER r{round} AFTER INSERT ON t BEGIN INSERT INTO f{round} VALUES ('secret'); END"
+                "CREATE TRIGGER r{round} AFTER INSERT ON t BEGIN INSERT INTO f SELECT 'indexed' WHERE new.v <> 'secret'; END"
             ),
             "INSERT INTO t (v) VALUES ('public')",
         ] {
@@ -181,6 +181,13 @@ async fn a_local_file_has_no_byte_of_what_clients_cannot_read() -> Result<()> {
                 .iter()
                 .all(|it| !String::from_utf8_lossy(&it.file).contains("secret"))
         );
+        check_equal(
+            &mut replicas[..1],
+            &client,
+            &["SELECT body FROM f('indexed')"],
+        )
+        .await?;
+        ensure!(!String::from_utf8_lossy(&replicas[1].file).contains("indexed"));
         generations.push(generation(&client).await?);
         stream.close().await;
         wait_closed(&node.client(), "shop").await?;
