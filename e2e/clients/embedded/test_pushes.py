@@ -15,9 +15,7 @@ ROWS = (
     "INSERT INTO book VALUES (1, 'a'), (2, 'b')",
     "INSERT INTO page VALUES (1, 1), (1, 2)",
 )
-TABLES = [
-    f"SELECT * FROM {table} ORDER BY 1, 2" for table in ("author", "book", "page")
-]
+TABLES = [f"SELECT * FROM {table} ORDER BY 1, 2" for table in ("author", "book", "page")]
 AUTHOR = "INTO author (id, name) VALUES"
 # Each of these local transactions ends in a state that satisfies all constraints.
 SOUND = {
@@ -62,15 +60,10 @@ class Pushes(SyncCase):
 
     def test_a_delete_cascades_and_a_later_child_is_refused(self):
         for replica in self.devices():
-            replica.write(
-                "DELETE FROM author WHERE id = 'a'",
-                "INSERT INTO book VALUES (3, 'a'), (4, 'b')",
-            )
+            replica.write("DELETE FROM author WHERE id = 'a'", "INSERT INTO book VALUES (3, 'a'), (4, 'b')")
             self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.push)
             replica.push()
-            self.assertEqual(
-                [self.sql(sql) for sql in TABLES[1:]], [[(2, "b"), (4, "b")], [(1, 2)]]
-            )
+            self.assertEqual([self.sql(sql) for sql in TABLES[1:]], [[(2, "b"), (4, "b")], [(1, 2)]])
 
     def test_cycles_survive_beside_changes_that_are_dropped(self):
         for replica in self.devices():
@@ -91,26 +84,25 @@ class Pushes(SyncCase):
 
     def test_an_early_child_outlasts_an_update_that_is_dropped(self):
         for replica in self.devices():
-            replica.write(
-                "INSERT INTO book VALUES (3, 'c')",
-                "UPDATE book SET author = 'nobody' WHERE id = 3",
-            )
-            self.assertRaisesRegex(
-                ClientError,
-                "FOREIGN KEY",
-                replica.write(f"INSERT {AUTHOR} ('c', 'Cy')").push,
-            )
+            replica.write("INSERT INTO book VALUES (3, 'c')", "UPDATE book SET author = 'nobody' WHERE id = 3")
+            self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.write(f"INSERT {AUTHOR} ('c', 'Cy')").push)
             self.assertEqual(self.sql(TABLES[1])[2:], [(3, "c")])
+
+    def test_a_parent_without_a_primary_key_keeps_its_children_with_its_value(self):
+        for replica in self.devices():
+            self.sql("CREATE TABLE tag (name UNIQUE, n)", "INSERT INTO tag VALUES ('x', 1), ('y', 1)")
+            self.sql("CREATE TABLE link (tag REFERENCES tag (name) ON DELETE CASCADE)")
+            self.sql("INSERT INTO link SELECT name FROM tag")
+            replica.pull().write("REPLACE INTO tag VALUES ('x', 2)", "DELETE FROM tag WHERE name = 'y'")
+            replica.write("INSERT INTO tag VALUES ('z', 3)").push()
+            self.assertEqual(self.sql("SELECT * FROM tag ORDER BY 1"), [("x", 2), ("z", 3)])
+            self.assertEqual(self.sql("SELECT * FROM link"), [("x",)])
 
     def test_a_replaced_row_fires_only_the_triggers_of_an_update(self):
         for replica in self.devices():
-            self.sql(
-                "CREATE TRIGGER gone AFTER DELETE ON note BEGIN DELETE FROM audit; END"
-            )
+            self.sql("CREATE TRIGGER gone AFTER DELETE ON note BEGIN DELETE FROM audit; END")
             replica.write("REPLACE INTO note VALUES (0, 'new')").push()
-            self.assertEqual(
-                (self.sql(NOTES), self.sql(AUDIT)), ([(0, "new")], [(0,), (0,)])
-            )
+            self.assertEqual((self.sql(NOTES), self.sql(AUDIT)), ([(0, "new")], [(0,), (0,)]))
 
     def test_changes_wait_for_a_pull_after_a_rename(self):
         for replica in self.devices():
@@ -127,41 +119,24 @@ class Pushes(SyncCase):
     def test_the_value_of_a_dropped_column_lands_in_no_other_column_or_row(self):
         for replica in self.devices():
             replica.write("UPDATE author SET name = 'Anna', bio = 'b' WHERE id = 'a'")
-            for change, message in (
-                ("DROP bio", "has been dropped"),
-                ("ADD role", "role has taken the place"),
-            ):
+            for change, message in (("DROP bio", "has been dropped"), ("ADD role", "role has taken the place")):
                 self.sql(f"ALTER TABLE author {change}")
                 self.assertRaisesRegex(ClientError, message, replica.pull)
             self.assert_kept_back(replica, "restore the table or column")
             self.sql("ALTER TABLE author ADD bio")
             replica.push()
-            self.assertEqual(
-                self.sql("SELECT name, role FROM author ORDER BY id"),
-                [("Anna", None), ("Bob", None)],
-            )
+            self.assertEqual(self.sql("SELECT name, role FROM author ORDER BY id"), [("Anna", None), ("Bob", None)])
 
     def test_a_column_keeps_its_identity_through_renames_and_rebuilds(self):
         self.sql("CREATE TABLE t (id TEXT PRIMARY KEY, a, b)")
-        replicas = [
-            it.write(f"INSERT INTO t VALUES ('{it.client}', 1, 2)")
-            for it in self.synced(TURSO)
-        ]
-        self.sql(
-            *(f"ALTER TABLE t RENAME {it}" for it in ("a TO c", "b TO a", "c TO b"))
-        )
-        self.sql(
-            "CREATE TABLE n (id TEXT PRIMARY KEY, b NOT NULL, a)",
-            "DROP TABLE t",
-            "ALTER TABLE n RENAME TO t",
-        )
+        replicas = [it.write(f"INSERT INTO t VALUES ('{it.client}', 1, 2)") for it in self.synced(TURSO)]
+        self.sql(*(f"ALTER TABLE t RENAME {it}" for it in ("a TO c", "b TO a", "c TO b")))
+        self.sql("CREATE TABLE n (id TEXT PRIMARY KEY, b NOT NULL, a)", "DROP TABLE t", "ALTER TABLE n RENAME TO t")
         for replica in replicas:
             replica.pull().push().pull()
         self.assertEqual(self.sql("SELECT b, a FROM t"), [(1, 2)] * 2)
         self.sql("ALTER TABLE t DROP a", "ALTER TABLE t ADD a")
-        self.assertRaisesRegex(
-            ClientError, "t.a has taken the place", replicas[-1].pull
-        )
+        self.assertRaisesRegex(ClientError, "t.a has taken the place", replicas[-1].pull)
 
     def test_rows_wait_for_a_table_that_the_server_has_renamed(self):
         for replica in self.devices():
@@ -175,14 +150,8 @@ class Pushes(SyncCase):
     def test_a_rebuild_of_an_empty_copy_is_refused(self):
         for replica in self.devices():
             self.sql("DELETE FROM author")
-            replica.pull().write(
-                "UPDATE note SET text = 'unsent'", LIBRARY[0].replace("author", "n")
-            )
-            replica.write(
-                "INSERT INTO n SELECT * FROM author",
-                "DROP TABLE author",
-                "ALTER TABLE n RENAME TO author",
-            )
+            replica.pull().write("UPDATE note SET text = 'unsent'", LIBRARY[0].replace("author", "n"))
+            replica.write("INSERT INTO n SELECT * FROM author", "DROP TABLE author", "ALTER TABLE n RENAME TO author")
             self.assert_kept_back(replica, "sends no rename")
             self.sql(*ROWS)
             self.assert_kept_back(replica, "delete the client.{1,2}s files")
@@ -191,9 +160,7 @@ class Pushes(SyncCase):
             replica.delete()
             replica.application.start()
             replica.open().write(f"UPDATE note SET text = '{text}'").push()
-            self.assertEqual(
-                (self.sql(NOTES), len(self.sql(TABLES[1]))), ([(0, "unsent")], 2)
-            )
+            self.assertEqual((self.sql(NOTES), len(self.sql(TABLES[1]))), ([(0, "unsent")], 2))
 
     def test_a_table_that_the_client_has_renamed_is_not_changed_by_row_ids(self):
         for replica in self.devices():
@@ -203,33 +170,19 @@ class Pushes(SyncCase):
 
     def test_a_client_drops_only_empty_tables(self):
         for replica in self.devices():
-            replica.write(
-                "CREATE TABLE scratch (k TEXT PRIMARY KEY)",
-                "INSERT INTO scratch VALUES ('k')",
-            )
+            replica.write("CREATE TABLE kept (k TEXT PRIMARY KEY)")
+            replica.write("CREATE TABLE scratch (k TEXT PRIMARY KEY)", "INSERT INTO scratch VALUES ('k')")
             replica.write("DROP TABLE scratch", new_note(), "DROP TABLE page")
-            self.assert_kept_back(
-                replica, "drop the table on the server and push again"
-            )
+            self.assert_kept_back(replica, "drop the table on the server and push again")
             self.sql("DROP TABLE page", "CREATE TABLE unused (k)")
-            replica.push().pull().write("DROP TABLE unused").push()
+            replica.push().pull().write("CREATE TABLE other (a, b)", "DROP TABLE unused").push()
             self.assert_written_once(2)
-            self.assertEqual(
-                self.sql(
-                    "SELECT name FROM sqlite_schema WHERE name IN ('scratch', 'unused')"
-                ),
-                [],
-            )
+            self.assertEqual(self.sql("SELECT name FROM sqlite_schema WHERE name IN ('scratch', 'unused')"), [])
 
     def test_a_deferred_key_keeps_a_push_back_until_it_holds(self):
         for replica in self.devices():
-            self.sql(
-                "CREATE TABLE late (k TEXT PRIMARY KEY REFERENCES author DEFERRABLE INITIALLY DEFERRED)"
-            )
-            self.assert_kept_back(
-                replica.pull().write("INSERT INTO late VALUES ('c')"),
-                "so that the constraint holds",
-            )
+            self.sql("CREATE TABLE late (k TEXT PRIMARY KEY REFERENCES author DEFERRABLE INITIALLY DEFERRED)")
+            self.assert_kept_back(replica.pull().write("INSERT INTO late VALUES ('c')"), "so that the constraint holds")
             self.sql(f"INSERT {AUTHOR} ('c', 'Cy')")
             replica.push()
             self.assertEqual(self.sql("SELECT * FROM late"), [("c",)])
@@ -247,11 +200,7 @@ class LargePushes(SyncCase):
         self.sql("CREATE TABLE t (id INTEGER PRIMARY KEY)")
         [replica] = self.synced(["pyturso"])
         # Each row is a step of the push. The DROP spares the server from running them.
-        replica.write(
-            "INSERT INTO t SELECT value FROM generate_series(1, 100000)",
-            "DROP TABLE t",
-            new_note(),
-        )
+        replica.write("INSERT INTO t SELECT value FROM generate_series(1, 100000)", "DROP TABLE t", new_note())
         self.assertRaisesRegex(ClientError, "http.request_bytes_max", replica.push)
         node.stop()
         node.command.remove(self.LIMIT)

@@ -33,15 +33,10 @@ class Search(SyncCase):
         self.assert_found(searching)
         for replica in others:
             replica.write(new_note()).pull().push()
-            self.assertRaisesRegex(
-                ClientError, "no such table", replica.read, SEARCHES[0]
-            )
+            self.assertRaisesRegex(ClientError, "no such table", replica.read, SEARCHES[0])
         self.assert_found(searching)
         for number, replica in enumerate(searching, 990):
-            replica.write(
-                "INSERT INTO doc VALUES ('run word99x')",
-                f"DELETE FROM doc WHERE rowid = {number}",
-            )
+            replica.write("INSERT INTO doc VALUES ('run word99x')", f"DELETE FROM doc WHERE rowid = {number}")
             self.assertEqual(replica.read(SEARCHES[0]), self.sql(SEARCHES[0]))
         self.sql("INSERT INTO doc (doc) VALUES ('optimize')", new_note())
         self.assert_found(searching + self.synced(LIBSQL))

@@ -5,7 +5,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use tidegate_engine::ddl::fold;
 use tidegate_sql::names::quote;
+use tidegate_sql::stored_text::{unquoted, words};
 
 use super::change::{Change, Verb, run};
 use super::errors::{START_AGAIN, advise};
@@ -29,19 +31,19 @@ pub(super) async fn check(
     check_names(session, changes).await?;
 
     let (mut created, mut done) = (HashSet::new(), HashSet::new());
-    let (mut has_successor, mut creates_again) = (false, false);
+    let (mut newest, mut creates_again) = (None, false);
     for change in changes.iter().filter(|_| !last_drops.is_empty()) {
         let table = &change.shape.table;
         match change.shape.verb {
             Verb::CreateTable => {
-                has_successor |= !is_void(change);
+                newest = Some(change).filter(|it| !is_void(it));
                 creates_again |= has_rows(session, table).await?.is_some();
                 created.insert(table);
             }
             Verb::DropTable => match (has_rows(session, table).await?, created.remove(table)) {
                 (None, false) if !creates_again => done.extend([change.at]),
                 (None, false) => return Err(rebuild(table)),
-                _ if has_successor => return Err(rebuild(table)),
+                _ if is_copy(session, newest, table).await? => return Err(rebuild(table)),
                 (Some(true), _) => return Err(filled(table)),
                 _ => {}
             },
@@ -91,6 +93,37 @@ async fn check_names(session: &mut Session, changes: &[Change]) -> Result<(), Wi
     Ok(())
 }
 
+/// True if a new table seems meant to replace this one: it has its name within its own, or most of its columns. A wrong guess
+/// costs no row, because only empty tables are dropped.
+async fn is_copy(
+    session: &mut Session,
+    create: Option<&Change>,
+    table: &str,
+) -> Result<bool, WireError> {
+    let Some(create) = create else {
+        return Ok(false);
+    };
+    let sql = &create.shape.sql;
+    let names: HashSet<String> = words(sql)
+        .map(|(_, place)| fold(&unquoted(&sql[place])))
+        .collect();
+    let columns = run(
+        session,
+        "SELECT name FROM pragma_table_info(?)",
+        &[table.into()],
+    )
+    .await?
+    .rows;
+    let shared = columns
+        .iter()
+        .filter_map(|row| row[0].as_text())
+        .filter(|it| names.contains(&fold(it)));
+    Ok(
+        format!("_{}_", create.shape.table).contains(&format!("_{table}_"))
+            || 2 * shared.count() > columns.len(),
+    )
+}
+
 async fn has_key(session: &mut Session, table: &str) -> Result<bool, WireError> {
     let sql = "SELECT 1 FROM pragma_table_info(?) WHERE pk > 0 AND lower(name) NOT IN ('rowid', '_rowid_')";
     Ok(!run(session, sql, &[table.into()]).await?.rows.is_empty())
@@ -116,7 +149,7 @@ async fn has_rows(session: &mut Session, table: &str) -> Result<Option<bool>, Wi
 fn rebuild(table: &str) -> WireError {
     refusal(format!(
         "this push creates a table and drops {table}, as a rebuild does, but a Turso client sends no rename. Nothing was \
-         pushed. Migrate on the server; then {START_AGAIN}"
+         pushed. If it is no rebuild, drop the table on the server and push again. Otherwise migrate on the server; then {START_AGAIN}"
     ))
 }
 

@@ -96,6 +96,24 @@ impl Keys {
             .collect()
     }
 
+    /// The UPDATE that a DELETE by row id and an INSERT amount to, if the row keeps the values to which children refer. Its
+    /// arguments are those of the INSERT, and then the row id.
+    pub fn as_update(&self, insert: &Shape) -> Option<String> {
+        let numbered = || insert.columns.iter().zip(1_usize..);
+        let is_referenced =
+            |name: &String| self.to(&insert.table).iter().any(|it| it.to.contains(name));
+        let equal = |(name, number): (&String, usize)| format!("{} = ?{number}", quote(name));
+        let kept =
+            Vec::from_iter(numbered().filter(|it| is_referenced(it.0)).map(equal)).join(" OR ");
+        let (table, all) = (
+            quote(&insert.table),
+            Vec::from_iter(numbered().map(equal)).join(", "),
+        );
+        let last = insert.columns.len() + 1;
+        (!kept.is_empty())
+            .then(|| format!("UPDATE {table} SET {all} WHERE rowid = ?{last} AND ({kept})"))
+    }
+
     /// Further terms for a condition, which only a row without children meets.
     pub fn and_is_childless(&self, table: &str) -> String {
         let (parent, child) = (quote(table), quote(&format!("child of {table}")));

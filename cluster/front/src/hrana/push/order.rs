@@ -88,7 +88,12 @@ impl<'s> Order<'s> {
         for write in writes {
             self.last_writes.insert(write.shape.table.clone(), write.at);
         }
-        for (index, (change, &sequel)) in changes.iter().zip(&sequels).enumerate() {
+        let mut rest = changes.iter().zip(&sequels).enumerate();
+        while let Some((index, (change, &sequel))) = rest.next() {
+            if self.replace_by_row_id(&changes[index..]).await? {
+                rest.next();
+                continue;
+            }
             self.send_ahead(&changes[index..], &sequels[index..]).await;
             match (change.shape.verb, change.row()) {
                 (Verb::Delete, Some(row)) => {
@@ -215,6 +220,29 @@ impl<'s> Order<'s> {
             )),
             (Err(error), true) => Err(error),
         }
+    }
+
+    /// True if the next two changes replace a parent without a primary key, and have been applied as one.
+    async fn replace_by_row_id(&mut self, changes: &[Change]) -> Result<bool, WireError> {
+        let [delete, insert, ..] = changes else {
+            return Ok(false);
+        };
+        let (old, new) = (&delete.shape, &insert.shape);
+        if (old.verb, new.verb) != (Verb::Delete, Verb::Insert)
+            || old.table != new.table
+            || !old.key.is_empty()
+        {
+            return Ok(false);
+        }
+        let Some(sql) = self.keys().await?.as_update(new) else {
+            return Ok(false);
+        };
+        let values = [&insert.values[..], &delete.values[..]].concat();
+        let outcome = self.execute(insert, &sql, &values).await?;
+        let is_done = outcome != Ok(0);
+        self.dropped
+            .extend(outcome.err().map(|error| (insert.at, error)));
+        Ok(is_done)
     }
 
     async fn must_hold(&mut self, delete: &Change, sequel: Sequel) -> Result<bool, WireError> {
