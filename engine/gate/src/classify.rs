@@ -71,6 +71,13 @@ fn define(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspecte
     rewritten |= generated::lower(statement)? | without_rowid::lower(statement)?;
     rewritten |= vectors::declare(statement, facts)? | arrow_paths::settle(statement)?;
     rewritten |= workarounds::local_times::fix_defaults(statement)?;
+    if matches!(
+        statement,
+        Stmt::CreateView { .. } | Stmt::CreateTrigger { .. }
+    ) {
+        rewritten |=
+            workarounds::fix_spellings(statement)? | workarounds::fix_inner_names(statement)?;
+    }
     let mut touches_session_triggers = false;
     if let Stmt::DropTable { tbl_name, .. } = &*statement {
         let table = tbl_name.name.as_str();
@@ -183,7 +190,8 @@ fn named(name: &Name, verb: &str, kind: fn(String) -> Kind) -> Result<Inspected>
 fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
     let mut inspector = Inspector::new(facts, Place::Statement);
     let statement = rewrite::statement_of(command);
-    inspector.rewritten = workarounds::fix_result_names(statement);
+    inspector.rewritten =
+        workarounds::fix_spellings(statement)? | workarounds::fix_result_names(statement);
     inspector.rewritten |= vectors::expand(statement, facts)?;
     walk::statement(statement, &mut inspector)?;
     rewrite_searches(statement, &mut inspector, facts)?;
@@ -194,7 +202,8 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let statement = rewrite::statement_of(command);
     let returning = check_target(statement)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
-    inspector.rewritten = workarounds::fix_result_names(statement);
+    inspector.rewritten =
+        workarounds::fix_spellings(statement)? | workarounds::fix_result_names(statement);
     inspector.rewritten |= vectors::expand(statement, facts)?;
     inspector.rewritten |= instead_of::lower_write(statement, facts)?;
     inspector.rewritten |= mysql_columns::add_defaults(statement, facts);
@@ -253,6 +262,7 @@ fn rewrite_searches(
 ) -> Result<()> {
     if inspector.searches {
         inspector.finish()?;
+        inspector.rewritten |= workarounds::fix_inner_names(statement)?;
         inspector.rewritten |= search::rewrite(statement, facts)?;
     } else if inspector.needs_search {
         search::stray::check(statement, facts)?;

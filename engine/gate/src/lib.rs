@@ -268,6 +268,7 @@ pub fn is_outdated_trigger(stored: &str, declared: &str, facts: &SchemaFacts) ->
     }
     let mut new = parse(declared)?;
     row_id_targets::lower(&mut new, facts)?;
+    workarounds::fix_spellings(&mut new)?;
     search::rewrite(&mut new, facts)?;
     if !workarounds::fix_stored(&mut new, facts)? {
         return Ok(false);

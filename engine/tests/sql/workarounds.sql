@@ -1,5 +1,9 @@
 -- The cases of workarounds.rs, with one statement on each line. The rows of the last are compared, in any order.
 
+-- ## Spellings
+CREATE VIEW v AS SELECT 1 AS a;
+SELECT main.v.a FROM v;
+
 -- ## ReturnedSubqueries
 CREATE TABLE t (k INT PRIMARY KEY, v);
 INSERT INTO t VALUES (1, 1), (2, 2);
@@ -128,11 +132,19 @@ SELECT (1, 1) IN t;
 -- ## RowValues
 SELECT CASE (1, 2) WHEN (1, 2) THEN 'y' END;
 
+-- ## RowSubqueries
+SELECT ('1', 2) = (SELECT CAST(1 AS INTEGER), 2);
+
 -- ## CompoundValues
 SELECT (SELECT 1 UNION SELECT 2);
 
 -- ## LimitsBehindIn
 SELECT 2 IN (SELECT 1 UNION SELECT 2 LIMIT 1);
+
+-- ## RepeatedAggregates
+CREATE TABLE t (a);
+INSERT INTO t VALUES (1), (2);
+SELECT a FROM t WHERE a = (SELECT max(a) * 2 - MAX(a) FROM t);
 
 -- ## TriggerRows
 CREATE TABLE t (k INT PRIMARY KEY, v);

@@ -3,12 +3,15 @@
 //! In SQLite a column keeps its name in parentheses and before COLLATE; the engine names it by the whole text. Any other
 //! expression is named as it was written; the engine stores its own print of a view, where `count(*)` is `count (*)`.
 
+use std::collections::BTreeSet;
+
 use turso_parser::ast::*;
 
 use super::forms::{bare, is_column};
 use super::read_twice::Reader;
 use crate::error::Result;
 use crate::names;
+use crate::schema_facts::key;
 use crate::walk::{self, Node, Reach, Visitor};
 
 /// Rewrites all subqueries in FROM and all WITH tables. It comes first: other rewrites keep the names that they find.
@@ -107,17 +110,40 @@ pub(super) fn fix(select: &mut Select) -> bool {
 
 /// True for a view that must be stored with aliases, which the gate's print of it has.
 pub(super) fn are_respelled(view: &Select) -> bool {
-    let is_respelled = |column: &ResultColumn| {
-        matches!(column, ResultColumn::Expr(value, Some(As::ImplicitColumnName(text)))
-            if !is_column(bare(value)) && text.as_str() != value.to_string())
+    let has_one = |select: &Select| {
+        results(select)
+            .iter()
+            .any(|it| respelled_name(it).is_some())
     };
-    let has_one = |select: &Select| results(select).iter().any(is_respelled);
     has_one(view)
         || walk::any_node(view, Reach::Subqueries, |node| match node {
             Node::Source(SelectTable::Select { select, .. }) => has_one(select),
             Node::WithTable(table) => table.columns.is_empty() && has_one(&table.select),
             _ => false,
         })
+}
+
+/// True for a trigger that must be stored with aliases, because it names a column such as `"count(*)"`.
+pub(super) fn are_named_by_text(trigger: &Stmt) -> bool {
+    let mut texts = BTreeSet::new();
+    walk::each_node(trigger, Reach::Subqueries, |node| {
+        if let Node::Select(select) = node {
+            texts.extend(results(select).iter().filter_map(respelled_name).map(key));
+        }
+    });
+    walk::any(
+        trigger,
+        Reach::Subqueries,
+        |expr| matches!(expr, Expr::Id(name) | Expr::Qualified(_, name) if texts.contains(&key(name.as_str()))),
+    )
+}
+
+/// The name of a column without an alias, if the engine's print would change it.
+fn respelled_name(column: &ResultColumn) -> Option<&str> {
+    let ResultColumn::Expr(value, Some(As::ImplicitColumnName(text))) = column else {
+        return None;
+    };
+    (!is_column(bare(value)) && text.as_str() != value.to_string()).then(|| text.as_str())
 }
 
 fn results(select: &Select) -> &[ResultColumn] {

@@ -2,8 +2,6 @@
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, is_column};
-
 /// Rewrites a SELECT, before its parts.
 pub(super) fn fix(select: &mut Select) -> bool {
     let terms = select.order_by.iter_mut();
@@ -17,11 +15,11 @@ pub(super) fn is_suspect(select: &Select) -> bool {
         && terms.any(|term| matches!(*term.expr, Expr::Parenthesized(_) | Expr::Collate(..)))
 }
 
-/// Removes the parentheses around a name.
+/// Removes the parentheses around a term.
 fn unwrap(term: &mut Expr) -> bool {
     match term {
         Expr::Collate(inner, _) => unwrap(inner),
-        Expr::Parenthesized(values) if values.len() == 1 && is_column(bare(&values[0])) => {
+        Expr::Parenthesized(values) if values.len() == 1 => {
             *term = *values.remove(0);
             unwrap(term);
             true

@@ -24,6 +24,8 @@ macro_rules! workarounds {
 
 workarounds! {
     // The whole statement.
+    /// `FROM (t)`, `main.t.a` and `((a, b))` are not recognized everywhere. They get the usual spelling.
+    Spellings,
     /// An upsert skips the subqueries of RETURNING for a row that it updates. It is refused.
     ReturnedSubqueries,
     /// A subquery in DO UPDATE is rejected. In a trigger, an UPDATE before the INSERT does its work.
@@ -46,7 +48,7 @@ workarounds! {
     VolatileTables,
     /// A WITH table is not found in a subquery of ON. The subquery gets the WITH clause.
     LentTables,
-    /// A name in parentheses in the ORDER BY of a compound is rejected. It loses them.
+    /// A term in parentheses in the ORDER BY of a compound is rejected. It loses them.
     CompoundOrder,
     /// A subquery in the LIMIT of a compound is rejected. The compound moves into a FROM clause.
     CompoundLimits,
@@ -78,10 +80,14 @@ workarounds! {
     InTables,
     /// A row value behind CASE or before BETWEEN is rejected. It is compared with each of the others.
     RowValues,
+    /// A subquery that is compared with a row value loses its types. Its row is read in a FROM clause.
+    RowSubqueries,
     /// A compound as a value or behind EXISTS is rejected. It moves into a FROM clause.
     CompoundValues,
     /// The LIMIT of a UNION or EXCEPT behind IN is ignored. The compound gets an ORDER BY, or its start becomes a subquery.
     LimitsBehindIn,
+    /// A subquery with one aggregate in two spellings is never run. It moves into a FROM clause.
+    RepeatedAggregates,
     /// `||` of a text and a blob loses bytes. In `hex()` or a CAST to BLOB, it becomes a call of our function.
     JoinedBlobs,
 

@@ -62,11 +62,14 @@ pub(super) mod rare_forms;
 mod rare_values;
 mod read_twice;
 mod renaming;
+mod repeated_aggregates;
 mod returned_subqueries;
 mod right_joins;
 pub(super) mod row_by_row;
+mod row_subqueries;
 pub(super) mod row_values;
 pub(super) mod scope;
+mod spellings;
 mod subqueries_beside_in;
 mod suspects;
 mod table_functions;
@@ -104,14 +107,24 @@ pub(super) fn check_returning(statement: &Stmt) -> Result<()> {
     }
 }
 
-/// Comes before all other rewrites, which keep the names that they find. Says whether it changed anything.
+/// Comes before all other rewrites, which know only the usual spellings. Says whether it changed anything.
+pub(super) fn fix_spellings(statement: &mut Stmt) -> Result<bool> {
+    Spellings.apply(|| spellings::fix(statement))
+}
+
+/// Names the columns of subqueries and WITH tables. Says whether it changed anything.
+pub(super) fn fix_inner_names(statement: &mut Stmt) -> Result<bool> {
+    ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))
+}
+
+/// Comes before the rewrites that keep the names that they find. Says whether it changed anything.
 pub(super) fn fix_result_names(statement: &mut Stmt) -> bool {
     ColumnNames.is_on() && column_names::fix_result(statement)
 }
 
 /// The workarounds that every statement passes, with or without [`Suspects`]. Says whether they changed anything.
 pub(super) fn fix_always(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
-    let mut changed = ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))?;
+    let mut changed = fix_inner_names(statement)?;
     changed |= KeyOrder.apply(|| key_order::fix(statement, facts))?;
     changed |= OwnWrites.apply(|| own_writes::fix(statement, facts))?;
     changed |= UpsertSubqueries.apply(|| upsert_subqueries::fix(statement, facts))?;
@@ -166,7 +179,8 @@ pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bo
             changed |= fix_always(statement, facts)?;
             changed |= fix(statement, facts, Place::Schema)?;
             // The subqueries that were made need names too, or the trigger would count as outdated.
-            Ok(changed | ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))?)
+            changed |= fix_inner_names(statement)?;
+            Ok(changed || column_names::are_named_by_text(statement))
         }
         _ => in_tables::check_definition(statement).map(|()| false),
     }
@@ -339,10 +353,16 @@ impl Visitor for Pass<'_> {
             views::drop_schema(expr, &self.scope);
         }
         self.changed |= in_tables::fix(expr)?;
+        // A view or trigger of an earlier release may have been stored in this spelling.
+        if let Expr::InSelect { lhs, .. } = expr {
+            self.changed |= Spellings.apply(|| Ok(spellings::fix_row(lhs)))?;
+        }
         self.changed |=
             RowValues.apply(|| row_values::fix(expr, &mut self.scope, &mut self.copied))?;
+        self.changed |= RowSubqueries.apply(|| row_subqueries::fix(expr, &mut self.scope))?;
         self.changed |= CompoundValues.apply(|| compound_values::fix(expr, &mut self.scope))?;
         self.changed |= LimitsBehindIn.apply(|| ignored_limits::fix_in(expr))?;
+        self.changed |= RepeatedAggregates.apply(|| repeated_aggregates::fix(expr))?;
         if self.place == Place::Statement && self.mends_values {
             self.changed |= JoinedBlobs.apply(|| Ok(blobs::fix_join(expr, &self.scope)))?;
         }

@@ -34,6 +34,8 @@ pub(crate) struct Suspects {
     names_alias: bool,
     /// There is a window function.
     has_window: bool,
+    /// A column stands in parentheses.
+    encloses_column: bool,
     /// A join by hash may lose rows.
     may_lose_rows: bool,
 }
@@ -43,6 +45,7 @@ impl Suspects {
     pub fn any(self) -> bool {
         let beside_joins = self.has_expression_index || self.has_window || self.may_lose_rows;
         self.seen
+            || self.has_window && self.encloses_column
             || self.joins && beside_joins
             || self.has_expression_index && self.names_alias
             || (self.has_groups || self.has_window) && self.has_inner_select
@@ -53,12 +56,15 @@ impl Suspects {
         self.seen |= super::arrow_operands::is_arrow(expr) || super::percentiles::is_suspect(expr);
         self.seen |= super::like_escapes::is_suspect(expr);
         self.seen = self.seen
+            || super::repeated_aggregates::is_suspect(expr)
             || super::blobs::is_suspect(expr)
             || super::indexed_json::is_suspect(expr)
             || super::arguments::has_computed_format(expr)
             || super::rare_values::is_time_difference(expr)
             || super::bare_times::is_suspect(expr)
             || super::local_times::is_suspect(expr);
+        self.seen |= super::row_subqueries::is_suspect(expr);
+        self.encloses_column |= super::window_names::is_enclosed_column(expr);
         self.has_window |= is_window(expr);
         self.may_lose_rows |= no_hash_join::is_suspect(expr);
         self.seen |= compound_values::is_suspect(expr) || row_values::is_suspect(expr);
@@ -71,7 +77,7 @@ impl Suspects {
                 lhs, start, end, ..
             } => has_type(lhs) && (has_type(start) || has_type(end)),
             Expr::InSelect { lhs, rhs, .. } => {
-                pair(lhs).is_some()
+                pair(bare(lhs)).is_some()
                     || subqueries_beside_in::is_suspect(lhs, rhs)
                     || except_beside_in::is_suspect(rhs)
             }

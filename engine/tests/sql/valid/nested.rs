@@ -76,3 +76,33 @@ fn an_aggregate_in_a_subquery_belongs_to_the_query_whose_columns_it_reads() {
         SELECT * FROM log",
     );
 }
+
+#[test]
+fn parentheses_and_the_name_of_the_schema_change_no_answer() {
+    Twins::with(SHOP).same(
+        "SELECT * FROM (SELECT a, row_number() OVER (PARTITION BY (a) ORDER BY id) AS n FROM t)
+        CREATE VIEW ranked AS SELECT t.a, rank() OVER (ORDER BY (t.a)) AS n FROM (t)
+        SELECT *, main.ranked.n FROM ranked
+        SELECT id, ((a, id)) NOT IN (SELECT 1, 2) FROM t
+        SELECT id FROM t UNION SELECT 0 ORDER BY (1) DESC
+        SELECT (SELECT main.t.id FROM (SELECT 9 AS id) AS t) FROM t
+        WITH c AS MATERIALIZED (SELECT random() AS r, (SELECT count(*) FROM u WHERE k = main.t.id) AS n FROM t) SELECT c.n FROM c JOIN c AS d USING (r)
+        CREATE TRIGGER counts AFTER INSERT ON one BEGIN INSERT INTO log (x) SELECT \"count(*)\" FROM (SELECT count(*) FROM t); END
+        INSERT INTO one VALUES (1)
+        SELECT * FROM log",
+    );
+}
+
+#[test]
+fn a_subquery_beside_a_row_value_keeps_its_affinities_and_collations() {
+    Twins::with(SHOP).same(
+        "SELECT ('a', '2') = (SELECT s, id FROM t WHERE id = 2), (SELECT s, id FROM t WHERE id = 2) = ('a', 2)
+        SELECT ('a', '2') = (SELECT s, id FROM t WHERE 0), (NULL, NULL) IS (SELECT s, id FROM t WHERE 0)
+        SELECT (SELECT id, s FROM t ORDER BY id) = (SELECT s, id FROM t ORDER BY id)
+        SELECT id, (SELECT 'a', n FROM one ORDER BY n) = (s, '2') FROM t
+        SELECT k FROM u WHERE (w, 1) = (SELECT b, 1 FROM t WHERE id < k ORDER BY id DESC)
+        CREATE TRIGGER sweeps AFTER INSERT ON log BEGIN DELETE FROM t WHERE (b, new.x) = (SELECT n, n FROM one ORDER BY n); END
+        INSERT INTO log (x) VALUES ('2')
+        SELECT * FROM t",
+    );
+}
