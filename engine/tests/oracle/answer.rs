@@ -13,6 +13,9 @@ pub enum Answer {
     Failed(String),
 }
 
+/// An answer with the names of its columns.
+pub type Named = (Answer, Vec<String>);
+
 impl Answer {
     pub fn is_ok(&self) -> bool {
         matches!(self, Self::Rows(_))

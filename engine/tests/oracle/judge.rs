@@ -106,6 +106,23 @@ impl Judge {
         }
     }
 
+    /// Asks a variant of a query that both have answered alike, perhaps by chance.
+    pub fn read_variant(&mut self, variant: &Question, query: &Question) -> Verdict {
+        let verdict = self.read(variant);
+        match (&verdict, self.loaded.clone()) {
+            (Verdict::Differs(found), Some(setup))
+                if found.what == OTHER_ROWS && self.has_several_answers(&setup, query) =>
+            {
+                Verdict::Open("the query within hangs on the plan")
+            }
+            _ => verdict,
+        }
+    }
+
+    pub fn sqlite(&self) -> &Sqlite {
+        &self.sqlite
+    }
+
     /// Runs what changes something; the databases are then as after `setup` with it.
     pub fn write(&mut self, question: &Question) -> Verdict {
         let mut loaded = self.loaded.take();
@@ -157,7 +174,7 @@ impl Judge {
             .unwrap_or_default()
             .to_ascii_uppercase();
         match verb.as_str() {
-            "SELE" | "WITH" => self.read(&script.question),
+            "SELE" | "WITH" | "VALU" | "BEGI" => self.read(&script.question),
             _ => {
                 let verdict = self.write(&script.question);
                 self.loaded = None;
@@ -167,11 +184,11 @@ impl Judge {
     }
 
     fn compare(&mut self, question: &Question) -> Verdict {
-        let theirs = self.sqlite.ask(question);
+        let (theirs, right_names) = self.sqlite.ask_named(question);
         if matches!(theirs, Answer::Late) {
             return Verdict::Open("SQLite takes too long");
         }
-        let ours = self.node.ask(question);
+        let (ours, names) = self.node.ask_named(question);
         let differs = |what: &str| {
             Verdict::Differs(Difference {
                 what: what.to_owned(),
@@ -184,14 +201,15 @@ impl Judge {
             (Answer::Rows(mine), Answer::Rows(right)) => {
                 let ordered = is_ordered(&question.sql);
                 match is_same(mine, right, ordered) {
-                    true => Verdict::Equal,
+                    true => compare_names(&question.sql, &names, &right_names),
                     false => differs(OTHER_ROWS),
                 }
             }
             (Answer::Refused(reason), Answer::Rows(_)) => Verdict::Refused(reason),
             (Answer::Failed(error), Answer::Rows(_)) => differs(&class(error)),
             (Answer::Rows(_), Answer::Failed(error))
-                if question.sql.starts_with("UPDATE OR REPLACE ")
+                if question.sql.starts_with("UPDATE")
+                    && words::has_any(&question.sql, &["replace"])
                     && error.starts_with("UNIQUE constraint failed") =>
             {
                 Verdict::Open(FALSE_CONFLICT)
@@ -216,20 +234,31 @@ impl Judge {
         };
         let ordered = is_ordered(&question.sql);
         let same = |change| is_same_as(change, &ours, &theirs, ordered);
-        if question.sql.contains(" IN (") && same(as_number) {
+        if words::has_any(&question.sql, &["in"]) && same(as_number) {
             return Some("SQLite changes the type of a value that IN compares");
         }
         let schema = setup.statements();
         let folds = schema
             .iter()
             .any(|statement| statement.sql.contains(" COLLATE NOCASE"));
-        let picks = |asked: &Question| PICKS.iter().any(|word| asked.sql.contains(word));
+        let picks = |asked: &Question| words::has_any(&asked.sql, &PICKS);
         let picks = setup.after.iter().chain([question]).any(picks);
         (folds && picks && same(in_lower_case)).then_some("one of several spellings that are equal")
     }
 
-    /// True if SQLite itself gives several answers.
+    /// True if our answer is as right as SQLite's.
     fn is_open(&mut self, setup: &Setup, question: &Question) -> bool {
+        let (Answer::Rows(ours), Answer::Rows(right)) =
+            (self.node.ask(question), self.sqlite.ask(question))
+        else {
+            return true;
+        };
+        is_ordered(&question.sql) && differ_in_ties(&ours, &right)
+            || self.has_several_answers(setup, question)
+    }
+
+    /// True if SQLite itself gives several answers.
+    fn has_several_answers(&mut self, setup: &Setup, question: &Question) -> bool {
         let Answer::Rows(right) = self.sqlite.ask(question) else {
             return true;
         };
@@ -237,15 +266,13 @@ impl Judge {
         if ordered && self.has_ties(question, right.first().map_or(0, Vec::len)) {
             return true;
         }
-        if ordered
-            && matches!(self.node.ask(question), Answer::Rows(ours) if differ_in_ties(&ours, &right))
+        // The operators of a compound fix the order of its rows, unless a scan of a table shows through.
+        if !ordered && !words::is_compound(&question.sql) && self.are_some_of_many(question, &right)
         {
             return true;
         }
-        if !ordered && self.are_some_of_many(question, &right) {
-            return true;
-        }
-        if let Some(sql) = words::choices(&question.sql)
+        if !question.is_trial()
+            && let Some(sql) = words::choices(&question.sql)
             && let Answer::Rows(counts) = self.sqlite.ask(&Question::plain(sql))
             && counts.iter().flatten().any(|n| n.as_integer() > Some(1))
         {
@@ -292,13 +319,13 @@ impl Judge {
 
 /// Where one of several equal values is taken.
 const PICKS: [&str; 7] = [
-    "min(",
-    "max(",
-    " GROUP BY ",
-    " DISTINCT ",
-    " UNION ",
-    " EXCEPT ",
-    " INTERSECT ",
+    "min",
+    "max",
+    "group",
+    "distinct",
+    "union",
+    "except",
+    "intersect",
 ];
 
 /// In a table with a foreign key, SQLite 3.51 takes the updated row for a conflict with itself after it has replaced
@@ -311,9 +338,43 @@ pub const NEW_ORPHAN: &str = "SQLite makes an orphan";
 /// The difference that is no error.
 pub const OTHER_ROWS: &str = "other rows";
 
+/// The difference in the names of columns.
+pub const OTHER_NAMES: &str = "other column names";
+
+fn compare_names(sql: &str, ours: &[String], theirs: &[String]) -> Verdict {
+    // SQLite numbers columns of the same name, and at random from the sixth on.
+    let stem = |name: &str| match name.rsplit_once(':') {
+        Some((stem, number)) if number.parse::<u64>().is_ok_and(|it| it > 4) => format!("{stem}:5"),
+        _ => name.to_owned(),
+    };
+    let pairs = ours
+        .iter()
+        .zip(theirs)
+        .map(|(one, other)| (stem(one), stem(other)));
+    let unequal = Vec::from_iter(pairs.filter(|(one, other)| one != other));
+    let is_respelled = |(one, other): &(String, String)| {
+        let is_written =
+            |name: &String| words::has_column(sql, name.split(':').next().unwrap_or_default());
+        one.eq_ignore_ascii_case(other) && (is_written(one) || is_written(other))
+    };
+    match ours.len() == theirs.len() && unequal.iter().all(is_respelled) {
+        true if unequal.is_empty() => Verdict::Equal,
+        true => {
+            Verdict::Open("the letter case of a column without AS that is not written as declared")
+        }
+        false => Verdict::Differs(Difference {
+            what: OTHER_NAMES.to_owned(),
+            ours: format!("{ours:?}"),
+            theirs: format!("{theirs:?}"),
+        }),
+    }
+}
+
 fn is_read(sql: &str) -> bool {
     let verb = sql.get(..4).unwrap_or_default();
-    verb.eq_ignore_ascii_case("sele") || verb.eq_ignore_ascii_case("with")
+    ["sele", "with", "valu", "begi"]
+        .iter()
+        .any(|read| verb.eq_ignore_ascii_case(read))
 }
 
 /// An error without what is particular in it, so that equal causes are counted together.

@@ -2,13 +2,16 @@
 //!
 //! Two nodes that are equal can be equally wrong, and no comparison of copies tells. So a schema, rows
 //! and statements are made up (`generator`), run on Tidegate as its clients run them (`node`) and on C
-//! SQLite (`sqlite`), and compared, values and storage classes (`judge`). After a write all tables are. A
+//! SQLite (`sqlite`), and compared, values, storage classes and column names (`judge`). After a write all tables
+//! are. Queries are also respelled and nested (`variants`). A
 //! difference is made as small as it can be (`shrink`) and printed as a script to paste.
 //!
 //! `TIDEGATE_ORACLE_SECONDS=3600` goes on for an hour with schemas that were never tried;
 //! `TIDEGATE_ORACLE_SEED=17` repeats one; `TIDEGATE_ORACLE_SCRIPT=my.sql` runs a script of one's own on
 //! both and prints their answers. `TIDEGATE_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and
 //! `TIDEGATE_ORACLE_SEEDS` and `TIDEGATE_ORACLE_THREADS` set the number of seeds and of threads.
+//! `TIDEGATE_ORACLE_REFUSALS=1` prints a script for each refusal, to try on an earlier release, and
+//! `TIDEGATE_ORACLE_SHRINK_MS` sets the time for making a script smaller.
 
 mod answer;
 mod functions;
@@ -20,13 +23,14 @@ mod sessions;
 mod shrink;
 mod sqlite;
 mod tally;
+mod variants;
 mod words;
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
-use generator::Case;
+use generator::{Case, Rng};
 use judge::{Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
@@ -38,6 +42,7 @@ const SEEDS: Range<u64> = 56..128;
 const SLOW_SEEDS: Range<u64> = 0..30;
 const FORMS_SEEDS: Range<u64> = 0..12;
 const KINDS_SEEDS: Range<u64> = 0..20;
+const VARIANT_SEEDS: Range<u64> = 0..5;
 /// Longest time to make one script smaller.
 const SHRINK_MAX: Duration = Duration::from_secs(4);
 /// Of all questions the statement gate may refuse this share.
@@ -61,6 +66,11 @@ fn so_is_every_answer_with_the_kinds_of_tables_that_the_engine_lacks() {
 #[test]
 fn so_is_every_answer_to_a_form_that_the_engine_rejects_or_takes_in_another_order() {
     ask(Case::forms, FORMS_SEEDS);
+}
+
+#[test]
+fn so_is_every_answer_in_other_spellings_and_positions() {
+    ask(variants::case, VARIANT_SEEDS);
 }
 
 /// Why the generator gives the SELECTs of such a compound the same affinities.
@@ -151,19 +161,18 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
         note(seed, script, verdict, judge, tally);
         return;
     }
-    for question in case.reads {
-        let verdict = judge.read(&question);
-        let was = matches!(verdict, Verdict::Differs(_));
-        let script = Script {
-            setup: setup.clone(),
-            question,
-        };
-        note(seed, script, verdict, judge, tally);
-        if was && judge.load(&setup).is_err() {
+    let mut rng = case.has_variants.then(|| Rng::new(seed));
+    for query in &case.reads {
+        run_query(seed, &setup, query, rng.as_mut(), judge, tally);
+        // The search for a smaller script leaves other tables behind.
+        if judge.load(&setup).is_err() {
             return;
         }
     }
-    for question in case.writes {
+    for mut question in case.writes {
+        if let Some(rng) = &mut rng {
+            question = variants::of_write(&question, &setup.tables, judge.sqlite(), rng);
+        }
         let verdict = judge.write(&question);
         let differs = matches!(verdict, Verdict::Differs(_));
         let is_done = !matches!(
@@ -180,6 +189,37 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
         }
         setup.after.push(question);
         if !tables_are_equal(seed, &setup, &case.checks, judge, tally) {
+            return;
+        }
+    }
+}
+
+/// Asks a query and, if there are choices for them, its variants up to the first difference.
+fn run_query(
+    seed: u64,
+    setup: &Setup,
+    query: &Question,
+    rng: Option<&mut Rng>,
+    judge: &mut Judge,
+    tally: &mut Tally,
+) {
+    let script = |question| Script {
+        setup: setup.clone(),
+        question,
+    };
+    let verdict = judge.read(query);
+    let variants = match (&verdict, rng) {
+        (Verdict::Equal, Some(rng)) => {
+            variants::of_query(query, &setup.tables, judge.sqlite(), rng)
+        }
+        _ => Vec::new(),
+    };
+    note(seed, script(query.clone()), verdict, judge, tally);
+    for variant in variants {
+        let verdict = judge.read_variant(&variant, query);
+        let differs = matches!(verdict, Verdict::Differs(_));
+        note(seed, script(variant), verdict, judge, tally);
+        if differs {
             return;
         }
     }
@@ -213,7 +253,12 @@ fn note(seed: u64, script: Script, verdict: Verdict, judge: &mut Judge, tally: &
     match verdict {
         Verdict::Equal => tally.equal += 1,
         Verdict::Open(cause) => *tally.open.entry(cause).or_default() += 1,
-        Verdict::Refused(reason) => *tally.refused.entry(reason).or_default() += 1,
+        Verdict::Refused(reason) => {
+            if number("TIDEGATE_ORACLE_REFUSALS").is_some() {
+                println!("-- refused in seed {seed}: {reason}\n{script}");
+            }
+            *tally.refused.entry(reason).or_default() += 1;
+        }
         Verdict::Differs(found) if tally.is_found(&found) => tally.again += 1,
         Verdict::Differs(found) => {
             let mut smallest = found.clone();
@@ -224,7 +269,9 @@ fn note(seed: u64, script: Script, verdict: Verdict, judge: &mut Judge, tally: &
                 }
                 _ => false,
             };
-            let script = shrink::shrink(script, SHRINK_MAX, shows);
+            let time =
+                number("TIDEGATE_ORACLE_SHRINK_MS").map_or(SHRINK_MAX, Duration::from_millis);
+            let script = shrink::shrink(script, time, shows);
             tally.differs(seed, script, smallest);
         }
     }

@@ -7,7 +7,7 @@ use tidegate_engine::store::Synchronous;
 use tidegate_engine::{Engine, Error, Options, Params, Session, Value};
 use tokio::runtime::Runtime;
 
-use crate::answer::Answer;
+use crate::answer::{Answer, Named};
 use crate::script::Question;
 
 /// Longest statement; SQLite gives up much earlier.
@@ -46,14 +46,24 @@ impl Node {
     }
 
     pub fn ask(&mut self, question: &Question) -> Answer {
-        let (sql, values) = question.bound();
-        self.ask_with(&sql, values)
+        self.ask_named(question).0
+    }
+
+    pub fn ask_named(&mut self, question: &Question) -> Named {
+        question.run(|sql, values| self.execute(sql, values))
     }
 
     pub fn ask_with(&mut self, sql: &str, values: Vec<Value>) -> Answer {
+        self.execute(sql, values).0
+    }
+
+    fn execute(&mut self, sql: &str, values: Vec<Value>) -> Named {
         let asked = self.session.execute(sql, Params::positional(values), true);
-        match self.runtime.block_on(asked) {
-            Ok(result) => Answer::Rows(result.rows),
+        let failure = match self.runtime.block_on(asked) {
+            Ok(result) => {
+                let names = result.columns.into_iter().map(|column| column.name);
+                return (Answer::Rows(result.rows), names.collect());
+            }
             Err(Error::Refused { reason, .. }) => Answer::Refused(reason),
             Err(Error::Interrupted) => Answer::Late,
             Err(error) if error.to_string().contains("at its time limit") => Answer::Late,
@@ -62,7 +72,8 @@ impl Node {
                     matches!(error, Error::Panicked(_) | Error::Closed | Error::Fatal(_));
                 Answer::Failed(error.to_string())
             }
-        }
+        };
+        (failure, Vec::new())
     }
 
     pub fn enforce_foreign_keys(&mut self, on: bool) {

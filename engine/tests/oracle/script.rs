@@ -7,6 +7,7 @@ use std::fmt;
 use tidegate_engine::Value;
 use tidegate_engine::names::quote;
 
+use crate::answer::{Answer, Named};
 use crate::words;
 
 /// A table and its rows.
@@ -84,6 +85,39 @@ impl Question {
         }
     }
 
+    /// True for a trial: several statements, of which the first is BEGIN.
+    pub fn is_trial(&self) -> bool {
+        self.sql.starts_with("BEGIN")
+    }
+
+    /// Runs the statement, or those of a trial, which is then rolled back. The first failure or the last statement gives
+    /// the answer.
+    pub fn run(&self, mut ask: impl FnMut(&str, Vec<Value>) -> Named) -> Named {
+        let mut last = (Answer::Failed("no statement".into()), Vec::new());
+        for step in self.steps() {
+            let (sql, values) = step.bound();
+            last = ask(&sql, values);
+            if !last.0.is_ok() {
+                break;
+            }
+        }
+        if self.is_trial() {
+            ask("ROLLBACK", Vec::new());
+        }
+        last
+    }
+
+    fn steps(&self) -> Vec<Self> {
+        if !self.is_trial() {
+            return vec![self.clone()];
+        }
+        let step = |sql: String| Self {
+            is_bound: self.is_bound && !sql.starts_with("CREATE"),
+            sql,
+        };
+        words::statements(&self.sql).into_iter().map(step).collect()
+    }
+
     /// The text to send and its parameters.
     pub fn bound(&self) -> (String, Vec<Value>) {
         match self.is_bound {
@@ -106,7 +140,7 @@ impl Setup {
 /// Ready to be pasted into a shell.
 impl fmt::Display for Script {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for statement in self.setup.statements().iter().chain([&self.question]) {
+        for statement in self.setup.statements().iter().chain(&self.question.steps()) {
             writeln!(f, "{statement}")?;
         }
         Ok(())

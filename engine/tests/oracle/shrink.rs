@@ -18,7 +18,6 @@ pub fn shrink(script: Script, time: Duration, shows: &mut dyn FnMut(&Script) -> 
     };
     loop {
         let before = shrinker.best.clone();
-        shrinker.drop_objects();
         shrinker.question();
         shrinker.drop_objects();
         shrinker.drop_rows();

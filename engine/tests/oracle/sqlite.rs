@@ -17,7 +17,7 @@ use rusqlite::{Connection, InterruptHandle, params_from_iter};
 use tidegate_engine::Value;
 use tidegate_engine::names::quote;
 
-use crate::answer::Answer;
+use crate::answer::{Answer, Named};
 use crate::script::{Question, Setup};
 
 /// Longest statement.
@@ -127,17 +127,30 @@ impl Sqlite {
         let queries = r#"SELECT format('SELECT %Q, "%w" FROM "%w" AS child WHERE "%w" NOT NULL AND NOT EXISTS
             (SELECT 1 FROM "%w" WHERE id = +child."%w")', name, "from", name, "from", "table", "from")
             FROM sqlite_schema, pragma_foreign_key_list(name) WHERE type = 'table'"#;
-        let queries = self.rows(queries, &[]).unwrap_or_default().concat();
-        let orphans = |query: &Value| self.rows(query.as_text()?, &[]).ok();
+        let queries = self
+            .rows(queries, &[], &mut Vec::new())
+            .unwrap_or_default()
+            .concat();
+        let orphans = |query: &Value| self.rows(query.as_text()?, &[], &mut Vec::new()).ok();
         queries.iter().filter_map(orphans).flatten().collect()
     }
 
     pub fn ask(&self, question: &Question) -> Answer {
-        let (sql, values) = question.bound();
+        self.ask_named(question).0
+    }
+
+    pub fn ask_named(&self, question: &Question) -> Named {
+        question.run(|sql, values| {
+            let mut names = Vec::new();
+            (self.execute(sql, &values, &mut names), names)
+        })
+    }
+
+    fn execute(&self, sql: &str, values: &[Value], names: &mut Vec<String>) -> Answer {
         WATCH.call_once(|| drop(std::thread::spawn(watch)));
         let handle = Arc::new(self.0.get_interrupt_handle());
         running(|all| all.push((Instant::now(), handle.clone())));
-        let rows = self.rows(&sql, &values);
+        let rows = self.rows(sql, values, names);
         running(|all| all.retain(|(_, other)| !Arc::ptr_eq(other, &handle)));
         match rows {
             Ok(rows) if rows.len() > ROWS_MAX => Answer::Late,
@@ -149,8 +162,14 @@ impl Sqlite {
         }
     }
 
-    fn rows(&self, sql: &str, values: &[Value]) -> rusqlite::Result<Vec<Vec<Value>>> {
+    fn rows(
+        &self,
+        sql: &str,
+        values: &[Value],
+        names: &mut Vec<String>,
+    ) -> rusqlite::Result<Vec<Vec<Value>>> {
         let mut statement = self.0.prepare(sql)?;
+        names.extend(statement.column_names().into_iter().map(String::from));
         let columns = statement.column_count();
         let mut rows = statement.query(params_from_iter(values.iter().map(parameter)))?;
         let mut found = Vec::new();

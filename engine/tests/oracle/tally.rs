@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::judge::{Difference, OTHER_ROWS};
+use crate::judge::{Difference, OTHER_NAMES, OTHER_ROWS};
 use crate::script::Script;
 
 /// Counts, and the smallest script of each kind of difference.
@@ -29,7 +29,8 @@ impl Tally {
     /// An error that was found before needs no second script.
     pub fn is_found(&self, difference: &Difference) -> bool {
         let same = |found: &&Found| found.difference.what == difference.what;
-        difference.what != OTHER_ROWS && self.found.iter().filter(same).count() > 1
+        ![OTHER_ROWS, OTHER_NAMES].contains(&&*difference.what)
+            && self.found.iter().filter(same).count() > 1
     }
 
     /// Notes a difference under its smallest script.

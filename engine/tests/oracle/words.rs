@@ -6,7 +6,10 @@ use tidegate_engine::Value;
 /// Operators of several characters, the longest first.
 const OPERATORS: [&str; 8] = ["->>", "->", "||", "<>", "<=", ">=", "!=", "=="];
 
-/// Names, literals, operators and brackets.
+/// What can enclose a name.
+pub const QUOTES: [char; 4] = ['"', '`', '[', ']'];
+
+/// Names, literals, operators, brackets and comments.
 pub fn words(sql: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut rest = sql.trim_start();
@@ -29,7 +32,11 @@ fn word_len(text: &str, first: char) -> usize {
         }
         text.len()
     };
+    let through = |end: &str| text.find(end).map_or(text.len(), |at| at + end.len());
     match first {
+        '[' => through("]"),
+        '/' if text.starts_with("/*") => through("*/"),
+        '-' if text.starts_with("--") => through("\n"),
         '\'' | '"' | '`' => quoted(0, first),
         'x' if text[1..].starts_with('\'') => quoted(1, '\''),
         c if c.is_ascii_digit() => {
@@ -62,7 +69,42 @@ pub fn join(words: &[String]) -> String {
 
 /// True if the rows come in an order that the statement itself asks for.
 pub fn is_ordered(sql: &str) -> bool {
-    outer(&words(sql), "order").is_some()
+    let words = words(sql);
+    outer(&words, "order") > outer(&words, ";")
+}
+
+/// Splits a text into statements. The body of a trigger must have only one.
+pub fn statements(sql: &str) -> Vec<String> {
+    let mut statements: Vec<String> = Vec::new();
+    for part in words(sql).split(|word| word == ";") {
+        match statements.last_mut() {
+            Some(trigger) if part == ["END"] => trigger.push_str("; END"),
+            _ => statements.push(join(part)),
+        }
+    }
+    statements
+}
+
+/// True when a text has one of these words, in any spelling.
+pub fn has_any(sql: &str, wanted: &[&str]) -> bool {
+    let plain = |word: &String| word.trim_matches(QUOTES).to_ascii_lowercase();
+    words(sql)
+        .iter()
+        .any(|word| wanted.contains(&&*plain(word)))
+}
+
+/// True when a text has a name in exactly this letter case, other than behind AS.
+pub fn has_column(sql: &str, name: &str) -> bool {
+    let is_it = |pair: &[String]| pair[0] != "AS" && pair[1].trim_matches(QUOTES) == name;
+    words(sql).windows(2).any(is_it)
+}
+
+/// True for a compound SELECT.
+pub fn is_compound(sql: &str) -> bool {
+    let words = words(sql);
+    ["union", "except", "intersect"]
+        .iter()
+        .any(|operator| outer(&words, operator).is_some())
 }
 
 /// The same statement, with rows that are equal in its order sorted by what they show.

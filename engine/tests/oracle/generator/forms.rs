@@ -27,6 +27,7 @@ impl Case {
             reads: (0..READS).map(|_| ask(Generator::read_of_form)).collect(),
             writes: (0..WRITES).map(|_| ask(Generator::write_of_form)).collect(),
             checks: vec![Question::plain("SELECT rowid, * FROM seen")],
+            has_variants: false,
         }
     }
 }
@@ -118,7 +119,7 @@ impl Generator {
         let with = format!("WITH c AS (SELECT {x} AS v FROM {name} WHERE {filter})");
         match self.rng.below(9) {
             0 => format!(
-                "SELECT (SELECT {id} {operator} SELECT n FROM list ORDER BY 1 DESC) FROM {name}"
+                "SELECT +(SELECT {id} {operator} SELECT n FROM list ORDER BY 1 DESC) FROM {name}"
             ),
             1 => format!(
                 "SELECT {id} FROM {name} WHERE EXISTS (SELECT {x} WHERE {filter} {operator} SELECT {value})"

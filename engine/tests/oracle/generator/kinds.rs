@@ -52,6 +52,7 @@ impl Case {
             reads: Vec::new(),
             writes: Vec::new(),
             checks: vec![Question::plain("SELECT * FROM pragma_integrity_check")],
+            has_variants: false,
         };
         let tables_at = tables.iter_mut().enumerate();
         let add = |(at, table)| generator.add_kinds(at, table, &mut case);

@@ -13,6 +13,7 @@ mod conditions;
 mod expressions;
 mod forms;
 mod kinds;
+mod limits;
 mod mappers;
 mod queries;
 mod reports;
@@ -90,6 +91,7 @@ struct Style {
 }
 
 /// One schema, its rows, and what is asked.
+#[derive(Default)]
 pub struct Case {
     pub tables: Vec<Table>,
     /// Indexes, views and triggers.
@@ -98,6 +100,8 @@ pub struct Case {
     pub writes: Vec<Question>,
     /// Asked after each write, besides the rows of all tables.
     pub checks: Vec<Question>,
+    /// The statements are also respelled and nested.
+    pub has_variants: bool,
 }
 
 pub struct Generator {
@@ -124,8 +128,7 @@ impl Case {
             tables,
             objects,
             reads: (0..SLOW_READS).map(read).collect(),
-            writes: Vec::new(),
-            checks: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -139,7 +142,7 @@ impl Case {
             objects,
             reads,
             writes,
-            checks: Vec::new(),
+            ..Self::default()
         }
     }
 }

@@ -151,7 +151,7 @@ impl Generator {
         select
     }
 
-    fn compound(&mut self, depth: usize, adjust: fn(&mut [Arm])) -> Select {
+    pub(super) fn compound(&mut self, depth: usize, adjust: fn(&mut [Arm])) -> Select {
         let width = 1 + self.rng.below(3);
         let (mut arms, mut operators) = (vec![self.arm(width, depth)], Vec::new());
         for _ in 0..1 + self.rng.below(2) {
