@@ -38,7 +38,8 @@ The first three lists are grouped by reason. The sections after them describe si
   in JSON has the nearest 15 digits, where SQLite can be off in the last one.
 - The name of a result column without AS is SQLite's but in rare cases: a string in double quotes, TRUE in a subquery, a
   comment at the end of RETURNING, and `rowid` beside a window function. If a query writes a column in another letter case
-  than its table does, the result can have either spelling.
+  than its table does, the result can have either spelling. A compound with a subquery in its LIMIT numbers columns of
+  the same name.
 - A sum that has a real is an approximation. It can differ after the 15th digit of its largest term, which shows if large terms cancel.
 - An array index beyond 32 bits finds nothing in JSON. SQLite 3.51 takes its low bits.
 - A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.

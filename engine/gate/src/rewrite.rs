@@ -73,6 +73,11 @@ pub(super) fn name_columns_of(select: &mut Select) -> Result<()> {
     walk::select(select, &mut Namer)
 }
 
+/// The same for a statement.
+pub(super) fn name_columns_in(statement: &mut Stmt) -> Result<()> {
+    walk::statement(statement, &mut Namer)
+}
+
 /// Puts a listing in the place of each table of the catalogue. Says whether there was one.
 pub(super) fn list_catalogue(clause: &mut FromClause, facts: &SchemaFacts) -> bool {
     let mut changed = false;
@@ -183,7 +188,7 @@ fn printed(command: &Cmd) -> String {
 }
 
 fn name_columns(command: &mut Cmd) -> Result<()> {
-    walk::statement(statement_of(command), &mut Namer)
+    name_columns_in(statement_of(command))
 }
 
 struct Namer;

@@ -11,6 +11,7 @@ use super::forms::{bare, is_column};
 use super::read_twice::Reader;
 use crate::error::Result;
 use crate::names;
+use crate::rewrite;
 use crate::schema_facts::key;
 use crate::walk::{self, Node, Reach, Visitor};
 
@@ -110,11 +111,11 @@ pub(super) fn fix(select: &mut Select) -> bool {
 
 /// True for a view that must be stored with aliases, which the gate's print of it has.
 pub(super) fn are_respelled(view: &Select) -> bool {
-    let has_one = |select: &Select| {
-        results(select)
-            .iter()
-            .any(|it| respelled_name(it).is_some())
+    let is_respelled = |column: &ResultColumn| {
+        matches!(column, ResultColumn::Expr(value, Some(As::ImplicitColumnName(text)))
+            if !is_column(bare(value)) && text.as_str() != value.to_string())
     };
+    let has_one = |select: &Select| results(select).iter().any(is_respelled);
     has_one(view)
         || walk::any_node(view, Reach::Subqueries, |node| match node {
             Node::Source(SelectTable::Select { select, .. }) => has_one(select),
@@ -123,27 +124,28 @@ pub(super) fn are_respelled(view: &Select) -> bool {
         })
 }
 
-/// True for a trigger that must be stored with aliases, because it names a column such as `"count(*)"`.
-pub(super) fn are_named_by_text(trigger: &Stmt) -> bool {
+/// Gives aliases to the columns of a statement that names one by its text, such as `"count(*)"`. That text changes when a
+/// rewrite prints the subquery, or when the engine stores a trigger.
+pub(super) fn fix_named_by_text(statement: &mut Stmt) -> Result<bool> {
     let mut texts = BTreeSet::new();
-    walk::each_node(trigger, Reach::Subqueries, |node| {
+    walk::each_node(statement, Reach::Subqueries, |node| {
         if let Node::Select(select) = node {
-            texts.extend(results(select).iter().filter_map(respelled_name).map(key));
+            texts.extend(results(select).iter().filter_map(text_name).map(key));
         }
     });
-    walk::any(
-        trigger,
-        Reach::Subqueries,
-        |expr| matches!(expr, Expr::Id(name) | Expr::Qualified(_, name) if texts.contains(&key(name.as_str()))),
-    )
+    let is_text = |expr: &Expr| matches!(expr, Expr::Id(name) | Expr::Qualified(_, name) if texts.contains(&key(name.as_str())));
+    let is_named = !texts.is_empty() && walk::any(statement, Reach::Subqueries, is_text);
+    if is_named {
+        rewrite::name_columns_in(statement)?;
+    }
+    Ok(is_named)
 }
 
-/// The name of a column without an alias, if the engine's print would change it.
-fn respelled_name(column: &ResultColumn) -> Option<&str> {
+fn text_name(column: &ResultColumn) -> Option<&str> {
     let ResultColumn::Expr(value, Some(As::ImplicitColumnName(text))) = column else {
         return None;
     };
-    (!is_column(bare(value)) && text.as_str() != value.to_string()).then(|| text.as_str())
+    (!is_column(bare(value))).then(|| text.as_str())
 }
 
 fn results(select: &Select) -> &[ResultColumn] {

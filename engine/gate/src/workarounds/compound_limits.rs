@@ -5,9 +5,11 @@ use turso_parser::ast::*;
 
 use super::compound_values::put_in_from;
 use super::scope::Scope;
+use super::select_of;
 use crate::error::Result;
 use crate::syntax::sql_error;
 use crate::walk::{self, Node, Reach};
+use crate::weights::count_copy;
 
 pub(super) fn is_suspect(select: &Select) -> bool {
     !select.body.compounds.is_empty() && walk::has_select(&select.limit)
@@ -17,6 +19,24 @@ pub(super) fn is_suspect(select: &Select) -> bool {
 pub(super) fn is_recursive(select: &Select, scope: &mut Scope<'_>) -> bool {
     let is_itself = |node: Node<'_>| matches!(node, Node::Source(SelectTable::Table(name, ..)) if scope.target(&name.name, None).is_recursive);
     walk::any_node(select, Reach::Own, is_itself)
+}
+
+/// Rewrites such a compound behind IN, which takes its types from the last SELECT. A copy of that one gives no rows.
+pub(super) fn fix_in(expr: &mut Expr, copied: &mut usize) -> Result<bool> {
+    let Expr::InSelect { rhs, .. } = expr else {
+        return Ok(false);
+    };
+    let Some(last) = rhs.body.compounds.last().filter(|_| is_suspect(rhs)) else {
+        return Ok(false);
+    };
+    let last = last.select.to_string();
+    count_copy(copied, last.len())?;
+    let with = rhs.with.take();
+    **rhs = select_of(&format!(
+        "SELECT * FROM ({rhs}) UNION ALL SELECT * FROM ({last}) WHERE 0"
+    ))?;
+    rhs.with = with;
+    Ok(true)
 }
 
 /// Rewrites a SELECT, before its parts.

@@ -145,6 +145,7 @@ pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Re
     walk::statement(statement, &mut weigher)?;
     let mut pass = Pass::new(facts, place);
     pass.has_many_aggregates = many_aggregates::are_too_many(weigher.weight(), facts);
+    pass.changed = ColumnNames.apply(|| column_names::fix_named_by_text(statement))?;
     pass.statement(statement)?;
     Ok(pass.changed)
 }
@@ -179,8 +180,7 @@ pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bo
             changed |= fix_always(statement, facts)?;
             changed |= fix(statement, facts, Place::Schema)?;
             // The subqueries that were made need names too, or the trigger would count as outdated.
-            changed |= fix_inner_names(statement)?;
-            Ok(changed || column_names::are_named_by_text(statement))
+            Ok(changed | fix_inner_names(statement)?)
         }
         _ => in_tables::check_definition(statement).map(|()| false),
     }
@@ -361,6 +361,7 @@ impl Visitor for Pass<'_> {
             RowValues.apply(|| row_values::fix(expr, &mut self.scope, &mut self.copied))?;
         self.changed |= RowSubqueries.apply(|| row_subqueries::fix(expr, &mut self.scope))?;
         self.changed |= CompoundValues.apply(|| compound_values::fix(expr, &mut self.scope))?;
+        self.changed |= CompoundLimits.apply(|| compound_limits::fix_in(expr, &mut self.copied))?;
         self.changed |= LimitsBehindIn.apply(|| ignored_limits::fix_in(expr))?;
         self.changed |= RepeatedAggregates.apply(|| repeated_aggregates::fix(expr))?;
         if self.place == Place::Statement && self.mends_values {

@@ -20,12 +20,16 @@ pub(super) fn is_suspect(expr: &Expr) -> bool {
         return false;
     };
     let mut seen = HashMap::new();
-    walk::any(columns, Reach::Own, |call| calls_aggregate(call) && *seen.entry(words_of(call)).or_insert(call) != call)
+    walk::any(columns, Reach::Own, |call| {
+        calls_aggregate(call) && *seen.entry(words_of(call)).or_insert(call) != call
+    })
 }
 
 /// Rewrites an expression, before its parts.
 pub(super) fn fix(expr: &mut Expr) -> Result<bool> {
-    let (true, Expr::Subquery(query) | Expr::Exists(query) | Expr::InSelect { rhs: query, .. }) = (is_suspect(expr), expr) else {
+    let (true, Expr::Subquery(query) | Expr::Exists(query) | Expr::InSelect { rhs: query, .. }) =
+        (is_suspect(expr), expr)
+    else {
         return Ok(false);
     };
     put_in_from(query, "*")?;
@@ -36,7 +40,10 @@ pub(super) fn fix(expr: &mut Expr) -> Result<bool> {
 fn words_of(call: &Expr) -> Vec<String> {
     let mut words = Vec::new();
     walk::each(call, Reach::Own, |part| match part {
-        Expr::FunctionCall { name, .. } | Expr::Id(name) | Expr::Qualified(_, name) | Expr::DoublyQualified(_, _, name) => words.push(key(name.as_str())),
+        Expr::FunctionCall { name, .. }
+        | Expr::Id(name)
+        | Expr::Qualified(_, name)
+        | Expr::DoublyQualified(_, _, name) => words.push(key(name.as_str())),
         Expr::Literal(Literal::String(text)) => words.push(text.clone()),
         _ => {}
     });

@@ -28,7 +28,8 @@ impl Case {
 
 impl Generator {
     fn limited_compound(&mut self) -> String {
-        let compound = match self.rng.chance(35) {
+        let is_wide = self.rng.chance(35);
+        let compound = match is_wide {
             true => self
                 .compound(1, super::affinity::unify)
                 .text
@@ -36,9 +37,11 @@ impl Generator {
             false => self.compound_of_keys(),
         };
         let order = self.rng.pick(&["", "", "", "", "", " ORDER BY 1 DESC"]);
+        // With a subquery in its LIMIT, a compound numbers columns of the same name, as the manual says.
+        let computed = if is_wide { "1 + 1" } else { "(SELECT 2)" };
         let limit = self
             .rng
-            .pick(&["0", "1", "1", "2", "3", "5", "-1", "(SELECT 2)"]);
+            .pick(&["0", "1", "1", "2", "3", "5", "-1", computed]);
         let offset = self.rng.pick(&["", "", " OFFSET 1", " OFFSET 3"]);
         format!("{compound}{order} LIMIT {limit}{offset}")
     }

@@ -158,11 +158,11 @@ impl<'q> Positions<'q> {
             0 => format!("NOT {}", self.existence()),
             1 | 2 => self.membership(row, "NOT IN"),
             // A column that lost its name in the subquery could mean one of the written table.
-            3 | 4 if !words::is_compound(query) => {
+            3 | 4 if self.names.len() < 4 && !words::is_compound(query) => {
                 let names = list(self.names.iter().map(|name| quote(name)));
                 format!("({row}) IN (SELECT {names} FROM ({query}) AS nested)")
             }
-            _ => format!("({row}) IN ({query})"),
+            _ => self.membership(row, "IN"),
         }
     }
 
@@ -175,7 +175,7 @@ impl<'q> Positions<'q> {
         }
     }
 
-    /// Where NULL differs from false, the gate takes at most three columns before IN.
+    /// In triggers, and where NULL differs from false, the gate takes at most three columns before IN.
     fn membership(&self, row: &str, operator: &str) -> String {
         let Self { query, columns, .. } = self;
         match Vec::from_iter(row.split(", "))[..] {

@@ -43,6 +43,7 @@ fn a_limited_compound_keeps_its_names_types_and_outer_columns() {
         "SELECT 0, 0, count(*) FROM t UNION ALL SELECT 1, 2, 3 LIMIT 1
         SELECT (a), t.s, max(id), a COLLATE NOCASE FROM t UNION ALL SELECT 1, 2, 3, 4 LIMIT 1
         SELECT '2' IN (SELECT 'x' UNION SELECT n FROM one LIMIT 1), 'a' IN (SELECT 'z' UNION SELECT s FROM t LIMIT 2)
+        SELECT '2' IN (SELECT 'x' UNION SELECT id FROM t LIMIT (SELECT 3))
         SELECT (1, 1) IN (SELECT 1, 2 UNION SELECT 1, 1 LIMIT 1), (1, 2) IN (SELECT 1, 2 UNION SELECT 1, 1 LIMIT 1)
         SELECT id FROM t WHERE 2 IN (SELECT t.id UNION SELECT 2 LIMIT 1)
         SELECT id FROM t WHERE 2 IN (SELECT t.id UNION SELECT 3 UNION ALL SELECT 2 LIMIT 2)
