@@ -109,6 +109,14 @@ impl Judge {
     /// Asks a variant of a query that both have answered alike, perhaps by chance.
     pub fn read_variant(&mut self, variant: &Question, query: &Question) -> Verdict {
         let verdict = self.read(variant);
+        if matches!(&verdict, Verdict::Differs(found) if found.what == OTHER_ROWS)
+            && words::is_compound(&query.sql)
+            && let (Answer::Rows(ours), Answer::Rows(theirs)) =
+                (self.node.ask(variant), self.sqlite.ask(variant))
+            && is_same_as(as_number, &ours, &theirs, is_ordered(&variant.sql))
+        {
+            return Verdict::Open("SQLite leaves the affinity of a nested compound open");
+        }
         match (&verdict, self.loaded.clone()) {
             (Verdict::Differs(found), Some(setup))
                 if found.what == OTHER_ROWS && self.has_several_answers(&setup, query) =>

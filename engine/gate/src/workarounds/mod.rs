@@ -114,7 +114,8 @@ pub(super) fn fix_spellings(statement: &mut Stmt) -> Result<bool> {
 
 /// Names the columns of subqueries and WITH tables. Says whether it changed anything.
 pub(super) fn fix_inner_names(statement: &mut Stmt) -> Result<bool> {
-    ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))
+    let changed = ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))?;
+    Ok(changed | ColumnNames.apply(|| column_names::fix_named_by_text(statement))?)
 }
 
 /// Comes before the rewrites that keep the names that they find. Says whether it changed anything.
@@ -145,7 +146,6 @@ pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Re
     walk::statement(statement, &mut weigher)?;
     let mut pass = Pass::new(facts, place);
     pass.has_many_aggregates = many_aggregates::are_too_many(weigher.weight(), facts);
-    pass.changed = ColumnNames.apply(|| column_names::fix_named_by_text(statement))?;
     pass.statement(statement)?;
     Ok(pass.changed)
 }

@@ -1,12 +1,13 @@
 //! Rare spellings, which the engine or the other rewrites would not recognize, become the usual ones.
 //!
-//! `FROM (t)` becomes `FROM t`, `main.t.a` becomes `t.a`, and `((a, b))` becomes `(a, b)`.
+//! `FROM (t)` becomes `FROM t`, `main.t.a` becomes `t.a`, `((a, b))` becomes `(a, b)`, and `(a) MATCH` becomes `a MATCH`.
 
 use std::collections::BTreeSet;
 
 use turso_parser::ast::*;
 
-use super::forms::pair;
+use super::forms::{bare, pair};
+use super::window_names::is_enclosed_column;
 use crate::error::Result;
 use crate::names;
 use crate::schema_facts::key;
@@ -48,6 +49,11 @@ pub(super) fn fix_row(expr: &mut Expr) -> bool {
 
 fn is_suspect(node: Node<'_>) -> bool {
     match node {
+        Node::Expr(Expr::Like {
+            lhs,
+            op: LikeOperator::Match,
+            ..
+        }) => is_enclosed_column(lhs),
         Node::Expr(expr) => matches!(expr, Expr::DoublyQualified(..)) || is_enclosed_row(expr),
         Node::Source(source) => matches!(source, SelectTable::Sub(..)),
         _ => false,
@@ -64,6 +70,16 @@ struct Usual {
 impl Visitor for Usual {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.changed |= fix_row(expr);
+        if let Expr::Like {
+            lhs,
+            op: LikeOperator::Match,
+            ..
+        } = expr
+            && is_enclosed_column(lhs)
+        {
+            **lhs = bare(lhs).clone();
+            self.changed = true;
+        }
         if let Expr::DoublyQualified(schema, table, column) = expr
             && names::same(schema.as_str(), "main")
             && !self.local.contains(&key(table.as_str()))
