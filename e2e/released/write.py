@@ -60,12 +60,24 @@ def keep(folder: str, nodes: Iterable[Node]) -> None:
         shutil.copytree(node.data, Path(folder, node.name), ignore=shutil.ignore_patterns("*.sock", "LOCK"))
 
 
-def is_archived(value: bytes, *source: str) -> bool:
-    """Tells whether a proven restore holds the value."""
-    with tempfile.TemporaryDirectory() as folder:
-        file = Path(folder, "restored.db")
-        words = [os.environ["TIDEGATE_BIN"], "restore", *source, f"--file={file}"]
-        return subprocess.run(words, capture_output=True, check=False).returncode == 0 and value in file.read_bytes()
+def restore_when_archived(value: str, *source: str) -> int:
+    """Waits until a restored file holds the value, and returns the exit code of that restore."""
+
+    def restore() -> subprocess.CompletedProcess[bytes] | None:
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "restored.db")
+            words = [os.environ["TIDEGATE_BIN"], "restore", *source, f"--file={file}"]
+            ran = subprocess.run(words, capture_output=True, check=False)
+            return ran if file.exists() and value.encode() in file.read_bytes() else None
+
+    return wait_for("the archive", restore, pause=1).returncode
+
+
+def write_proven_row(primary: Node) -> bool:
+    """The uploader computes digests for only some states. Tells whether the state with a new row has them."""
+    value = secrets.token_hex(8)
+    answer(primary, "hrana", f"INSERT INTO note (body) VALUES ('{value}')")
+    return restore_when_archived(value, "archive", "--backup-key-file=backup.key") == 0
 
 
 def write_pairs(stack: ExitStack, release: int) -> None:
@@ -79,14 +91,14 @@ def write_pairs(stack: ExitStack, release: int) -> None:
             if since <= release:
                 # Only the second release takes both spellings of the name in one unique key.
                 answer(primary, protocol, sql if release == 2 else sql.replace("МОСКВА", "Тверь"))
-    answer(primary, "hrana", "INSERT INTO note (body) VALUES ('the last')")
+    if release >= 2:
+        wait_for("a proven archive", lambda: write_proven_row(primary), pause=3)
     primary.converge()
     Path("expected.sql").write_text(tidegate("sql", primary.url, "-c", ".dump"))
     if release >= 2:
         items = answer(primary, "mysql", "SELECT * FROM item ORDER BY id")
         Path("expected-mysql.txt").write_text("".join(f"{row!r}\n" for row in items))
         tidegate("backup", primary.url, "--to", "copy")
-        wait_for("the archive", lambda: is_archived(b"the last", "archive", "--backup-key-file=backup.key"), pause=3)
     if release >= 3:
         answers = [(*query, repr(answer(primary, *query))) for query in QUERIES]
         Path("expected-queries.json").write_text(json.dumps(answers))
@@ -146,7 +158,7 @@ def write_shards(stack: ExitStack, _release: int) -> None:
     cluster.order("databases/drop", name="dropped")
     cluster.move("moved", "s2")
     run("moved", "INSERT INTO t (v) VALUES ('after')")
-    wait_for("the archive", lambda: is_archived(b"after", "shards-archive", "--database=moved"), pause=1)
+    restore_when_archived("after", "shards-archive", "--database=moved")
     nodes = [node for members in cluster.nodes.values() for node in members]
     for node in nodes:
         node.kill()
