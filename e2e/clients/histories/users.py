@@ -189,7 +189,8 @@ class OfflineUser(User):
 
     def pull_under_migration(self) -> None:
         """The client may fail to repeat its migration. Whatever it pushes afterwards must be right or refused."""
-        if not self.attempt("pull"):
+        may_abort = has_edit(self.version - 1, self.version, "drop")
+        if not may_abort and not self.attempt("pull"):
             schema, found = VERSIONS[max(self.version, self.control.version)], {}
             with suppress(ClientError):
                 found = state_of(self.device, schema)
