@@ -139,8 +139,13 @@ fn test(members: &[String], chosen: &[usize], not: bool, query: &str) -> String 
     } else {
         let all: Vec<String> = (0..members.len()).map(column).collect();
         let (all, columns) = (all.join(", "), list(&column));
+        // The engine takes an inner table of the same name for a circular reference.
+        let table = match query.matches("\"~in").count() {
+            0 => "\"~in\"".to_owned(),
+            inner => format!("\"~in{inner}\""),
+        };
         format!(
-            "({row}) {operator} (WITH \"~in\"({all}) AS ({query}) SELECT {columns} FROM \"~in\")"
+            "({row}) {operator} (WITH {table}({all}) AS ({query}) SELECT {columns} FROM {table})"
         )
     };
     let [before @ .., _] = chosen else {

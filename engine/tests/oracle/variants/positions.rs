@@ -183,6 +183,11 @@ impl<'q> Positions<'q> {
             [first, _, _, _, ..] => format!(
                 "{first} {operator} (WITH wide ({columns}) AS ({query}) SELECT p1 FROM wide)"
             ),
+            // Beside NULL, the gate reads the compound as a table, whose affinities SQLite leaves open.
+            _ if words::is_compound(query) => format!(
+                "({row}) {operator} ({query}) AND {} NOTNULL",
+                row.replace(',', " ||")
+            ),
             _ => format!("({row}) {operator} ({query})"),
         }
     }
