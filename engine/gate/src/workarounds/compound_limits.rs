@@ -1,5 +1,6 @@
-//! A subquery in the LIMIT of a compound, which the engine takes for a datatype mismatch. The compound moves into a
-//! FROM clause, and leaves its LIMIT outside.
+//! A LIMIT or OFFSET of a compound that is not a number. The engine takes a subquery there for a datatype mismatch. It
+//! computes any other expression only once, so a correlated subquery goes on counting where its last run has stopped.
+//! The compound moves into a FROM clause, and leaves its LIMIT outside.
 
 use turso_parser::ast::*;
 
@@ -12,7 +13,19 @@ use crate::walk::{self, Node, Reach};
 use crate::weights::count_copy;
 
 pub(super) fn is_suspect(select: &Select) -> bool {
-    !select.body.compounds.is_empty() && walk::has_select(&select.limit)
+    let is_computed =
+        |limit: &Limit| !is_number(&limit.expr) || !limit.offset.as_deref().is_none_or(is_number);
+    !select.body.compounds.is_empty() && select.limit.as_ref().is_some_and(is_computed)
+}
+
+/// A negative number is computed too, but it means the same in every run.
+fn is_number(expr: &Expr) -> bool {
+    match expr {
+        Expr::Unary(UnaryOperator::Negative, inner) => {
+            matches!(**inner, Expr::Literal(Literal::Numeric(_)))
+        }
+        _ => matches!(expr, Expr::Literal(Literal::Numeric(_))),
+    }
 }
 
 /// True for the compound that defines a recursive WITH table.
@@ -44,7 +57,11 @@ pub(super) fn fix(select: &mut Select, scope: &mut Scope<'_>) -> Result<bool> {
     if !is_suspect(select) {
         return Ok(false);
     }
-    if is_recursive(select, scope) {
+    let is_recursive = is_recursive(select, scope);
+    if !walk::has_select(&select.limit) && (is_recursive || scope.depth() == 0) {
+        return Ok(false);
+    }
+    if is_recursive {
         let message = "the LIMIT of a recursive WITH table cannot have a subquery; put it on the SELECT that reads the table";
         return Err(sql_error(message.into()));
     }

@@ -50,7 +50,7 @@ workarounds! {
     LentTables,
     /// A term in parentheses in the ORDER BY of a compound is rejected. It loses them.
     CompoundOrder,
-    /// A subquery in the LIMIT of a compound is rejected. The compound moves into a FROM clause.
+    /// A computed LIMIT of a compound is rejected, or holds for one run only. The compound moves into a FROM clause.
     CompoundLimits,
     /// The LIMIT of a UNION ALL does not count VALUES or an aggregate without GROUP BY. They become subqueries.
     UncountedArms,

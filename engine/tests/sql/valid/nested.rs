@@ -107,3 +107,17 @@ fn a_subquery_beside_a_row_value_keeps_its_affinities_and_collations() {
         SELECT * FROM t",
     );
 }
+
+#[test]
+fn a_computed_limit_of_a_compound_holds_in_each_run_of_a_subquery() {
+    Twins::with(SHOP).same(
+        "SELECT id FROM t WHERE id IN (SELECT t.id UNION ALL SELECT 9 LIMIT 1 + 1)
+        SELECT id FROM t WHERE id IN (SELECT t.id UNION SELECT 9 ORDER BY 1 LIMIT 1 + 0)
+        SELECT id, (SELECT t.id UNION ALL SELECT 9 LIMIT 1 OFFSET 0 + 1) FROM t
+        SELECT id FROM t WHERE EXISTS (SELECT 1 FROM (SELECT t.id AS c UNION ALL SELECT 9 LIMIT 3 OFFSET 0 + 1) WHERE c < 9)
+        SELECT (WITH RECURSIVE c(n) AS (SELECT t.id UNION ALL SELECT n + 1 FROM c WHERE n < 9 LIMIT 1 + 1) SELECT sum(n) FROM c) FROM t
+        DELETE FROM t WHERE id NOT IN (SELECT t.id UNION ALL SELECT 9 LIMIT 1 + 1)
+        DELETE FROM t WHERE NOT EXISTS (SELECT 1 FROM (SELECT t.id AS c UNION ALL SELECT 9 LIMIT 1 + 1) WHERE c = 9)
+        SELECT id FROM t",
+    );
+}
