@@ -194,7 +194,7 @@ impl Worker {
         let mut rng = Rng::new(seed);
         let own = rng
             .next_u64()
-            .wrapping_add(id as u64 * 0x5851_f42d_4c95_7f2d);
+            .wrapping_add((id as u64).wrapping_mul(0x5851_f42d_4c95_7f2d));
         Self {
             id,
             rng: Rng::new(own),
