@@ -62,7 +62,7 @@ CREATE TABLE t (k INT PRIMARY KEY, v);
 INSERT INTO t VALUES (1, 1), (2, 2);
 WITH r AS (SELECT 1 AS a) SELECT t.k FROM t JOIN t u ON (SELECT * FROM r);
 
--- ## CompoundOrder
+-- ## EnclosedTerms
 SELECT 1 AS a UNION SELECT 2 ORDER BY (a) DESC LIMIT 1;
 
 -- ## CompoundLimits

@@ -49,7 +49,7 @@ workarounds! {
     /// A WITH table is not found in a subquery of ON. The subquery gets the WITH clause.
     LentTables,
     /// A term in parentheses in the ORDER BY of a compound is rejected. It loses them.
-    CompoundOrder,
+    EnclosedTerms,
     /// A computed LIMIT of a compound is rejected, or holds for one run only. The compound moves into a FROM clause.
     CompoundLimits,
     /// The LIMIT of a UNION ALL does not count VALUES or an aggregate without GROUP BY. They become subqueries.

@@ -27,8 +27,8 @@ mod columns;
 mod comparisons;
 mod compound_collations;
 mod compound_limits;
-mod compound_order;
 mod compound_values;
+mod enclosed_terms;
 pub(super) mod exact_indexes;
 pub(super) mod exact_like;
 mod except_beside_in;
@@ -437,7 +437,7 @@ impl Visitor for Pass<'_> {
         self.changed |= LentTables.apply(|| lent_tables::fix(select, &mut self.copied))?;
         self.changed |= VolatileTables
             .apply(|| volatile_tables::fix(Reader::Select(select), &mut self.scope))?;
-        self.changed |= CompoundOrder.apply(|| Ok(compound_order::fix(select)))?;
+        self.changed |= EnclosedTerms.apply(|| Ok(enclosed_terms::fix(select)))?;
         self.changed |= CompoundLimits.apply(|| compound_limits::fix(select, &mut self.scope))?;
         self.changed |=
             UncountedArms.apply(|| ignored_limits::fix_arms(select, &mut self.scope))?;

@@ -9,7 +9,7 @@ use turso_parser::ast::*;
 use super::forms::{bare, converts_base, has_type, is_extreme, is_numeric_cast, keeps_right, pair};
 use super::latest::is_window;
 use super::{
-    compound_collations, compound_limits, compound_order, compound_values, except_beside_in,
+    compound_collations, compound_limits, compound_values, enclosed_terms, except_beside_in,
     grouped_order, grouped_subqueries, hidden_aliases, ignored_limits, left_joins, no_hash_join,
     row_values, subqueries_beside_in, table_functions,
 };
@@ -97,7 +97,7 @@ impl Suspects {
         let ordered = select.order_by.iter().any(|term| !is_plain(&term.expr));
         self.seen |= ordered || has_having(&select.body) || compound_limits::is_suspect(select);
         self.seen = self.seen || compound_collations::is_suspect(select);
-        self.seen |= ignored_limits::is_suspect(select) || compound_order::is_suspect(select);
+        self.seen |= ignored_limits::is_suspect(select) || enclosed_terms::is_suspect(select);
         let first = &select.body.select;
         self.seen = self.seen || grouped_order::is_suspect(first, &select.order_by);
         let is_inner = std::mem::replace(&mut self.has_select, true);

@@ -113,7 +113,7 @@ impl<'q> Positions<'q> {
             match (self.has_first_row, self.names.len()) {
                 (true, 1) => format!("SELECT ({query}) AS first"),
                 // SQLite leaves the affinity of a compound's columns open.
-                (true, _) if !words::is_compound(query) => {
+                (true, _) if !words::is_compound(query) && !skips_distinct_rows(query) => {
                     test(&format!("({columns}) IS ({query})"))
                 }
                 _ => format!("SELECT (SELECT count(*) FROM ({query})) AS counted"),
@@ -191,6 +191,11 @@ impl<'q> Positions<'q> {
             _ => format!("({row}) {operator} ({query})"),
         }
     }
+}
+
+/// If the OFFSET of such a query skips every row, SQLite may still not compare a row value with NULLs.
+fn skips_distinct_rows(query: &str) -> bool {
+    words::has_any(query, &["distinct"]) && words::has_any(query, &["offset"])
 }
 
 fn list(items: impl Iterator<Item = String>) -> String {

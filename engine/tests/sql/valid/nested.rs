@@ -86,6 +86,9 @@ fn parentheses_and_the_name_of_the_schema_change_no_answer() {
         SELECT *, main.ranked.n FROM ranked
         SELECT id, ((a, id)) NOT IN (SELECT 1, 2) FROM t
         SELECT id FROM t UNION SELECT 0 ORDER BY (1) DESC
+        CREATE VIEW joined AS SELECT x.n FROM one LEFT JOIN one AS x ON x.n = one.n
+        SELECT * FROM (SELECT n, max(v) FROM joined JOIN u GROUP BY (1))
+        SELECT * FROM (SELECT k AS own, max(v), w FROM u GROUP BY (own) ORDER BY (2) DESC, (1) LIMIT 1)
         SELECT (SELECT main.t.id FROM (SELECT 9 AS id) AS t) FROM t
         WITH c AS MATERIALIZED (SELECT random() AS r, (SELECT count(*) FROM u WHERE k = main.t.id) AS n FROM t) SELECT c.n FROM c JOIN c AS d USING (r)
         CREATE TRIGGER counts AFTER INSERT ON one BEGIN INSERT INTO log (x) SELECT \"count(*)\" FROM (SELECT count(*) FROM t); END
