@@ -359,7 +359,8 @@ impl Visitor for Pass<'_> {
         }
         self.changed |=
             RowValues.apply(|| row_values::fix(expr, &mut self.scope, &mut self.copied))?;
-        self.changed |= RowSubqueries.apply(|| row_subqueries::fix(expr, &mut self.scope))?;
+        self.changed |=
+            RowSubqueries.apply(|| row_subqueries::fix(expr, &mut self.scope, &mut self.copied))?;
         self.changed |= CompoundValues.apply(|| compound_values::fix(expr, &mut self.scope))?;
         self.changed |= CompoundLimits.apply(|| compound_limits::fix_in(expr, &mut self.copied))?;
         self.changed |= LimitsBehindIn.apply(|| ignored_limits::fix_in(expr))?;
@@ -378,7 +379,7 @@ impl Visitor for Pass<'_> {
         self.changed |=
             SubqueriesBesideIn.apply(|| subqueries_beside_in::fix(expr, scope, place))?;
         self.changed |= ExceptBesideIn.apply(|| except_beside_in::fix(expr, scope))?;
-        self.changed |= Pairs.apply(|| self.pairs.fix(expr))?;
+        self.changed |= Pairs.apply(|| self.pairs.fix(expr, scope))?;
         self.changed |= LikeEscapes.apply(|| Ok(like_escapes::fix(expr)))?;
         self.changed |= Percentiles.apply(|| Ok(percentiles::fix(expr, place)))?;
         self.changed |= ArrowOperands.apply(|| {

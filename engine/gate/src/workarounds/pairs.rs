@@ -17,8 +17,12 @@ use turso_parser::ast::*;
 
 use super::expr_of;
 use super::forms::pair;
+use super::parsed::name_around;
+use super::scope::Scope;
 use crate::error::Result;
 use crate::refusals;
+use crate::types::Collation;
+use crate::walk;
 
 /// Members of a row value. Each one more multiplies the copies of the SELECT.
 const MEMBERS_MAX: usize = 3;
@@ -101,7 +105,7 @@ impl Pairs {
     }
 
     /// Rewrites an expression whose parts are rewritten.
-    pub fn fix(&mut self, expr: &mut Expr) -> Result<bool> {
+    pub fn fix(&mut self, expr: &mut Expr, scope: &mut Scope<'_>) -> Result<bool> {
         let Expr::InSelect { lhs, not, rhs } = &*expr else {
             return Ok(false);
         };
@@ -115,8 +119,8 @@ impl Pairs {
             return Err(refusals::ROW_VALUE_IN.refuse(""));
         }
         let members: Vec<String> = members.iter().map(ToString::to_string).collect();
-        let query = rhs.to_string();
-        self.copied += query.len() << members.len();
+        let query = Query::of(rhs, scope);
+        self.copied += query.text.len() << members.len();
         if self.copied > COPIED_BYTES_MAX {
             return Err(refusals::ROW_VALUE_IN.refuse(""));
         }
@@ -126,8 +130,58 @@ impl Pairs {
     }
 }
 
+/// The query behind IN.
+struct Query {
+    text: String,
+    /// The last SELECT of a compound whose SELECTs differ in their affinities. IN converts by those of that one.
+    last: Option<String>,
+}
+
+impl Query {
+    fn of(query: &Select, scope: &mut Scope<'_>) -> Self {
+        let alone = |core: &OneSelect| Select {
+            with: query.with.clone(),
+            body: SelectBody {
+                select: core.clone(),
+                compounds: Vec::new(),
+            },
+            order_by: Vec::new(),
+            limit: None,
+        };
+        let last = query.body.compounds.last().map(|arm| alone(&arm.select));
+        let last = last.filter(|last| {
+            let own = scope.columns_of(last).unwrap_or_default();
+            let differs = |core| {
+                let other = scope.columns_of(&alone(core)).unwrap_or_default();
+                (own.iter().zip(other.iter())).any(|(a, b)| a.kind.affinity != b.kind.affinity)
+            };
+            // It would also lend its collations, which SQLite does not apply beside NULL.
+            own.iter().all(|it| it.kind.collation == Collation::Binary)
+                && walk::cores_of(&query.body).any(differs)
+        });
+        Self {
+            text: query.to_string(),
+            last: last.map(|last| last.to_string()),
+        }
+    }
+
+    /// Returns a query for some of its columns, of which it has `width`.
+    fn select(&self, columns: &str, width: usize) -> String {
+        let all = Vec::from_iter((0..width).map(column)).join(", ");
+        let table = name_around(&self.text);
+        let with = format!("WITH {table}({all}) AS ({})", self.text);
+        let Some(last) = &self.last else {
+            return format!("{with} SELECT {columns} FROM {table}");
+        };
+        let typed = name_around(&with);
+        format!(
+            "{with}, {typed}({all}) AS ({last}) SELECT {columns} FROM {table} UNION ALL SELECT {columns} FROM {typed} WHERE 0"
+        )
+    }
+}
+
 /// The test of the chosen members against the columns of the same places.
-fn test(members: &[String], chosen: &[usize], not: bool, query: &str) -> String {
+fn test(members: &[String], chosen: &[usize], not: bool, query: &Query) -> String {
     let list = |of: &dyn Fn(usize) -> String| {
         let all: Vec<String> = chosen.iter().map(|i| of(*i)).collect();
         all.join(", ")
@@ -135,18 +189,10 @@ fn test(members: &[String], chosen: &[usize], not: bool, query: &str) -> String 
     let operator = if not { "NOT IN" } else { "IN" };
     let row = list(&|i| members[i].clone());
     let plain = if chosen.len() == members.len() {
-        format!("({row}) {operator} ({query})")
+        format!("({row}) {operator} ({})", query.text)
     } else {
-        let all: Vec<String> = (0..members.len()).map(column).collect();
-        let (all, columns) = (all.join(", "), list(&column));
-        // The engine takes an inner table of the same name for a circular reference.
-        let table = match query.matches("\"~in").count() {
-            0 => "\"~in\"".to_owned(),
-            inner => format!("\"~in{inner}\""),
-        };
-        format!(
-            "({row}) {operator} (WITH {table}({all}) AS ({query}) SELECT {columns} FROM {table})"
-        )
+        let rows = query.select(&list(&column), members.len());
+        format!("({row}) {operator} ({rows})")
     };
     let [before @ .., _] = chosen else {
         return plain;

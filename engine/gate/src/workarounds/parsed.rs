@@ -33,6 +33,15 @@ pub(super) fn command_of(text: &str) -> Result<TriggerCmd> {
     }
 }
 
+/// Returns a quoted name for a WITH table around this query. The engine can take an inner table of the same name for a
+/// circular reference.
+pub(super) fn name_around(query: &str) -> String {
+    match query.matches("\"~in").count() {
+        0 => "\"~in\"".to_owned(),
+        inner => format!("\"~in{inner}\""),
+    }
+}
+
 /// The text of a clause that may be absent, behind a word.
 pub(super) fn clause(word: &str, part: Option<&impl std::fmt::Display>) -> String {
     part.map_or_else(String::new, |part| format!("{word} {part}"))

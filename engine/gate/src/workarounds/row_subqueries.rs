@@ -1,16 +1,21 @@
 //! `(a, b) = (SELECT x, y …)`, where the engine forgets the affinities and collations of `x` and `y`.
 //!
-//! Where they matter, the comparison moves into a SELECT that has the first row of the subquery as its columns.
+//! Where they matter, the comparison moves into a SELECT that has the first row of the subquery as its columns. An
+//! aggregate would come to belong to that SELECT, so beside one the subquery is asked once for each of its columns.
 
 use turso_parser::ast::*;
 
 use super::comparisons::conversion;
 use super::expr_of;
-use super::forms::{bare, is_column, pair};
+use super::forms::{bare, is_column, is_volatile, pair};
+use super::parsed::{clause, name_around};
 use super::planner::summarizes;
 use super::scope::Scope;
 use crate::error::Result;
+use crate::refusals::EVALUATED_TWICE;
 use crate::types::{Affinity, Collation, ColumnType};
+use crate::walk::{self, Reach};
+use crate::weights::count_copy;
 
 pub(super) fn is_suspect(expr: &Expr) -> bool {
     let is_row = |side: &Expr| pair(bare(side)).is_some() || is_subquery(side);
@@ -19,10 +24,11 @@ pub(super) fn is_suspect(expr: &Expr) -> bool {
 }
 
 /// Rewrites an expression, before its parts. Of two subqueries, the walk then comes to the other one.
-pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>) -> Result<bool> {
-    // An aggregate would come to belong to the new SELECT.
-    let (true, Expr::Binary(left, _, right)) = (is_suspect(expr) && !summarizes(expr), &mut *expr)
-    else {
+pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, copied: &mut usize) -> Result<bool> {
+    if !is_suspect(expr) {
+        return Ok(false);
+    }
+    let (has_aggregate, Expr::Binary(left, _, right)) = (summarizes(expr), &mut *expr) else {
         return Ok(false);
     };
     let (of_left, of_right) = (members(left, scope), members(right, scope));
@@ -33,6 +39,15 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>) -> Result<bool> {
             .any(|(l, r)| is_mistaken(l, r))
     {
         return Ok(false);
+    }
+    if has_aggregate {
+        let collations =
+            Vec::from_iter(of_left.iter().zip(&of_right).map(|(l, r)| collation(l, r)));
+        return take_apart(
+            if is_subquery(right) { right } else { left },
+            &collations,
+            copied,
+        );
     }
     let (side, members, name) = match is_subquery(right) {
         true => (right, of_right, "~right"),
@@ -54,6 +69,32 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>) -> Result<bool> {
     Ok(true)
 }
 
+/// Turns a subquery into a row of scalar subqueries, which keep their affinities.
+fn take_apart(query: &mut Expr, collations: &[Collation], copied: &mut usize) -> Result<bool> {
+    if is_volatile(&*query) {
+        return Err(EVALUATED_TWICE.refuse("a subquery beside a row value with an aggregate"));
+    }
+    let columns = Vec::from_iter((0..collations.len()).map(|at| format!("\"~{at}\"")));
+    let (all, text) = (columns.join(", "), bare(query).to_string());
+    count_copy(copied, text.len() * columns.len())?;
+    let table = name_around(&text);
+    let values = columns.iter().zip(collations).map(|(column, collation)| {
+        let collate = clause("COLLATE", collation.name().as_ref());
+        format!("(WITH {table} ({all}) AS {text} SELECT {column} FROM {table}) {collate}")
+    });
+    *query = expr_of(&format!("({})", Vec::from_iter(values).join(", ")))?;
+    Ok(true)
+}
+
+/// Returns the collation by which SQLite compares two members.
+fn collation(left: &Member, right: &Member) -> Collation {
+    let has_own = left.is_column || left.kind.collation != Collation::Binary;
+    match left.has_collate || has_own && !right.has_collate {
+        true => left.kind.collation,
+        false => right.kind.collation,
+    }
+}
+
 /// One value of a row.
 struct Member {
     kind: ColumnType,
@@ -61,6 +102,8 @@ struct Member {
     known: ColumnType,
     /// It is a column, so its collation decides if it is on the left.
     is_column: bool,
+    /// It has a COLLATE clause, which decides on either side.
+    has_collate: bool,
 }
 
 fn members(side: &Expr, scope: &mut Scope<'_>) -> Vec<Member> {
@@ -70,6 +113,7 @@ fn members(side: &Expr, scope: &mut Scope<'_>) -> Vec<Member> {
             kind: column.kind,
             known: ColumnType::default(),
             is_column: column.kind.affinity != Affinity::None,
+            has_collate: false,
         });
         return members.collect();
     }
@@ -78,10 +122,21 @@ fn members(side: &Expr, scope: &mut Scope<'_>) -> Vec<Member> {
         Member {
             kind,
             known: kind,
-            is_column: is_column(bare(value)),
+            is_column: counts_as_column(value),
+            has_collate: walk::any(value, Reach::Own, |it| matches!(it, Expr::Collate(..))),
         }
     });
     members.collect()
+}
+
+/// A column keeps its collation under CAST and unary plus.
+fn counts_as_column(value: &Expr) -> bool {
+    match bare(value) {
+        Expr::Cast { expr, .. } | Expr::Unary(UnaryOperator::Positive, expr) => {
+            counts_as_column(expr)
+        }
+        other => is_column(other),
+    }
 }
 
 fn is_mistaken(left: &Member, right: &Member) -> bool {

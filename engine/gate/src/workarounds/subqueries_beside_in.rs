@@ -8,6 +8,7 @@ use turso_parser::ast::*;
 
 use super::comparisons::{call, conversion, untype};
 use super::forms::bare;
+use super::parsed::name_around;
 use super::scope::Scope;
 use super::select_of;
 use crate::builtins::{AS_NUMBER, AS_TEXT};
@@ -64,8 +65,9 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Resul
         texts.join(", ")
     };
     let plain: Vec<Expr> = (0..columns.len()).map(self::result).collect();
+    let table = name_around(&rhs.to_string());
     **rhs = select_of(&format!(
-        "WITH \"~in\"({}) AS ({rhs}) SELECT {} FROM \"~in\"",
+        "WITH {table}({}) AS ({rhs}) SELECT {} FROM {table}",
         list(&plain),
         list(&results)
     ))?;

@@ -16,6 +16,7 @@ use super::subqueries_beside_in::gives_any_subquery;
 use crate::error::Result;
 use crate::names;
 use crate::refusals;
+use crate::rewrite;
 use crate::view_facts::ViewSigns;
 use crate::walk::{self, Node, Reach};
 
@@ -131,14 +132,18 @@ pub(crate) fn definition(text: &str, scope: &Scope<'_>, has_to_be: bool) -> Resu
             false => Ok(None),
         };
     }
+    // A column that is named by its text keeps that name when its expression is rewritten.
+    let mut select = select.clone();
+    rewrite::name_columns_of(&mut select)?;
     if columns.is_empty() {
-        return Ok(Some(select.clone()));
+        return Ok(Some(select));
     }
     let columns: Vec<String> = columns
         .iter()
         .map(|column| names::quote(column.col_name.as_str()))
         .collect();
     let columns = columns.join(", ");
-    let text = format!("WITH \"~view\"({columns}) AS ({select}) SELECT * FROM \"~view\"");
+    let table = names::quote(&format!("~view {text}"));
+    let text = format!("WITH {table}({columns}) AS ({select}) SELECT * FROM {table}");
     select_of(&text).map(Some)
 }

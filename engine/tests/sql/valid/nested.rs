@@ -124,3 +124,29 @@ fn a_computed_limit_of_a_compound_holds_in_each_run_of_a_subquery() {
         SELECT id FROM t",
     );
 }
+
+#[test]
+fn a_row_value_compares_by_the_types_of_its_subquery_beside_null_and_aggregates() {
+    Twins::with("CREATE TABLE m (t TEXT, i INTEGER, n TEXT COLLATE NOCASE)").same(
+        "INSERT INTO m VALUES ('1', 2, 'a')
+        SELECT (NULL, 1) IN (SELECT 1, i FROM m UNION SELECT 1, t FROM m)
+        SELECT (NULL, '2') NOT IN (WITH c AS (SELECT * FROM m) SELECT 1, t FROM c UNION SELECT 1, i FROM c)
+        SELECT (NULL, 'A') IN (SELECT 1, t FROM m UNION ALL SELECT 1, n FROM m)
+        SELECT (count(*), 'A') = (SELECT t, n FROM m), (SELECT n, i - 1 FROM m) = ('A', max(t)) FROM m
+        SELECT (NULL, 'A') IN (SELECT 1, 'a' UNION ALL SELECT i, n FROM m)
+        SELECT (count(*), CAST(b AS TEXT)) = (SELECT t, n FROM m), (SELECT t, n FROM m) = (count(*), max(b) COLLATE BINARY) FROM (SELECT 'A' AS b)
+        SELECT t FROM m GROUP BY t HAVING (count(*), t) = (SELECT t, i - 1 FROM m)",
+    );
+}
+
+#[test]
+fn rewrites_within_rewrites_keep_the_names_of_tables_and_columns() {
+    Twins::with(SHOP).same(
+        "SELECT id FROM t WHERE (id, a) NOT IN (WITH part AS (SELECT k FROM u WHERE (k, k) NOT IN (SELECT n, n FROM one)) SELECT k, (SELECT count(*) FROM part) FROM part)
+        CREATE VIEW formed AS WITH c AS (SELECT n FROM one) SELECT id, id IN c FROM t
+        SELECT (1, 0) IN (SELECT id, \"id IN c\" FROM formed), (1, 1) IN (SELECT id, \"id IN c\" FROM formed)
+        CREATE TRIGGER marks AFTER INSERT ON log BEGIN UPDATE t SET b = (id, 0) IN (SELECT id, \"id IN c\" FROM formed); END
+        INSERT INTO log (x) VALUES (1)
+        SELECT * FROM t",
+    );
+}
