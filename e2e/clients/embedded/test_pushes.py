@@ -65,6 +65,17 @@ class Pushes(SyncCase):
             replica.push()
             self.assertEqual([self.sql(sql) for sql in TABLES[1:]], [[(2, "b"), (4, "b")], [(1, 2)]])
 
+    def test_a_parent_stays_if_its_child_cannot_move(self):
+        for replica in self.devices():
+            self.sql("DELETE FROM author WHERE id = 'b'")
+            before = [self.sql(sql) for sql in TABLES]
+            replica.write("UPDATE book SET author = 'b' WHERE id = 1", "DELETE FROM author WHERE id = 'a'")
+            self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.push)
+            self.assertEqual([self.sql(sql) for sql in TABLES], before)
+            replica.push().pull().write("DELETE FROM author", "REPLACE INTO book VALUES (1, 'nobody')")
+            self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.push)
+            self.assertEqual([self.sql(sql) for sql in TABLES], before)
+
     def test_cycles_survive_beside_changes_that_are_dropped(self):
         for replica in self.devices():
             self.sql(f"INSERT {AUTHOR} ('d', 'Di')")

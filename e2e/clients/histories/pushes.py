@@ -72,8 +72,11 @@ class Push:
 
     def may_violate(self, change: Change) -> bool:
         if change.verb == "delete":
-            has_children = any(row.get(change.table) == change.key for row in self.after.values())
-            return has_children and REFERENCES[change.table] == "no action"
+            children = [row for row, values in self.after.items() if values.get(change.table) == change.key]
+            if children and REFERENCES[change.table] == "cascade":
+                # The parent stays with a child that could not move to another one.
+                return any(it.row in children and it.values.get(change.table, change.key) != change.key for it in self.changes)
+            return bool(children) and REFERENCES[change.table] == "no action"
         parents = [(it, key) for it, key in change.values.items() if it in REFERENCES and key is not None]
         return any(it not in self.after for it in parents) or may_collide(change, self.changes, self.before)
 

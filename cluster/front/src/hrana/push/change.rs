@@ -291,7 +291,7 @@ pub(super) fn params(values: &[Value]) -> Params {
     }
 }
 
-fn list(names: &[String], separator: &str, print: fn(String) -> String) -> String {
+pub(super) fn list(names: &[String], separator: &str, print: fn(String) -> String) -> String {
     Vec::from_iter(names.iter().map(|it| print(quote(it)))).join(separator)
 }
 

@@ -38,6 +38,7 @@ impl Cycles {
     pub async fn settle(&mut self, order: &mut Order<'_>) -> Result<(), WireError> {
         order.retry().await?;
         self.defer_keys(order, false).await?;
+        self.spare_moving_children(order).await?;
         order.release().await?;
         for _ in 0..EXCHANGES_MAX {
             self.free_unique_values(order).await?;
@@ -108,6 +109,35 @@ impl Cycles {
         order.attempt_steps(forced).await?;
         run(order.session, "PRAGMA defer_foreign_keys = OFF", &[]).await?;
         order.retry().await
+    }
+
+    /// A held DELETE must not take a child with it that the client has given another parent. While that change waits, the
+    /// DELETE is forced on the condition that the change then succeeds.
+    async fn spare_moving_children(&mut self, order: &mut Order<'_>) -> Result<(), WireError> {
+        if order.held.is_empty() {
+            return Ok(());
+        }
+        let keys = order.keys().await?;
+        let waiting = order
+            .pending
+            .values()
+            .filter(|it| it.change.row().is_some());
+        let waiting =
+            Vec::from_iter(waiting.filter_map(|it| Some((it.change.clone(), it.error.clone()?))));
+        for (change, error) in waiting {
+            for row in keys.left_by(order.session, &change).await? {
+                let Some(&at) = order.steps.get(&row).filter(|at| order.held.contains(at)) else {
+                    continue;
+                };
+                if self.may_force(order) && !self.futile.contains(&at) {
+                    self.conditions.push((at, change.at));
+                } else {
+                    order.remove(at);
+                    order.dropped.insert(at, error.clone());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The client freed the unique values of a row when it deleted it, but here the row has stayed for its INSERT.

@@ -7,12 +7,12 @@ use tidegate_engine::ddl::fold;
 use tidegate_sql::names::{quote, same};
 use tidegate_sql::stored_text::words;
 
-use super::change::{Change, Row, Shape, run};
+use super::change::{Change, Row, Shape, list, run};
 use crate::error::WireError;
 use crate::session::Session;
 
 const REFERENCES: &str = r#"SELECT t.name, k.id, k."table", k."from",
-    coalesce(k."to", (SELECT c.name FROM pragma_table_info(k."table") AS c WHERE c.pk = k.seq + 1))
+    coalesce(k."to", (SELECT c.name FROM pragma_table_info(k."table") AS c WHERE c.pk = k.seq + 1)), k.on_delete
     FROM sqlite_schema AS t, pragma_foreign_key_list(t.name) AS k WHERE t.type = 'table' ORDER BY 1, 2"#;
 const CLAUSES: &str =
     "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND instr(lower(sql), 'conflict')";
@@ -32,6 +32,7 @@ pub(super) struct Reference {
     parent: String,
     from: Vec<String>,
     to: Vec<String>,
+    cascades: bool,
 }
 
 impl Keys {
@@ -46,6 +47,7 @@ impl Keys {
                 parent: name(&rows[0][2]),
                 from,
                 to,
+                cascades: name(&rows[0][5]) == "cascade",
             };
             keys.by_child
                 .entry(key.child.clone())
@@ -94,6 +96,41 @@ impl Keys {
             .flatten()
             .filter_map(parent)
             .collect()
+    }
+
+    /// Returns the rows whose deletion would cascade to the stored row of a change, by way of a parent that the change replaces.
+    pub async fn left_by(
+        &self,
+        session: &mut Session,
+        change: &Change,
+    ) -> Result<HashSet<Row>, WireError> {
+        let (shape, new_parents) = (&change.shape, self.parents(change));
+        let cascading = |table: &String| {
+            self.by_child
+                .get(table)
+                .into_iter()
+                .flatten()
+                .filter(|it| it.cascades)
+        };
+        let set = cascading(&shape.table)
+            .filter(|key| key.from.iter().any(|it| shape.columns.contains(it)));
+        let mut open = Vec::from_iter(set.map(|key| (key, &shape.key, change.key())));
+        let mut found = HashSet::new();
+        while let Some((key, names, values)) = open.pop() {
+            let sql = format!(
+                "SELECT {} FROM {} WHERE {}",
+                list(&key.from, ", ", |it| it),
+                quote(&key.child),
+                list(names, " AND ", |it| it + " = ?")
+            );
+            for values in run(session, &sql, &values).await?.rows {
+                let parent = Row::new(&key.parent, key.to.iter().zip(&values));
+                if parent.is_some_and(|it| !new_parents.contains(&it) && found.insert(it)) {
+                    open.extend(cascading(&key.parent).map(|next| (next, &key.to, values.clone())));
+                }
+            }
+        }
+        Ok(found)
     }
 
     /// The UPDATE that a DELETE by row id and an INSERT amount to, if the row keeps the values to which children refer. Its

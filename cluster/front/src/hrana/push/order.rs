@@ -29,7 +29,7 @@ pub(super) struct Order<'s> {
     /// The held and the waiting changes, by step. A row has at most one.
     pub pending: BTreeMap<usize, Pending>,
     pub steps: HashMap<Row, usize>,
-    held: HashSet<usize>,
+    pub held: HashSet<usize>,
     /// The step of the last INSERT or UPDATE of each table.
     last_writes: HashMap<String, usize>,
     /// The errors of the changes that were given up, by step.
@@ -417,7 +417,7 @@ impl<'s> Order<'s> {
         self.remove(*self.steps.get(row)?)
     }
 
-    fn remove(&mut self, at: usize) -> Option<Pending> {
+    pub fn remove(&mut self, at: usize) -> Option<Pending> {
         let pending = self.pending.remove(&at)?;
         self.held.remove(&at);
         if let Some(row) = pending.change.row() {
