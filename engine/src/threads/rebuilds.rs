@@ -12,6 +12,7 @@
 //! Without that PRAGMA, [`replaced`] keeps the children of a table that is rebuilt.
 
 mod children;
+pub(crate) mod lone_drops;
 mod replaced;
 
 use std::borrow::Cow;

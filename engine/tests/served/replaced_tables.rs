@@ -111,6 +111,62 @@ async fn a_rebuild_that_would_lose_children_is_refused() {
 }
 
 #[tokio::test]
+async fn a_rebuild_by_separate_statements_stops_before_its_drop() {
+    for (action, copy) in ACTIONS
+        .into_iter()
+        .zip(["__new_author", "Author_2", "fresh"])
+    {
+        let (_node, mut session) = prepared(action).await;
+        let start = format!(
+            "ALTER TABLE author ADD name; CREATE TABLE {copy} (n INTEGER PRIMARY KEY AUTOINCREMENT, id TEXT UNIQUE, name);
+             INSERT INTO {copy} SELECT NULL, * FROM author"
+        );
+        send(&mut session, &start).await.unwrap();
+        let error = run(&mut session, "DROP TABLE author")
+            .await
+            .expect_err(copy);
+        assert!(error.to_string().contains(OFF), "{error}");
+        assert_eq!(children(&mut session).await, ALL, "{action}");
+        send(&mut session, "DELETE FROM author; DROP TABLE author")
+            .await
+            .unwrap();
+    }
+}
+
+#[tokio::test]
+async fn the_name_of_a_replacement_shows_a_rebuild_that_also_changes_rows() {
+    for rebuild in [
+        "CREATE TABLE author_new (id TEXT PRIMARY KEY, boss REFERENCES author);
+         INSERT INTO author_new VALUES ('A', NULL); CREATE TABLE later (n); DROP TABLE author",
+        &THROUGH_COPY.replace("copy", "__temp__author"),
+        &RENAME_FIRST.replace("old", "_author_old"),
+    ] {
+        let (_node, mut session) = prepared("CASCADE").await;
+        let error = send(&mut session, rebuild).await.expect_err(rebuild);
+        assert!(error.to_string().contains(OFF), "{error}");
+        assert_eq!(children(&mut session).await, ALL, "{rebuild}");
+    }
+}
+
+#[tokio::test]
+async fn a_parent_is_dropped_beside_a_table_that_does_not_replace_it() {
+    for other in [
+        "CREATE TABLE author_backup AS SELECT * FROM author",
+        "CREATE TABLE author_templates AS SELECT * FROM author",
+        "CREATE TABLE new_author (id TEXT PRIMARY KEY)",
+        "CREATE TABLE author_kind (id TEXT PRIMARY KEY); INSERT INTO author_kind VALUES (1), (2)",
+        "CREATE TABLE tag (id TEXT PRIMARY KEY); INSERT INTO tag SELECT * FROM author",
+        "CREATE TABLE author_bio (id TEXT PRIMARY KEY REFERENCES author ON DELETE CASCADE); INSERT INTO author_bio SELECT * FROM author",
+    ] {
+        let (_node, mut session) = prepared("CASCADE").await;
+        send(&mut session, &format!("{other}; DROP TABLE author"))
+            .await
+            .expect(other);
+        assert_eq!(children(&mut session).await, "3NULL/0", "{other}");
+    }
+}
+
+#[tokio::test]
 async fn other_transactions_that_drop_a_parent_end_as_in_sqlite() {
     for action in ACTIONS {
         for script in [

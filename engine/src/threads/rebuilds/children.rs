@@ -84,9 +84,7 @@ pub(super) fn actions(
 ) -> Result<Vec<String>> {
     let mut writes = Vec::new();
     for (child, key) in acting_keys(facts, parent) {
-        let table = quote(&child.name);
-        let refers = key.columns.iter().map(|it| quote(it) + " IS NOT NULL");
-        let refers = Vec::from_iter(refers).join(" AND ");
+        let (table, refers) = (quote(&child.name), refers(key));
         if !has_rows(connection, &format!("SELECT 1 FROM {table} WHERE {refers}"))? {
             continue;
         }
@@ -99,6 +97,26 @@ pub(super) fn actions(
         });
     }
     Ok(writes)
+}
+
+/// Returns another table whose rows the actions of this parent would change.
+pub(super) fn reached_child<'f>(
+    connection: &mut Connection,
+    facts: &'f SchemaFacts,
+    parent: &'f str,
+) -> Result<Option<&'f TableFacts>> {
+    for (child, key) in acting_keys(facts, parent) {
+        let rows = format!("SELECT 1 FROM {} WHERE {}", quote(&child.name), refers(key));
+        if !names::same(&child.name, parent) && has_rows(connection, &rows)? {
+            return Ok(Some(child));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the condition that a row has a parent by this key.
+fn refers(key: &ForeignKey) -> String {
+    Vec::from_iter(key.columns.iter().map(|it| quote(it) + " IS NOT NULL")).join(" AND ")
 }
 
 /// True when a row refers to a row of this table that does not exist.
