@@ -10,6 +10,7 @@ use crate::answer::{Answer, is_same};
 use crate::generator::{Case, Rng};
 use crate::script::{Question, Table};
 use crate::sqlite::Sqlite;
+use crate::words;
 use positions::Positions;
 use spellings::{SPELLINGS, respell};
 
@@ -42,7 +43,20 @@ pub fn of_query(
     let Answer::Rows(right) = sqlite.ask(query) else {
         return Vec::new();
     };
-    let fits = |sql: &str| matches!(sqlite.ask(&with_text(sql)), Answer::Rows(rows) if is_same(&rows, &right, true));
+    // Without an alias, ORDER BY can mean another column, and give the same rows only by the order of its ties.
+    let untied = |sql: &str| {
+        let width = right.first().filter(|_| words::is_ordered(sql))?.len();
+        let further = ["ASC", "DESC"].map(|direction| words::order_further(sql, width, direction));
+        Some(further.map(|sql| match sqlite.ask(&with_text(&sql)) {
+            Answer::Rows(rows) => rows,
+            _ => Vec::new(),
+        }))
+    };
+    let right_untied = untied(&query.sql);
+    let fits = |sql: &str| {
+        matches!(sqlite.ask(&with_text(sql)), Answer::Rows(rows) if is_same(&rows, &right, true))
+            && untied(sql) == right_untied
+    };
     let mut texts = Vec::from(SPELLINGS.map(|one| respell(&query.sql, &[one], rng, &fits)));
     texts.retain(|sql| *sql != query.sql);
     let [plain, mixed] = [
