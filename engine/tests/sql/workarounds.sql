@@ -228,15 +228,15 @@ CREATE TABLE t (k, v);
 INSERT INTO t VALUES (1, 1), (1, 2), (2, 3);
 SELECT (SELECT max(v + 0) FROM t WHERE k = o.k), (SELECT max(v + 1) FROM t WHERE k = o.k), (SELECT max(v + 2) FROM t WHERE k = o.k), (SELECT max(v + 3) FROM t WHERE k = o.k), (SELECT max(v + 4) FROM t WHERE k = o.k), (SELECT max(v + 5) FROM t WHERE k = o.k), (SELECT max(v + 6) FROM t WHERE k = o.k), (SELECT v FROM t WHERE k >= o.k ORDER BY v) FROM t o;
 
--- ## Aliases
-CREATE TABLE t (k INT PRIMARY KEY, v);
-INSERT INTO t VALUES (1, 1), (2, 2);
-SELECT -k AS k FROM t ORDER BY k + 0 LIMIT 1;
-
 -- ## HiddenAliases
 CREATE TABLE t (k INT PRIMARY KEY, v);
 INSERT INTO t VALUES (1, 1), (2, 2);
 SELECT t.k * 2 AS p FROM t JOIN t u ON p > 2;
+
+-- ## Aliases
+CREATE TABLE t (k INT PRIMARY KEY, v);
+INSERT INTO t VALUES (1, 1), (2, 2);
+SELECT -k AS k FROM t ORDER BY k + 0 LIMIT 1;
 
 -- ## UncountedColumns
 CREATE TABLE e (a);

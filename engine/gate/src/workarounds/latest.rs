@@ -79,6 +79,8 @@ pub(super) fn fix(
             by.exprs = group.into_iter().map(Box::new).collect();
         }
         pick_each(core, order_by, exact, &pick, scope)?;
+        // The alias of a picked column now hides that column.
+        super::aliases::fix(core, order_by, scope)?;
     }
     Ok(true)
 }

@@ -124,10 +124,10 @@ workarounds! {
     ManyAggregates,
 
     // A SELECT, after its parts.
-    /// A name that is a column and an alias means the alias. The column gets its table's name.
-    Aliases,
     /// An alias outside the results means a column of an outer query. Its expression takes its place.
     HiddenAliases,
+    /// A name that is a column and an alias means the alias. The column gets its table's name.
+    Aliases,
     /// A column named through the select list panics beside an index on an expression. A true condition names it.
     UncountedColumns,
     /// A join by an expression that has an index finds nothing. A true subquery prevents the hash join.

@@ -477,8 +477,9 @@ impl<'f> InScope<'f> for Pass<'f> {
 
     fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
         let (scope, place) = (&mut self.scope, self.place);
-        self.changed |= Aliases.apply(|| aliases::fix(core, order_by, scope))?;
         self.changed |= HiddenAliases.apply(|| Ok(hidden_aliases::fix(core, scope)))?;
+        // The expression that has taken the place of an alias may name a column that another alias hides.
+        self.changed |= Aliases.apply(|| aliases::fix(core, order_by, scope))?;
         self.changed |= UncountedColumns.apply(|| uncounted_columns::fix(core, order_by, scope))?;
         self.changed |=
             IndexedExpressions.apply(|| indexed_expressions::fix(core, order_by, scope))?;

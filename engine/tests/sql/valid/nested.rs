@@ -150,3 +150,14 @@ fn rewrites_within_rewrites_keep_the_names_of_tables_and_columns() {
         SELECT * FROM t",
     );
 }
+
+#[test]
+fn an_alias_in_having_reads_the_column_that_another_alias_hides() {
+    Twins::with("CREATE TABLE o (n, k)").same(
+        "INSERT INTO o VALUES (1, 2), (3, 2)
+        SELECT n FROM (SELECT count(k) AS n, sum(n) AS total FROM o GROUP BY k HAVING total)
+        SELECT n, count(n) FROM (SELECT count(*) AS n FROM o GROUP BY k) HAVING count(n)
+        DELETE FROM o WHERE k NOT IN (SELECT n FROM (SELECT k AS n, n + 1 AS next FROM o GROUP BY o.n HAVING next = 2))
+        SELECT * FROM o",
+    );
+}
