@@ -76,6 +76,8 @@ fn parentheses(before: &str, rest: &[String], rng: &mut Rng) -> Edit {
         _ if matches!(before, "WHERE" | "ON" | "HAVING") && rng.chance(50) => {
             len_before(rest, &CLAUSES)
         }
+        // This may be a row of VALUES, whose width SQLite does not check in a WITH table that nothing reads.
+        [open, ..] if open == "(" && matches!(before, "VALUES" | ",") => return None,
         [_, dot, _, ..] if dot == "." => 3,
         [open, inner @ ..] if open == "(" => len_before(inner, &[]) + 2,
         [name, open, inner @ ..] if is_name(name) && open == "(" => len_before(inner, &[]) + 3,
