@@ -2,7 +2,7 @@
 
 use turso_parser::ast::*;
 
-use super::forms::is_extreme;
+use super::forms::{alias_of, bare, is_extreme};
 use super::scope::{self, Found, InScope, Scope};
 use crate::error::Result;
 use crate::functions::is_aggregate;
@@ -150,4 +150,75 @@ impl<'f> InScope<'f> for Beside<'_, 'f> {
     fn scope(&mut self) -> &mut Scope<'f> {
         self.scope
     }
+}
+
+/// True when the aggregates of a SELECT decide which row its other columns come from.
+pub(super) fn needs_row(aggregates: &Aggregates, core: &OneSelect) -> bool {
+    aggregates.extreme().is_some() || (!aggregates.found.is_empty() && is_one_group(core))
+}
+
+/// True for HAVING without GROUP BY.
+fn is_one_group(core: &OneSelect) -> bool {
+    matches!(core, OneSelect::Select { group_by: Some(group), .. } if group.exprs.is_empty())
+}
+
+/// True for a SELECT whose other columns may have to be picked from one row of each group.
+pub(super) fn may_pick(core: &OneSelect, order_by: &[SortedColumn]) -> bool {
+    let OneSelect::Select {
+        columns,
+        group_by,
+        window_clause,
+        ..
+    } = core
+    else {
+        return false;
+    };
+    let mut outside = OneSelect::Select {
+        distinctness: None,
+        columns: columns.clone(),
+        from: None,
+        where_clause: None,
+        group_by: group_by.clone(),
+        window_clause: window_clause.clone(),
+    };
+    let mut aggregates = Aggregates::default();
+    outside_from(&mut outside, &mut order_by.to_vec(), &mut aggregates).is_ok()
+        && needs_row(&aggregates, core)
+}
+
+/// Walks what a SELECT makes of its groups.
+pub(super) fn outside_from(
+    core: &mut OneSelect,
+    order_by: &mut [SortedColumn],
+    v: &mut impl Visitor,
+) -> Result<()> {
+    let OneSelect::Select {
+        columns,
+        group_by,
+        window_clause,
+        ..
+    } = core
+    else {
+        return Ok(());
+    };
+    walk::columns(columns, v)?;
+    if let Some(group) = group_by {
+        walk::optional(&mut group.having, v)?;
+    }
+    for definition in window_clause {
+        walk::window(&mut definition.window, v)?;
+    }
+    // A term that is an alias means that column of the result, whatever else has its name.
+    let is_alias = |term: &SortedColumn| {
+        let Expr::Id(name) = bare(&term.expr) else {
+            return false;
+        };
+        let mut aliases = columns.iter().filter_map(alias_of);
+        aliases.any(|alias| names::same(alias.as_str(), name.as_str()))
+    };
+    let terms = order_by.iter_mut().filter(|term| !is_alias(term));
+    for term in terms {
+        walk::expr(&mut term.expr, v)?;
+    }
+    Ok(())
 }

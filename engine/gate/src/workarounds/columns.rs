@@ -9,9 +9,9 @@ use std::rc::Rc;
 
 use turso_parser::ast::*;
 
+use super::aggregates::may_pick;
 use super::forms::{bare, is_numeric_cast};
-use super::latest::{has_row_id, may_pick};
-use super::scope::{Scope, Source};
+use super::scope::{Scope, Source, has_row_id};
 use crate::error::Result;
 use crate::names;
 use crate::schema_facts::key;

@@ -109,3 +109,11 @@ pub(super) fn query_of(expr: &Expr) -> Option<&Select> {
         _ => None,
     }
 }
+
+/// The name that a result was given.
+pub(super) fn alias_of(column: &ResultColumn) -> Option<&Name> {
+    match column {
+        ResultColumn::Expr(_, Some(As::As(name) | As::Elided(name))) => Some(name),
+        _ => None,
+    }
+}

@@ -6,7 +6,8 @@
 
 use turso_parser::ast::*;
 
-use super::latest::{WritingOut, alias_of, keep_name, name_stars};
+use super::forms::alias_of;
+use super::latest::{WritingOut, keep_name, name_stars};
 use super::scope::Scope;
 use super::select_of;
 use crate::error::Result;

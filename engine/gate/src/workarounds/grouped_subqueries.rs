@@ -21,9 +21,9 @@ use std::collections::BTreeSet;
 
 use turso_parser::ast::*;
 
-use super::aggregates::calls_aggregate;
-use super::forms::{bare, is_column};
-use super::latest::{alias_of, is_window, keep_name, name_stars, outside_from};
+use super::aggregates::{calls_aggregate, outside_from};
+use super::forms::{alias_of, bare, is_column};
+use super::latest::{is_window, keep_name, name_stars};
 use super::scope::{self, InScope, Scope};
 use super::select_of;
 use crate::error::Result;

@@ -23,10 +23,10 @@
 
 use turso_parser::ast::*;
 
-use super::aggregates::{Aggregates, Beside, calls_aggregate};
-use super::forms::{bare, is_constant};
+use super::aggregates::{Aggregates, Beside, calls_aggregate, needs_row, outside_from};
+use super::forms::{alias_of, is_constant};
 use super::right_joins::write_out_stars;
-use super::scope::{Scope, Source};
+use super::scope::{Scope, Source, has_row_id};
 use super::{expr_of, select_of};
 use crate::builtins::{OF_MAX, OF_MIN, PAIR};
 use crate::error::Result;
@@ -83,35 +83,6 @@ pub(super) fn fix(
         super::aliases::fix(core, order_by, scope)?;
     }
     Ok(true)
-}
-
-/// True when the aggregates of a SELECT decide which row its other columns come from.
-fn needs_row(aggregates: &Aggregates, core: &OneSelect) -> bool {
-    aggregates.extreme().is_some() || (!aggregates.found.is_empty() && is_one_group(core))
-}
-
-/// True for a SELECT that [`fix`] may rewrite.
-pub(super) fn may_pick(core: &OneSelect, order_by: &[SortedColumn]) -> bool {
-    let OneSelect::Select {
-        columns,
-        group_by,
-        window_clause,
-        ..
-    } = core
-    else {
-        return false;
-    };
-    let mut outside = OneSelect::Select {
-        distinctness: None,
-        columns: columns.clone(),
-        from: None,
-        where_clause: None,
-        group_by: group_by.clone(),
-        window_clause: window_clause.clone(),
-    };
-    let mut aggregates = Aggregates::default();
-    outside_from(&mut outside, &mut order_by.to_vec(), &mut aggregates).is_ok()
-        && needs_row(&aggregates, core)
 }
 
 /// The call that picks a value of the row that has the maximum.
@@ -172,11 +143,6 @@ impl Pick {
     }
 }
 
-/// True for HAVING without GROUP BY.
-fn is_one_group(core: &OneSelect) -> bool {
-    matches!(core, OneSelect::Select { group_by: Some(group), .. } if group.exprs.is_empty())
-}
-
 /// What is grouped by, with numbers and aliases written out.
 fn group_of(core: &OneSelect, scope: &Scope<'_>) -> Vec<Expr> {
     let OneSelect::Select {
@@ -216,14 +182,6 @@ fn is_exact(term: &Expr, scope: &mut Scope<'_>) -> bool {
     kind.collation == Collation::Binary && kind.affinity != Affinity::Blob
 }
 
-/// The name that a result was given.
-pub(super) fn alias_of(column: &ResultColumn) -> Option<&Name> {
-    match column {
-        ResultColumn::Expr(_, Some(As::As(name) | As::Elided(name))) => Some(name),
-        _ => None,
-    }
-}
-
 /// What an alias stands for.
 fn result_called<'c>(columns: &'c [ResultColumn], name: &Name) -> Option<&'c Expr> {
     columns.iter().find_map(|column| match column {
@@ -251,43 +209,6 @@ fn has_columns_beside(
     Ok(beside.found)
 }
 
-/// Walks what a SELECT makes of its groups.
-pub(super) fn outside_from(
-    core: &mut OneSelect,
-    order_by: &mut [SortedColumn],
-    v: &mut impl Visitor,
-) -> Result<()> {
-    let OneSelect::Select {
-        columns,
-        group_by,
-        window_clause,
-        ..
-    } = core
-    else {
-        return Ok(());
-    };
-    walk::columns(columns, v)?;
-    if let Some(group) = group_by {
-        walk::optional(&mut group.having, v)?;
-    }
-    for definition in window_clause {
-        walk::window(&mut definition.window, v)?;
-    }
-    // A term that is an alias means that column of the result, whatever else has its name.
-    let is_alias = |term: &SortedColumn| {
-        let Expr::Id(name) = bare(&term.expr) else {
-            return false;
-        };
-        let mut aliases = columns.iter().filter_map(alias_of);
-        aliases.any(|alias| names::same(alias.as_str(), name.as_str()))
-    };
-    let terms = order_by.iter_mut().filter(|term| !is_alias(term));
-    for term in terms {
-        walk::expr(&mut term.expr, v)?;
-    }
-    Ok(())
-}
-
 /// The text of an expression is the name of its column, and will be another one.
 pub(crate) fn keep_name(column: &mut ResultColumn) {
     let ResultColumn::Expr(expr, alias) = column else {
@@ -300,10 +221,6 @@ pub(crate) fn keep_name(column: &mut ResultColumn) {
         (None, _) => return,
     };
     *alias = Some(As::As(Name::exact(name.as_str().to_owned())));
-}
-
-pub(super) fn has_row_id(source: &Source) -> bool {
-    source.table.is_some() && source.merged.is_empty()
 }
 
 /// Finds the rows first, and reads them then.

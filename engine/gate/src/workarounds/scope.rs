@@ -563,3 +563,7 @@ fn rowid(name: &str) -> Column {
         ..Column::default()
     }
 }
+
+pub(super) fn has_row_id(source: &Source) -> bool {
+    source.table.is_some() && source.merged.is_empty()
+}

@@ -8,8 +8,8 @@
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, is_column};
-use super::latest::{alias_of, is_window, keep_name};
+use super::forms::{alias_of, bare, is_column};
+use super::latest::{is_window, keep_name};
 use super::scope::Scope;
 use crate::walk::{self, Reach};
 

@@ -18,8 +18,8 @@ use crate::types::Collation;
 use crate::walk::{self, Node, Reach};
 use crate::workarounds::columns::Column;
 use crate::workarounds::compound_collations::compares;
-use crate::workarounds::forms::bare;
-use crate::workarounds::latest::{alias_of, keep_name, name_stars};
+use crate::workarounds::forms::{alias_of, bare};
+use crate::workarounds::latest::{keep_name, name_stars};
 use crate::workarounds::renaming::Renaming;
 use crate::workarounds::scope::{Scope, Source};
 

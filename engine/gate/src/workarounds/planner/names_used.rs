@@ -6,8 +6,7 @@ use super::terms::result_meant;
 use crate::error::Result;
 use crate::names;
 use crate::walk::{self, Visitor};
-use crate::workarounds::forms::bare;
-use crate::workarounds::latest::alias_of;
+use crate::workarounds::forms::{alias_of, bare};
 use crate::workarounds::scope::{Found, Scope, Source};
 
 /// What a name means that is not a column of a subquery.

@@ -9,8 +9,8 @@ pub(super) use crate::walk::is_subquery;
 use crate::walk::{self, Reach};
 use crate::workarounds::aggregates::calls_aggregate;
 use crate::workarounds::expr_of;
-use crate::workarounds::forms::volatility;
-use crate::workarounds::latest::{alias_of, is_window};
+use crate::workarounds::forms::{alias_of, volatility};
+use crate::workarounds::latest::is_window;
 use crate::workarounds::scope::Scope;
 
 /// A column of a source of the innermost FROM clause.
