@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Prints the size and the import cycles of each crate, without compiling.
 
-Fails when an import cycle is too long, or a manifest names a dependency that the crate never uses.
+Fails when an import cycle is too long, a manifest names a dependency that the crate never uses,
+or a folder of cluster/databases reaches past its place in the table of that crate's lib.rs.
 With --cycles it also lists the files of each cycle.
 Sources are read as text: calls of methods are not imports.
 """
@@ -20,6 +21,12 @@ ROOT = Path(__file__).resolve().parent.parent
 CYCLE_FILES_MAX = 12
 # Packages whose library has another name.
 LIBRARIES = {"md-5": "md5", "rustls-webpki": "webpki", "tz-rs": "tz"}
+LAYERED = ROOT / "cluster/databases/src"
+# In that crate, only these folders may contain what the pattern finds.
+RESERVED = {
+    "locks the ledger": (r"\.(ledger|until)\(", {"host", "local", "replication", "status"}),
+    "extends Databases": (r"\bimpl (\S+ for )?Databases \{", {"databases"}),
+}
 
 COMMENT_OR_LITERAL = re.compile(
     r"""//[^\n]*|\bb?r(\#*)".*?"\1|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)'""", re.DOTALL
@@ -88,28 +95,47 @@ def resolve(sources: dict[Module, Source], start: Module, path: list[str], hops:
     return module
 
 
-def cycles(src: Path) -> list[list[str]]:
-    """Groups of files that all import each other, directly or not. The largest comes first."""
+def imports_of(src: Path) -> dict[Module, set[Module]]:
+    """The modules from which each module of a crate takes something."""
     sources: dict[Module, Source] = {}
     for file in src.rglob("*.rs"):
         module = file.relative_to(src).with_suffix("").parts
         if module != ("main",) and not module[-1].endswith("tests"):
             sources[module[:-1] if module[-1] in ("mod", "lib") else module] = read_source(file)
-    imports = {
-        module: {to for path in source.paths if (to := resolve(sources, module, path)) in sources}
+    return {
+        module: {to for path in source.paths if (to := resolve(sources, module, path)) is not None and to in sources}
         for module, source in sources.items()
     }
+
+
+def cycles(src: Path) -> list[list[str]]:
+    """Groups of files that all import each other, directly or not. The largest comes first."""
+    imports = imports_of(src)
     reached: dict[Module, set[Module]] = {}
-    for module in sources:
+    for module in imports:
         seen, open_ends = {module}, [module]
         while open_ends:
-            new = [to for to in imports[open_ends.pop()] if to is not None and to not in seen]
+            new = [to for to in imports[open_ends.pop()] if to not in seen]
             seen.update(new)
             open_ends += new
         reached[module] = seen
-    groups = {frozenset(to for to in reached[module] if module in reached[to]) for module in sources}
+    groups = {frozenset(to for to in reached[module] if module in reached[to]) for module in imports}
     named = [sorted("/".join(module) or "lib" for module in group) for group in groups if len(group) > 1]
     return sorted(named, key=lambda group: (-len(group), group))
+
+
+def breaches_of_layers(src: Path) -> Iterator[str]:
+    order = re.findall(r"^//! \| `(\w+)` \|", (src / "lib.rs").read_text(), re.MULTILINE)
+    for module, imported in sorted(imports_of(src).items()):
+        allowed = order[: order.index(module[0]) + 1] if module and module[0] in order else []
+        for to in sorted(imported):
+            if to and to[0] not in allowed:
+                yield f"{'/'.join(module)} imports {'/'.join(to)}, which is not above it in the table of lib.rs"
+    for file in sorted(src.rglob("*.rs")):
+        name = file.relative_to(src)
+        for what, (pattern, folders) in RESERVED.items():
+            if name.parts[0] not in folders and re.search(pattern, code_of(file)):
+                yield f"{name} {what}, which is reserved for {', '.join(sorted(folders))}"
 
 
 def unused_dependencies(package: dict[str, Any]) -> list[str]:
@@ -125,7 +151,7 @@ def unused_dependencies(package: dict[str, Any]) -> list[str]:
 def main() -> int:
     command = ["cargo", "metadata", "--no-deps", "--format-version", "1"]
     packages = json.loads(subprocess.check_output(command, cwd=ROOT))["packages"]
-    problems = []
+    problems = [f"{LAYERED.relative_to(ROOT)}: {breach}" for breach in breaches_of_layers(LAYERED)]
     print(f"{'crate':<24} {'lines':>6} {'files':>6}  files in each import cycle")
     for package in sorted(packages, key=lambda package: Path(package["manifest_path"]).parent):
         folder = Path(package["manifest_path"]).parent

@@ -3,66 +3,54 @@
 //! Each is a data directory of its own, replicated and checked by the code that serves `default`. This crate decides which
 //! of them exist, which are open, and whom their writes wait for.
 //!
-//! | module | contents |
+//! Each folder has one owner, and imports only the folders above it in this table (ADR 369). `.ci/check-crates.py` reads
+//! the table, and enforces that order.
+//!
+//! | folder | contents |
 //! |---|---|
-//! | `databases`, `host`, `threads` | the databases of one node, and what they share |
-//! | `name`, [`catalog`], `cataloging`, `orders` | which databases exist; reading and changing that |
-//! | [`ledger`] | where each stands on each node, and what follows from that. No I/O |
-//! | `database`, `demand`, `places` | one database; who wants it open; the limit on open ones |
-//! | [`files`] | the directories, and what is noted of a closed database |
-//! | `wire`, `service`, `link` | calls between nodes: their bodies, the side that answers, and the replica's side |
-//! | `feeds` | the change feeds that have subscribers |
-//! | `chores`, `upkeep` | a replica's queue of databases to copy and verify; roles and clean-up |
-//! | `archiving`, `archive_book`, [`archived`] | writing the archives; how far they are; restoring them offline |
-//! | `copies`, `importing`, `uploads`, `on_demand` | forks, restores, imports and backups in a running cluster |
-//! | `elections`, `compacting`, [`report`] | answers for the control plane, and for operators |
-//! | [`shards`] | several clusters behind one set of names, and moves between them |
-//! | `inspecting` | the checks and repairs that operators ask for |
-//! | [`standing`], [`tally`], [`load`] | the replicas' states and lags; counters and rates that outlast an opening |
+//! | `model` | values and rules, without I/O |
+//! | `peers` | connections to other nodes, and their messages |
+//! | `host` | this node's directories, and the ledger |
+//! | `local` | open databases, and their places |
+//! | `catalog` | the view, and commits of the catalog |
+//! | `replication` | the term, the link to the primary, and checks |
+//! | `archive` | the progress of the archives |
+//! | `lifecycle` | creations, forks, imports, drops and expiry |
+//! | `routing` | the ways to names and to shards |
+//! | `membership` | the list of shards, and trust after a loss |
+//! | `moves` | moves, and incoming copies |
+//! | `status` | reports for operators |
+//! | `orders` | the way of an operator's order |
+//! | `service` | answers to other nodes |
+//! | `databases` | [`Databases`], which composes the others |
 //!
 //! Internal to Tidegate.
 
-mod archive_book;
-pub mod archived;
-mod archiving;
+mod archive;
 pub mod catalog;
-mod cataloging;
-mod chores;
-mod compacting;
-mod copies;
-mod database;
 mod databases;
-mod demand;
-mod elections;
-mod enabling;
-mod error;
-mod feeds;
-pub mod files;
 mod host;
-mod importing;
-mod inspecting;
-pub mod ledger;
-mod link;
-pub mod load;
-mod name;
-mod on_demand;
+mod lifecycle;
+mod local;
+mod membership;
+mod model;
+mod moves;
 mod orders;
-mod patience;
-mod places;
-pub mod report;
+mod peers;
+mod replication;
+mod routing;
 mod service;
 pub mod shards;
-pub mod standing;
-pub mod tally;
-mod threads;
-mod upkeep;
-mod uploads;
-mod wire;
+mod status;
 
-pub use database::Database;
+pub use archive::offline as archived;
 pub use databases::Databases;
-pub use demand::Hold;
-pub use host::Parts;
-pub use name::{DEFAULT, Id, Name};
-pub use uploads::check_import_size;
-pub use wire::{Done, Order};
+pub use host::parts::Parts;
+pub use host::{files, tally};
+pub use lifecycle::uploads::check_import_size;
+pub use local::database::Database;
+pub use local::demand::Hold;
+pub use model::name::{DEFAULT, Id, Name};
+pub use model::{ledger, load};
+pub use peers::messages::{Done, Order};
+pub use status::{replica_status as standing, report};

@@ -1,0 +1,429 @@
+//! A cluster's named databases as a backup destination has them, for restores without a running cluster. It blocks.
+
+mod catalogs;
+mod past;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use tidegate_backup::at::At;
+use tidegate_backup::destination::Destination;
+use tidegate_backup::folder::{BASES, Folder};
+use tidegate_backup::plan::{Plan, Point, Target};
+use tidegate_backup::restore::{self, Becomes};
+use tidegate_backup::{Error, catch_up, gaps};
+use tidegate_engine::{STACK_BYTES, clock};
+
+use crate::catalog;
+use crate::host::files::{DATABASES_DIR, Files};
+use crate::model::locks::lock;
+use crate::model::map::{Home, Map};
+use crate::model::name::{Id, Name};
+use crate::model::records::{Record, Row, State};
+use crate::model::travel::Travel;
+
+pub use catalogs::Catalogs;
+
+/// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
+const UNFINISHED: &str = "restoring";
+
+/// Databases that catch up at once. Most of that is waiting for the destination.
+const CATCHING_UP_MAX: usize = 16;
+/// Databases that one warning names.
+const NAMED_MAX: usize = 5;
+
+/// An archived catalog of a cluster.
+pub struct Archived {
+    /// The catalog's own archive.
+    pub catalog: Folder,
+    /// Every database that was ever live, the oldest first.
+    pub rows: Vec<Row>,
+    /// The latest homes of names decide which shard restores a database, whatever the time.
+    pub map: Map,
+}
+
+/// The way to one database's state.
+pub struct Planned {
+    /// The database.
+    pub row: Row,
+    /// The way.
+    pub plan: Plan,
+}
+
+/// Restored databases, which are removed again unless they are kept.
+pub struct Provisional {
+    dir: PathBuf,
+    /// Each was compared with digests of the very state that it has.
+    pub is_proven: bool,
+}
+
+/// The database that had this name at the target; the last one, unless that is a time.
+pub fn resolve<'a>(
+    rows: impl Iterator<Item = &'a Row>,
+    name: &Name,
+    at: Option<&At>,
+) -> Option<&'a Row> {
+    let id = at.and_then(At::cluster).and_then(Id::parse);
+    let rows = rows.filter(|row| {
+        row.name == *name && row.created_ms.is_some() && id.is_none_or(|id| id == row.id)
+    });
+    match at.map(|at| at.target) {
+        Some(Target::Second(second)) => {
+            let (open, ended): (Vec<_>, Vec<_>) = rows
+                .filter(|row| is_created(row, second))
+                .partition(|row| row.dropped_ms.is_none_or(|ms| ms / 1000 >= second));
+            // A shard may never hear of the end of a database that has left it. A later drop of its name proves that end.
+            let last_drop = ended.iter().filter_map(|row| row.dropped_ms).max();
+            let is_over = |row: &Row| {
+                row.state.is_elsewhere()
+                    && row.dropped_ms.is_none()
+                    && row.travel.left_ms.or(row.created_ms) < last_drop
+            };
+            open.into_iter()
+                .filter(|row| !is_over(row))
+                .max_by_key(|row| precedence(row))
+        }
+        _ => rows.max_by_key(|row| {
+            (
+                row.dropped_ms.or(row.travel.left_ms).unwrap_or(i64::MAX),
+                row.created_ms,
+            )
+        }),
+    }
+}
+
+/// Among those that seem to have had a name at one time. One that has left may have been dropped since, or may be a
+/// restored copy that never served.
+fn precedence(row: &Row) -> (bool, Option<i64>) {
+    (
+        !row.state.is_elsewhere() || row.dropped_ms.is_some(),
+        row.created_ms,
+    )
+}
+
+fn is_created(row: &Row, second: i64) -> bool {
+    row.created_ms.is_some_and(|ms| ms / 1000 <= second)
+}
+
+/// What the user must know before trusting a plan.
+pub(crate) fn warnings(
+    folder: &Folder,
+    plan: &Plan,
+    at: Option<&At>,
+) -> Result<Vec<String>, Error> {
+    let mut all: Vec<_> = plan
+        .unreadable()
+        .iter()
+        .map(|why| format!("a backup was skipped: {why}"))
+        .collect();
+    if let Some(at) = at {
+        all.extend(at.warnings(plan));
+        all.extend(gaps::warning(folder, plan, at.target)?);
+    }
+    Ok(all)
+}
+
+impl Archived {
+    /// The latest, if the cluster has archived one. `destination` is at [`tidegate_backup::named::place`].
+    pub fn read(destination: &Destination, cluster: &str) -> Result<Option<Self>, Error> {
+        let catalog = Folder::new(destination, &Id::CATALOG.cluster_id(cluster).to_string());
+        if catalog.is_unfinished()? {
+            return Ok(None);
+        }
+        let (mut rows, mut map) = past::rows(&catalog, u64::MAX)?;
+        for row in &mut rows {
+            let home = map.home(&row.name);
+            // Its target may never have heard of it. If it has, its higher number wins.
+            let is_undelivered = row.state == State::Moved
+                && home.is_pending
+                && !map.holds(&row.name)
+                && home.id == Some(row.id);
+            if is_undelivered {
+                map.put_home(
+                    row.name.clone(),
+                    Home {
+                        shard: map.name().clone(),
+                        number: home.number - 1,
+                        is_pending: false,
+                        ..home
+                    },
+                );
+            }
+            if is_undelivered || row.state == State::Incoming {
+                (row.state, row.travel.left_ms) = (State::Live, None);
+            }
+        }
+        Ok(Some(Self { catalog, rows, map }))
+    }
+
+    /// The archive of one of them.
+    pub fn folder(&self, row: &Row) -> Folder {
+        Folder::new(self.catalog.site(), &row.id.to_string())
+    }
+
+    /// Plans all that were live at a time, or at the end. Also gives the names of those that had no backup yet.
+    pub fn plan(
+        &self,
+        at: Option<&At>,
+        epoch: u64,
+        told: &mut Vec<String>,
+    ) -> Result<(Vec<Planned>, Vec<Name>), Error> {
+        let target = at.map_or(Target::End, |at| at.target);
+        let was_live = |row: &&Row| match target {
+            Target::Second(second) => {
+                is_created(row, second)
+                    && row
+                        .dropped_ms
+                        .or(row.travel.left_ms)
+                        .is_none_or(|ms| ms / 1000 > second)
+            }
+            _ => row.state == State::Live,
+        };
+        let mut rows: Vec<&Row> = self.rows.iter().filter(was_live).collect();
+        rows.sort_by_key(|row| precedence(row));
+        let (live, away): (BTreeMap<&Name, &Row>, _) = rows
+            .into_iter()
+            .map(|row| (&row.name, row))
+            .partition(|(name, _)| self.map.holds(name));
+        told.extend(listed(&Vec::from_iter(away.into_keys())).map(|list| format!("not restored, because another shard has the name now: {list}. --database restores one from any shard")));
+        let (mut planned, mut missing) = (Vec::new(), Vec::new());
+        let mut idle = Vec::new();
+        for (name, row) in live {
+            let (folder, label) = (self.folder(row), format!("database `{name}`"));
+            let epoch = if epoch == u64::MAX {
+                epoch
+            } else {
+                row.travel.epoch(epoch)
+            };
+            match Plan::within(&folder, target, epoch) {
+                Ok(plan) => {
+                    for why in warnings(&folder, &plan, at)? {
+                        if why.starts_with("the archive ends at") {
+                            idle.push(name);
+                        } else if !told.contains(&why) || !why.contains("time zone") {
+                            told.push(format!("{label}: {why}"));
+                        }
+                    }
+                    planned.push(Planned {
+                        row: row.clone(),
+                        plan,
+                    });
+                }
+                Err(Error::NotRecoverable(why)) if begins_after(&folder, target, epoch)? => {
+                    told.push(format!("{label} is NOT restored: {why}"));
+                    missing.push(name.clone());
+                }
+                Err(error) => return Err(error.within(&label)),
+            }
+        }
+        told.extend(listed(&idle).map(|list| format!("nothing is archived after the requested time for {list}, which is normal for an idle database: commits that were not archived, if any, are missing")));
+        Ok((planned, missing))
+    }
+
+    /// Restores them under new ids, with a new catalog. `default` must follow: without it no node starts there.
+    pub async fn restore(
+        &self,
+        planned: &[Planned],
+        data_dir: &Path,
+        told: &mut Vec<String>,
+    ) -> Result<Provisional, Error> {
+        let (mut restored, files, mut rows) = (
+            Provisional::begin(data_dir)?,
+            Files::of(data_dir),
+            Vec::new(),
+        );
+        for Planned { row, plan } in planned {
+            let id = Id::random().map_err(Error::failed)?;
+            let staged = files.stage(id).map_err(Error::failed)?;
+            let (proven, _) = restore::with_detours(
+                &self.folder(row),
+                plan,
+                &Becomes::Node(staged.dir().to_owned()),
+                told,
+            )
+            .map_err(|error| error.within(&format!("database `{}`", row.name)))?;
+            if proven.at != plan.reached() {
+                restored.is_proven = false;
+                told.push(format!(
+                    "database `{}` is complete, but has no digests after position {}",
+                    row.name, proven.at.position
+                ));
+            }
+            staged.install().map_err(Error::failed)?;
+            rows.push(Record::Database(Row {
+                id,
+                state: State::Live,
+                created_ms: Some(clock::now_ms()),
+                dropped_ms: None,
+                travel: Travel::default(),
+                ..row.clone()
+            }));
+        }
+        if !self.map.others().is_empty() {
+            rows.extend(self.left_out(planned).map(Record::Database));
+            let (map, name) = (self.map.clone(), self.map.name());
+            rows.extend(
+                map.own
+                    .map(Record::Own)
+                    .into_iter()
+                    .chain(map.shards.into_values().map(Record::Shard)),
+            );
+            rows.extend(
+                map.homes
+                    .into_iter()
+                    .map(|(name, home)| Record::Home(name, home)),
+            );
+            told.push(format!("this is shard {name}: it serves no named database until `tidegate shard add {name} PEER_URL --replace`"));
+        }
+        catalog::found(data_dir, &rows)
+            .await
+            .map_err(Error::failed)?;
+        Ok(restored)
+    }
+
+    /// The databases that a restored shard only remembers. Otherwise an older one that another shard has kept would pass for
+    /// the last of its name.
+    fn left_out(&self, planned: &[Planned]) -> impl Iterator<Item = Row> {
+        let restored: BTreeSet<Id> = planned.iter().map(|it| it.row.id).collect();
+        // One that has moved here can still be reclaimed from its source.
+        let is_given_up = move |row: &Row| {
+            row.state == State::Live && row.travel.is_empty() && !restored.contains(&row.id)
+        };
+        let rows = self
+            .rows
+            .iter()
+            .filter(move |row| row.dropped_ms.is_some() || is_given_up(row));
+        rows.map(|row| Row {
+            state: State::Left,
+            dropped_ms: row.dropped_ms.or(Some(clock::now_ms())),
+            travel: Travel::default(),
+            ..row.clone()
+        })
+    }
+
+    /// Brings a survivor's closed databases up to their archives. Gives the latest epoch that those name.
+    pub fn catch_up(&self, data_dir: &Path) -> Result<u64, Error> {
+        let files = Files::of(data_dir);
+        files.create().map_err(Error::failed)?;
+        // Not those in the middle of a move, whose archives another shard may have continued.
+        let kept = self.rows.iter().filter(|row| {
+            matches!(row.state, State::Live | State::Dropped) && row.travel.end.is_none()
+        });
+        let queue = Mutex::new(kept);
+        let work = || {
+            let mut rows = std::iter::from_fn(|| lock(&queue).next());
+            rows.try_fold(0, |epoch: u64, row| {
+                Ok::<_, Error>(epoch.max(catch_up_one(
+                    &self.folder(row),
+                    &files.dir(row.id),
+                    row.name.as_str(),
+                )?))
+            })
+        };
+        let epoch = std::thread::scope(|scope| {
+            let start = |_| {
+                std::thread::Builder::new()
+                    .stack_size(STACK_BYTES)
+                    .spawn_scoped(scope, work)
+            };
+            let threads = (0..CATCHING_UP_MAX)
+                .map(start)
+                .collect::<Result<Vec<_>, _>>()?;
+            threads.into_iter().try_fold(0, |epoch: u64, thread| {
+                Ok::<_, Error>(
+                    epoch.max(
+                        thread
+                            .join()
+                            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?,
+                    ),
+                )
+            })
+        })?;
+        // Last, so that it lists nothing that is not here.
+        Ok(epoch.max(catch_up_one(
+            &self.catalog,
+            &files.dir(Id::CATALOG),
+            "(catalog)",
+        )?))
+    }
+}
+
+/// Gives the latest epoch that its archive names.
+fn catch_up_one(folder: &Folder, dir: &Path, name: &str) -> Result<u64, Error> {
+    if folder.is_unfinished()? {
+        tracing::warn!(database = name, "it has no archive to catch up from");
+        return Ok(0);
+    }
+    let epoch = catch_up::latest_epoch(folder)?;
+    match catch_up::catch_up(folder, dir)
+        .map_err(|error| error.within(&format!("database `{name}`")))?
+    {
+        Some((_, end)) => tracing::warn!(
+            database = name,
+            position = end.position,
+            "caught up from the archive"
+        ),
+        None => tracing::info!(
+            database = name,
+            "its archive has nothing that this node lacks"
+        ),
+    }
+    Ok(epoch)
+}
+
+/// For one warning about all of them.
+fn listed(names: &[&Name]) -> Option<String> {
+    let shown = names.iter().take(NAMED_MAX).map(|name| format!("`{name}`"));
+    let mut list = shown.reduce(|list, name| format!("{list}, {name}"))?;
+    if names.len() > NAMED_MAX {
+        list = format!("{list} and {} more", names.len() - NAMED_MAX);
+    }
+    Some(list)
+}
+
+/// Its first base backup was not finished at the target, or in this epoch.
+fn begins_after(folder: &Folder, target: Target, epoch: u64) -> Result<bool, Error> {
+    match folder.list_bases(BASES)?.first() {
+        None => folder.is_unfinished(),
+        Some(first) => Ok(folder.kept()?.is_empty()
+            && (first.epoch.get() > epoch
+                || !target.admits(Point::of(&folder.base_backup(BASES, *first)?)))),
+    }
+}
+
+impl Provisional {
+    fn begin(data_dir: &Path) -> Result<Self, Error> {
+        let dir = data_dir.join(DATABASES_DIR);
+        if dir.join(UNFINISHED).exists() {
+            std::fs::remove_dir_all(&dir)?;
+        }
+        if std::fs::read_dir(&dir).is_ok_and(|mut entries| entries.next().is_some()) {
+            return Err(Error::Failed(format!(
+                "{} holds named databases already: restore into an empty directory",
+                dir.display()
+            )));
+        }
+        Files::of(data_dir).create().map_err(Error::failed)?;
+        std::fs::write(dir.join(UNFINISHED), "")?;
+        Ok(Self {
+            dir,
+            is_proven: true,
+        })
+    }
+
+    /// Once `default` is restored.
+    pub fn keep(mut self) -> Result<(), Error> {
+        Ok(std::fs::remove_file(
+            std::mem::take(&mut self.dir).join(UNFINISHED),
+        )?)
+    }
+}
+
+impl Drop for Provisional {
+    fn drop(&mut self) {
+        if !self.dir.as_os_str().is_empty() {
+            std::fs::remove_dir_all(&self.dir).ok();
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! What a node knows of the archives of its named databases.
+
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tidegate_backup::archive::Archive;
+use tokio::sync::{Notify, watch};
+
+use crate::model::name::Id;
+
+/// So many archives are remembered between jobs. Finding the end of another reads the heads of its log segments.
+const PARKED_MAX: usize = 1024;
+/// The alarm lasts so long after a finding, so that monitoring sees it.
+const FINDING_SHOWN: Duration = Duration::from_secs(600);
+
+#[derive(Default)]
+pub(crate) struct ArchiveProgress {
+    book: Mutex<Book>,
+    pub(super) alarm: watch::Sender<Option<String>>,
+    /// One has become urgent. Clients wait for that at the end of a move.
+    pub(super) hurry: Notify,
+}
+
+/// Of one term. Its lock is taken last.
+#[derive(Default)]
+pub(crate) struct Book {
+    /// This node writes or watches the archives.
+    pub is_kept: bool,
+    /// Of the inventory, as far as it was entered.
+    pub version: u64,
+    /// The archived epoch and position of each.
+    pub reach: HashMap<Id, (u64, u64)>,
+    /// Those whose archives may be behind; true while one has a job.
+    pub behind: HashMap<Id, bool>,
+    /// Those of them that have none.
+    pub queue: VecDeque<Id>,
+    /// Somebody waits for these.
+    pub urgent: HashSet<Id>,
+    /// These need a new base backup.
+    pub damaged: HashSet<Id>,
+    pub problems: BTreeMap<Id, String>,
+    /// The last failure of a check or of a base backup.
+    pub finding: Option<(Id, String, Instant)>,
+    pub parked: VecDeque<(Id, Box<Archive>)>,
+}
+
+impl ArchiveProgress {
+    pub(super) fn book(&self) -> MutexGuard<'_, Book> {
+        self.book.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn reach(&self, id: Id) -> Option<(u64, u64)> {
+        self.book().reach.get(&id).copied()
+    }
+}
+
+impl Book {
+    /// One that `has_changed` goes before those that were not looked at in this term, which are mostly level.
+    pub fn enter(&mut self, id: Id, has_changed: bool) {
+        if self.behind.contains_key(&id) {
+            return;
+        }
+        self.behind.insert(id, false);
+        let is_checking = self
+            .queue
+            .back()
+            .is_some_and(|last| !self.reach.contains_key(last));
+        if has_changed && is_checking {
+            self.queue.push_front(id)
+        } else {
+            self.queue.push_back(id)
+        }
+    }
+
+    /// True if it was waiting for a job.
+    pub fn take(&mut self, id: Id) -> bool {
+        let waits = self
+            .behind
+            .get_mut(&id)
+            .is_some_and(|has_job| !std::mem::replace(has_job, true));
+        if waits {
+            self.queue.retain(|other| *other != id);
+        }
+        waits
+    }
+
+    pub fn take_next(&mut self) -> Option<Id> {
+        let urgent = self
+            .urgent
+            .iter()
+            .find(|id| self.behind.get(id) == Some(&false));
+        let id = *urgent.or(self.queue.front())?;
+        self.take(id).then_some(id)
+    }
+
+    pub fn park(&mut self, id: Id, archive: Box<Archive>) {
+        self.parked.truncate(PARKED_MAX - 1);
+        self.parked.push_front((id, archive));
+    }
+
+    pub fn unpark(&mut self, id: Id) -> Option<Box<Archive>> {
+        let index = self.parked.iter().position(|(other, _)| *other == id)?;
+        Some(self.parked.remove(index)?.1)
+    }
+
+    pub fn problem(&self) -> Option<(Id, String)> {
+        let found = self
+            .finding
+            .as_ref()
+            .filter(|(.., at)| at.elapsed() < FINDING_SHOWN);
+        let (id, why) = self
+            .problems
+            .first_key_value()
+            .or(found.map(|(id, why, _)| (id, why)))?;
+        Some((*id, why.clone()))
+    }
+}

@@ -1,0 +1,106 @@
+//! The one queue in which a node checks, verifies and expires the archives of its named databases.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tidegate_backup::copy::off_thread;
+use tidegate_backup::{Error, named, removal};
+use tidegate_engine::clock;
+use tidegate_node::config::BackupConfig;
+
+use super::Archives;
+use crate::model::name::Id;
+use crate::model::records::State;
+
+/// Bounds of the pause between two rounds, and of that before the first.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(6 * 3600);
+const FIRST_MAX: Duration = Duration::from_secs(600);
+/// The queue rests so many times as long as it has worked.
+const REST: u32 = 4;
+
+impl Archives {
+    pub(super) async fn keep_tending(self: &Arc<Self>, config: &BackupConfig) {
+        let spans = [config.pace.exam_every, config.pace.keep]
+            .into_iter()
+            .filter(|it| !it.is_zero());
+        let pause = spans
+            .min()
+            .map_or(PAUSE_MAX, |it| (it / 4).clamp(PAUSE_MIN, PAUSE_MAX));
+        let mut removed = HashSet::new();
+        tokio::time::sleep(pause.min(FIRST_MAX)).await;
+        loop {
+            let ids: Vec<Id> = self
+                .host
+                .view()
+                .rows
+                .keys()
+                .filter(|id| !removed.contains(*id))
+                .copied()
+                .collect();
+            for id in ids.into_iter().chain([Id::CATALOG]) {
+                let began = Instant::now();
+                match self.tend(config, id).await {
+                    Ok(is_removed) => removed.extend(is_removed.then_some(id)),
+                    Err(error) => self.note_finding(id, &error),
+                }
+                tokio::time::sleep(began.elapsed() * REST).await;
+            }
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// True if the archive has expired as a whole.
+    async fn tend(self: &Arc<Self>, config: &BackupConfig, id: Id) -> Result<bool, Error> {
+        if !self.host.has_archive(id) {
+            return Ok(false);
+        }
+        let (folder, pace) = (self.folder(config, id).await?, config.pace);
+        if let Some(row) = self
+            .catalog
+            .row_of(id)
+            .filter(|row| row.state == State::Gone)
+        {
+            let age_ms = row
+                .dropped_ms
+                .and_then(|at| u128::try_from(clock::now_ms() - at).ok());
+            // An earlier primary may have served one that this catalog takes for unfinished.
+            let expires = !pace.keep.is_zero()
+                && age_ms > Some(pace.keep.as_millis())
+                && row.created_ms.is_some();
+            if expires {
+                off_thread(move || removal::remove(&folder, false)).await?;
+            }
+            return Ok(expires);
+        }
+        if let Some((_, position)) = self.progress.reach(id) {
+            let scratch = self.host.parts().config.node.data_dir.clone();
+            off_thread(move || named::tend(&folder, position, pace, &scratch)).await?;
+        }
+        Ok(false)
+    }
+
+    fn note_finding(&self, id: Id, error: &Error) {
+        if matches!(error, Error::Damaged(_) | Error::NotRecoverable(_)) {
+            return self.note_damage(
+                id,
+                format!("archive_damaged: {error}; a new base backup is taken automatically"),
+            );
+        }
+        self.progress.book().finding = Some((
+            id,
+            format!("its archive could not be checked: {error}"),
+            Instant::now(),
+        ));
+    }
+
+    /// Raises the alarm, and asks for a new base backup.
+    pub(super) fn note_damage(&self, id: Id, why: String) {
+        tracing::error!(%id, "{why}");
+        let mut book = self.progress.book();
+        book.damaged.insert(id);
+        book.enter(id, true);
+        book.finding = Some((id, why, Instant::now()));
+    }
+}

@@ -1,0 +1,63 @@
+//! These methods give the peer addresses of this cluster's nodes.
+
+use tidegate_node::status::Role;
+
+use super::Host;
+use crate::model::error::{Result, not_ready};
+
+impl Host {
+    pub(crate) fn primary_url(&self) -> Result<String> {
+        let status = self.parts().frontend.status.borrow().clone();
+        let url = match (status.role, status.control) {
+            (Role::Witness, Some(control)) => control
+                .members
+                .into_iter()
+                .find(|it| it.leads)
+                .map(|it| it.url),
+            _ => self.parts().primary.borrow().clone(),
+        };
+        Ok(url.ok_or_else(|| not_ready("no primary is known to this node at the moment"))?)
+    }
+
+    /// The names and peer addresses of the other nodes.
+    pub(crate) fn other_nodes(&self) -> Vec<(String, String)> {
+        let control = self.parts().frontend.status.borrow().control.clone();
+        let mut all: Vec<_> = match control {
+            Some(control) => control
+                .members
+                .into_iter()
+                .map(|it| (it.node, it.url))
+                .collect(),
+            None => self
+                .parts()
+                .sightings
+                .borrow()
+                .peers
+                .values()
+                .map(|it| (it.name.as_ref().unwrap_or(&it.url).clone(), it.url.clone()))
+                .collect(),
+        };
+        all.retain(|(node, _)| node != self.parts().node.as_str());
+        all
+    }
+
+    /// The names and peer addresses of this cluster's nodes that hold data.
+    pub(crate) fn own_nodes(&self) -> Vec<(String, String)> {
+        let members = self
+            .parts()
+            .frontend
+            .status
+            .borrow()
+            .control
+            .clone()
+            .map(|it| it.members);
+        let mut nodes: Vec<_> = members
+            .into_iter()
+            .flatten()
+            .filter(|it| !it.is_witness)
+            .map(|it| (it.node, it.url))
+            .collect();
+        nodes.sort();
+        nodes
+    }
+}

@@ -1,0 +1,159 @@
+//! Every new database is listed, built, copied and archived before it becomes live.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tidegate_engine::clock;
+use tidegate_node::blocking::blocking;
+
+use super::Lifecycle;
+use super::settings::{check_limit, inherited_limit, last_named};
+use crate::host::files::write_blank;
+use crate::local::building::Building;
+use crate::model::error::{Result, exists, not_ready, refused, too_many};
+use crate::model::name::{Id, Name};
+use crate::model::records::{Row, State};
+use crate::model::rules::check_home;
+use crate::model::term::Term;
+use crate::model::travel::Travel;
+use crate::model::view::View;
+use crate::peers::messages::Done;
+use crate::peers::retry::WAIT_MAX;
+
+/// With so many dropped databases on the disks, no new one is created.
+const DROPPED_MAX: usize = 20_000;
+
+/// A database to create.
+pub(crate) struct New {
+    pub name: Name,
+    pub size_limit: Option<u64>,
+    /// The live database of that name, which is dropped in the same transaction.
+    pub replaces: Option<Id>,
+}
+
+impl Lifecycle {
+    pub(crate) async fn create_empty(
+        &self,
+        term: &Term,
+        name: Name,
+        size_limit: Option<u64>,
+    ) -> Result<Done> {
+        let turn = tokio::time::timeout(3 * WAIT_MAX, self.creations.acquire());
+        let _turn = turn.await.map_err(|_| too_many())?;
+        let size_limit = inherited_limit(&self.host.view(), &name, size_limit)?;
+        let empty = |dir: PathBuf| async { Ok(blocking(move || write_blank(&dir)).await?) };
+        let row = self
+            .create(
+                term,
+                New {
+                    name,
+                    size_limit,
+                    replaces: None,
+                },
+                empty,
+            )
+            .await?;
+        Ok(Done {
+            message: format!("database `{}` was created", row.name),
+            database: Some(row),
+        })
+    }
+
+    /// `build` leaves a closed database without a cluster id in the directory that it is given. That becomes live once the
+    /// in-sync set has it. Until then a failure leaves a row that `expiry` abandons.
+    pub(super) async fn create<F: Future<Output = Result<()>>>(
+        &self,
+        term: &Term,
+        new: New,
+        build: impl FnOnce(PathBuf) -> F,
+    ) -> Result<Row> {
+        let New {
+            name,
+            size_limit,
+            replaces,
+        } = new;
+        if self.catalog.is_default(name.as_str()) {
+            return Err(exists(&name));
+        }
+        check_limit(size_limit)?;
+        let (id, max) = (Id::random()?, self.host.parts().extra.databases.max);
+        let _building = Building::begin(&self.local, id)?;
+        let sync = last_named(&self.host.view(), &name).and_then(|row| row.sync);
+        let row = Row {
+            id,
+            name,
+            sync,
+            state: State::Creating,
+            size_limit,
+            created_ms: None,
+            dropped_ms: None,
+            travel: Travel::default(),
+        };
+        let row = self.catalog.change(term, move |view| {
+check_room(view, &row.name, replaces, max)?;
+if view.dropped.len() >= DROPPED_MAX {
+return Err(refused(format!("{DROPPED_MAX} dropped databases are kept: wait until some expire, or lower databases.keep_dropped")));
+}
+Ok(vec![row]) }).await?;
+
+        let files = self.host.files().clone();
+        let staged = blocking(move || files.stage(id)).await?;
+        build(staged.dir().to_owned()).await?;
+        blocking(move || staged.install()).await?;
+        let database = self.local.get(id);
+        let _copying = database.stream().await?;
+        self.replication.wait_for_copies(term, id).await?;
+        // Otherwise the archived catalog could name a database that has no base backup. An outage stops only a replacement.
+        let patience = WAIT_MAX * if replaces.is_some() { 6 } else { 1 }
+            + Duration::from_secs(self.host.files().bytes(id) >> 22);
+        if self.host.parts().config.backup.is_some()
+            && !self.archives.flush_archive(id, patience).await
+            && replaces.is_some()
+        {
+            return Err(not_ready(
+                "the restored database could not be archived, so the present one stays",
+            )
+            .into());
+        }
+
+        let row = self
+            .catalog
+            .change(term, move |view| {
+                check_room(view, &row.name, replaces, max)?;
+                let replaced = view.named(&row.name).map(dropped);
+                let row = Row {
+                    state: State::Live,
+                    created_ms: Some(clock::now_ms()),
+                    ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
+                };
+                Ok(std::iter::once(row).chain(replaced).collect())
+            })
+            .await?;
+        // Its first write usually follows at once.
+        database.note_write();
+        tokio::time::timeout(Duration::from_millis(50), database.acquire())
+            .await
+            .ok();
+        Ok(row)
+    }
+}
+
+pub(super) fn dropped(row: &Row) -> Row {
+    Row {
+        state: State::Dropped,
+        dropped_ms: Some(clock::now_ms()),
+        ..row.bound_for(None)
+    }
+}
+
+pub(super) fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Result<()> {
+    check_home(view, name)?;
+    match view.live.get(name) {
+        Some(id) if Some(*id) != replaces => Err(exists(name)),
+        None if view.live.len() >= max => Err(refused(format!(
+            "the cluster has reached its limit of {max} databases (databases.max): drop one first"
+        ))),
+
+        _ => Ok(()),
+    }
+}

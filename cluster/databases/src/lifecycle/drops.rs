@@ -1,0 +1,83 @@
+//! A dropped database keeps its files for a while, and can be brought back.
+
+use tidegate_front::error::WireError;
+
+use super::Lifecycle;
+use super::creation::{check_room, dropped};
+use crate::model::error::{Result, unknown};
+use crate::model::name::{Id, Name};
+use crate::model::records::{Row, State};
+use crate::model::rules::check_home;
+use crate::model::term::Term;
+use crate::model::view::View;
+
+impl Lifecycle {
+    pub(crate) async fn undrop(&self, term: &Term, name: Name) -> Result<Row> {
+        self.catalog.check_named(&name)?;
+        self.catalog.refresh().await?;
+        let max = self.host.parts().extra.databases.max;
+        let find = move |view: &View| -> Result<Row> {
+            check_room(view, &name, None, max)?;
+            let row = view
+                .dropped
+                .iter()
+                .rev()
+                .map(|(_, id)| &view.rows[id])
+                .find(|row| row.name == name)
+                // A later one may have been dropped on another shard.
+                .filter(|row| {
+                    !view
+                        .rows_named(&name)
+                        .any(|it| it.state.is_elsewhere() && it.dropped_ms > row.dropped_ms)
+                });
+            let gone = || {
+                WireError::new(
+                    "TIDEGATE_UNKNOWN_DATABASE",
+                    format!(
+                        "no dropped database named `{name}` is kept: restore it from the archive, with --at"
+                    ),
+                )
+            };
+            Ok(Row {
+                state: State::Live,
+                dropped_ms: None,
+                ..row.ok_or_else(gone)?.clone()
+            })
+        };
+        let id = find(&self.host.view())?.id;
+        let _copying = self.local.get(id).stream().await?;
+        self.replication.wait_for_copies(term, id).await?;
+        self.catalog
+            .change(term, move |view| {
+                Ok(Some(find(view)?)
+                    .filter(|row| row.id == id)
+                    .into_iter()
+                    .collect())
+            })
+            .await
+    }
+
+    /// Drops the live database of a name, or the `stranded` one that cannot arrive under it.
+    pub(crate) async fn drop_database(
+        &self,
+        term: &Term,
+        name: Name,
+        stranded: Option<Id>,
+    ) -> Result<Row> {
+        self.catalog
+            .change(term, move |view| {
+                // One that cannot arrive has no files here. Its archive can bring it back.
+                if let Some(row) = view.incoming(&name).filter(|row| stranded == Some(row.id)) {
+                    return Ok(vec![Row {
+                        state: State::Gone,
+                        ..dropped(row)
+                    }]);
+                }
+                check_home(view, &name)?;
+                Ok(vec![dropped(
+                    view.named(&name).ok_or_else(|| unknown(&name))?,
+                )])
+            })
+            .await
+    }
+}

@@ -1,0 +1,57 @@
+//! The fingerprint of a database, read without an engine and without a new epoch record.
+
+use std::sync::Arc;
+
+use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::{ReadView, Result, Store};
+
+use super::Database;
+use crate::host::files::mark_of;
+use crate::peers::messages::Print;
+
+impl Database {
+    /// `None` if it is open, is wanted meanwhile, or cannot be read. A consistency check over a stream decides then.
+    pub(crate) async fn fingerprint(self: &Arc<Self>) -> Option<Print> {
+        let (files, this) = (self.files.clone().try_lock_owned().ok()?, self.clone());
+        let read = move || {
+            let (_files, host, id) = (files, &this.host, this.id);
+            host.survey(id);
+            let Some(mark) = host.sound_mark(id) else {
+                return Ok(None);
+            };
+            let store = Store::open(&host.files().dir(id))?;
+            let stopping = host.parts().tasks.stopping();
+            let print = read(&store, &|| {
+                this.demand.lock().is_running || stopping.is_cancelled()
+            });
+            // Closing syncs three times, even if nothing was written.
+            match store.log_bytes() {
+                0 => drop(store),
+                _ => store.close()?,
+            }
+            host.files().note(id, mark);
+            print.map(Some)
+        };
+        let reading = self.runtime().spawn_blocking(read);
+        reading.await.ok()?.ok()?
+    }
+}
+
+fn read(store: &Store, stop: &dyn Fn() -> bool) -> Result<Print> {
+    let mut connection = store.reader()?;
+    let mut view = ReadView::begin_long(&mut connection, store.gate())?;
+    let all = Fingerprint::read(&mut view, stop)?;
+    let mut digest = xxhash_rust::xxh3::Xxh3::new();
+    let tables = all
+        .tables
+        .iter()
+        .flat_map(|(_, it)| [u128::from(it.rows), it.hash]);
+    for number in [all.schema, all.finals].into_iter().chain(tables) {
+        digest.update(&number.to_le_bytes());
+    }
+    Ok(Print {
+        mark: mark_of(&mut view)?,
+        rows: all.rows(),
+        digest: format!("{:032x}", digest.digest128()),
+    })
+}

@@ -1,0 +1,88 @@
+//! Other owners learn and change how a database is used through these methods.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use tidegate_engine::tenant::Tenant;
+use tidegate_node::mounted::EngineSlot;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use super::Database;
+use crate::local::demand::{Hold, Purpose};
+use crate::model::term::Term;
+
+impl Database {
+    /// Returns its engine's slot, which opens nothing.
+    pub(crate) fn slot(&self) -> &EngineSlot {
+        &self.demand.engine
+    }
+
+    pub(crate) fn tenant(&self) -> &Tenant {
+        &self.tenant
+    }
+
+    /// Returns the lock that is held by whoever has its files open.
+    pub(crate) fn file_lock(&self) -> &Arc<tokio::sync::Mutex<()>> {
+        &self.files
+    }
+
+    /// Returns the runtime on which its work runs.
+    pub(crate) fn runtime(&self) -> &Handle {
+        self.scheduler.runtime(self.id)
+    }
+
+    /// Returns whether its task runs. That begins before an opening, and ends after the closing.
+    pub(crate) fn is_running(&self) -> bool {
+        self.demand.lock().is_running
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.demand.lock().open_in.is_some()
+    }
+
+    /// Returns whether clients or replication streams keep it open.
+    pub(crate) fn is_in_use(&self) -> bool {
+        let wants = self.demand.lock();
+        wants.place.is_some() || wants.has(Purpose::Stream)
+    }
+
+    /// Returns whether it is open for clients.
+    pub(crate) fn serves(&self) -> bool {
+        self.demand.lock().serves
+    }
+
+    pub(crate) fn serves_in(&self, term: &Term) -> bool {
+        let wants = self.demand.lock();
+        wants.serves && wants.open_in == Some(term.number)
+    }
+
+    /// The receiver changes when the database opens, closes or fails to open.
+    pub(crate) fn watch_opening(&self) -> watch::Receiver<()> {
+        self.demand.changed.subscribe()
+    }
+
+    /// Counts a client's request, and opens nothing.
+    pub(crate) fn hold_request(&self) -> Hold {
+        self.demand.hold(Purpose::Client)
+    }
+
+    pub(crate) fn has_requests(&self) -> bool {
+        self.demand.lock().has_requests()
+    }
+
+    /// Treats it as just written, so that the replicas keep their streams.
+    pub(crate) fn note_write(&self) {
+        self.demand.lock().written = Some(Instant::now());
+    }
+
+    /// Waits until it has a place among the open databases. The caller holds a request.
+    pub(crate) async fn seat(&self) {
+        self.scheduler.places().seat(&self.demand).await;
+    }
+
+    /// Gives up its place, unless a client would notice.
+    pub(crate) fn evict(&self) {
+        self.demand.evict();
+    }
+}

@@ -1,0 +1,95 @@
+//! Leftovers are directories for which the catalog has no use.
+
+use std::sync::atomic::Ordering;
+
+use tidegate_node::blocking::blocking;
+
+use super::LocalCopies;
+use crate::model::name::Id;
+use crate::model::records::State;
+use crate::model::term::Term;
+
+impl LocalCopies {
+    /// Deletes what the catalog says is gone, and quarantines what it does not know. `None` if some are left.
+    async fn clear_leftovers(&self, term: &Term) -> Option<()> {
+        let leftovers: Vec<(Id, bool)> = {
+            let (view, ledger) = (self.host.view(), self.host.ledger());
+            let upstream = &ledger.upstream;
+            let own = ledger
+                .own
+                .get(Id::CATALOG)
+                .sound_mark()
+                .filter(|it| it.seq == view.position && view.term == Some(term.number))?;
+            let is_current = upstream.url.is_some()
+                && upstream.mirror.is_complete
+                && upstream.mirror.get(Id::CATALOG).sound_mark() == Some(own);
+            if !view.is_settled && !is_current {
+                return None;
+            }
+            // A replica's rows may be unacknowledged, so it waits until its primary has acted on them.
+            let unlisted = ledger
+                .own
+                .iter()
+                .filter(|(id, _)| upstream.mirror.get(*id).mark.is_none());
+            unlisted
+                .filter_map(|(id, _)| match view.state(id) {
+                    None => Some((id, false)),
+                    // With `ack = 0`, an earlier primary may have served one that its successor takes for unfinished.
+                    Some(State::Gone | State::Left) => Some((
+                        id,
+                        view.rows[&id].created_ms.is_some() || ledger.own.get(id).mark.is_none(),
+                    )),
+                    Some(_) => None,
+                })
+                .collect()
+        };
+        let mut are_cleared = true;
+        for (id, deletes) in leftovers {
+            are_cleared &= self.clear(id, deletes).await;
+        }
+        are_cleared.then_some(())
+    }
+
+    async fn clear(&self, id: Id, deletes: bool) -> bool {
+        let (database, host) = (self.get(id), self.host.clone());
+        database.evict();
+        let Ok(files) = database.file_lock().clone().try_lock_owned() else {
+            return false;
+        };
+        let clear = move || {
+            let _files = files;
+            // It has come back from another shard meanwhile.
+            if host.view().state(id).is_some_and(State::has_files) {
+                return Ok(());
+            }
+            if deletes {
+                host.files().delete(id)?;
+            } else {
+                let dir = host.files().quarantine(id)?;
+                tracing::warn!(dir = %dir.display(), "a database that the catalog does not list was quarantined");
+            }
+            host.forget_copy(id);
+            Ok(())
+        };
+        blocking(clear)
+            .await
+            .inspect_err(
+                |error| tracing::warn!(%id, %error, "cannot remove a database's directory"),
+            )
+            .is_ok()
+    }
+
+    /// Notes that there may be directories to delete or to quarantine.
+    pub(crate) fn suspect_leftovers(&self) {
+        self.has_leftovers.store(true, Ordering::Release);
+    }
+
+    /// Clears leftovers if any are suspected. Those that remain stay suspected.
+    pub(crate) async fn clear_suspected_leftovers(&self, term: &Term) {
+        if self.has_leftovers.swap(false, Ordering::AcqRel)
+            && self.clear_leftovers(term).await.is_none()
+        {
+            self.suspect_leftovers();
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The threads of named databases.
+//!
+//! The node's runtime renews the lease. If it also ran the tasks of a hundred databases, and had no more claim to a
+//! processor than each of their threads, bulk work could delay that until an election. So they have a runtime of their
+//! own, with a lower priority. Threads that are started from it inherit that.
+
+use std::sync::OnceLock;
+
+use rustix::process::{getpid, getpriority_process, setpriority_process};
+use tokio::runtime::{Builder, Handle, Runtime};
+
+use crate::model::name::Id;
+
+/// A third of the usual share. With much less, other programs on the machine could starve the databases.
+const NICER_BY: i32 = 5;
+
+/// See the module's head.
+pub(crate) struct Threads {
+    node: Handle,
+}
+
+impl Threads {
+    /// Call it on the node's runtime. Starts nothing yet.
+    pub fn new() -> Self {
+        Self {
+            node: Handle::current(),
+        }
+    }
+
+    /// Where the work of a database runs. All others wait for the catalog, so that stays with the node.
+    pub fn of(&self, id: Id) -> &Handle {
+        static OWN: OnceLock<Option<Runtime>> = OnceLock::new();
+        if id == Id::CATALOG {
+            return &self.node;
+        }
+        let own = OWN.get_or_init(|| start(self.node.metrics().num_workers()));
+        own.as_ref().map_or(&self.node, Runtime::handle)
+    }
+}
+
+fn start(workers: usize) -> Option<Runtime> {
+    // The embedded engine asks for huge pages for its buffers, so each opening would clear and hold 2 MiB or more.
+    nix::sys::prctl::set_thp_disable(true).ok();
+    let mut builder = Builder::new_multi_thread();
+    if may_set_priority()
+        && let Ok(usual) = getpriority_process(Some(getpid()))
+    {
+        // On Linux it concerns only the calling thread.
+        builder.on_thread_start(move || {
+            setpriority_process(None, usual + NICER_BY).ok();
+        });
+    }
+    builder
+        .worker_threads(workers)
+        .thread_name("databases")
+        .thread_stack_size(tidegate_engine::STACK_BYTES)
+        .enable_all()
+        .build()
+        .inspect_err(|error| tracing::warn!(%error, "named databases share the node's threads"))
+        .ok()
+}
+
+/// The systemd unit forbids the call, and that of earlier releases kills the process for it.
+fn may_set_priority() -> bool {
+    std::env::var_os("INVOCATION_ID").is_none()
+        || std::fs::read_to_string("/proc/self/status").is_ok_and(|it| it.contains("Seccomp:\t0"))
+}

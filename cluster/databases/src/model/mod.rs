@@ -1,0 +1,14 @@
+//! The model holds the values and rules that all owners share. It owns no state and calls no other folder. Its rule is
+//! that it touches no file and no socket, so every decision in it can be tested alone.
+
+pub(crate) mod error;
+pub mod ledger;
+pub mod load;
+pub(crate) mod locks;
+pub mod map;
+pub(crate) mod name;
+pub(crate) mod records;
+pub mod rules;
+pub(crate) mod term;
+pub mod travel;
+pub(crate) mod view;

@@ -1,0 +1,278 @@
+//! The control plane asks these questions about the named databases.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::future::{join_all, try_join_all};
+use tidegate_control::control::full_set::{Awaited, Seen};
+use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls};
+use tidegate_engine::Engine;
+
+use super::Replication;
+use crate::local::database::Database;
+use crate::model::ledger::{Entry, Fault, Ledger, Mark, absent};
+use crate::model::name::Id;
+use crate::model::records::State;
+
+impl Replication {
+    /// Of the catalog, or of a live database.
+    pub(super) fn first_fault(&self) -> Option<(Id, Fault)> {
+        self.find_fault(|_, _, _| true)
+    }
+
+    /// The first of those that `counts`.
+    fn find_fault(&self, counts: impl Fn(&Ledger, Id, &Fault) -> bool) -> Option<(Id, Fault)> {
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let live = ledger
+            .faults
+            .iter()
+            .filter(|(id, _)| view.state(**id) == Some(State::Live));
+        let no_catalog = ledger
+            .own
+            .get(Id::CATALOG)
+            .mark
+            .is_none()
+            .then(|| (Id::CATALOG, absent()));
+        live.map(|(id, fault)| (*id, fault.clone()))
+            .chain(no_catalog)
+            .find(|(id, fault)| counts(&ledger, *id, fault))
+    }
+
+    /// A line for each database in which another node is ahead.
+    fn shortfall<'a>(
+        &self,
+        own: &HashMap<Id, Entry>,
+        others: impl Iterator<Item = (&'a str, &'a HashMap<Id, Entry>)>,
+    ) -> Vec<String> {
+        let mut farthest: HashMap<Id, (Mark, &str)> = HashMap::new();
+        for (node, entries) in others {
+            for (id, mark) in entries
+                .iter()
+                .filter_map(|(id, it)| Some((*id, it.sound_mark()?)))
+            {
+                let known = farthest.entry(id).or_insert((mark, node));
+                *known = (mark, node).max(*known);
+            }
+        }
+        let view = self.host.view();
+        farthest.retain(|id, _| view.state(*id).is_none_or(State::has_files));
+        let line =
+            |(id, (mark, node)): (Id, (Mark, &str))| match own.get(&id).and_then(Entry::sound_mark)
+            {
+                None => Some(format!(
+                    "{}: everything ({node} is at {})",
+                    view.label(id),
+                    mark.seq
+                )),
+                Some(at) => (at < mark).then(|| {
+                    format!(
+                        "{}: {} changes ({node} is at {})",
+                        view.label(id),
+                        mark.seq.saturating_sub(at.seq).max(1),
+                        mark.seq
+                    )
+                }),
+            };
+        let mut lines: Vec<String> = farthest.into_iter().filter_map(line).collect();
+        lines.sort();
+        lines
+    }
+}
+
+impl NamedDatabases for Replication {
+    fn is_ready(&self) -> bool {
+        !matches!(self.readiness(), Some(Err(_)))
+    }
+
+    fn is_enabled(&self) -> bool {
+        self.host.is_enabled()
+    }
+
+    fn wait_for(&self, epoch: u64, awaited: Awaited) {
+        let ledger = &mut *self.host.ledger();
+        if ledger
+            .replicas
+            .wait_for(epoch, awaited, &ledger.own, Instant::now())
+        {
+            self.host.stir().raise();
+            self.host.progress().raise();
+        }
+    }
+
+    fn replicas(&self) -> Vec<Seen> {
+        // Only members can have the head of what the primary has lost, so nobody may take their place.
+        let held_by_member = self.find_fault(|Ledger { replicas, .. }, id, _| {
+            let mut members = replicas
+                .awaited
+                .members
+                .iter()
+                .map(|it| replicas.all.get(it));
+            members.any(|it| {
+                it.is_none_or(|it| !it.mirror.is_complete || it.mirror.get(id).mark.is_some())
+            })
+        });
+        let mut seen = self.host.ledger().replicas.seen(Instant::now());
+        if held_by_member.is_some() {
+            for it in &mut seen {
+                it.has_heads = false;
+            }
+        }
+        seen
+    }
+
+    fn extent(&self) -> Extent {
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let mark = |id: &Id| ledger.own.get(*id).sound_mark().unwrap_or_default();
+        let (catalog, live) = (mark(&Id::CATALOG), view.live.values().map(mark));
+        let (epochs, positions) = live.fold((0, 0), |(epochs, positions), it| {
+            (epochs + u128::from(it.epoch), positions + it.seq)
+        });
+        [
+            catalog.epoch,
+            catalog.seq,
+            (epochs >> 64) as u64,
+            epochs as u64,
+            positions,
+        ]
+    }
+
+    fn unsound(&self) -> Option<String> {
+        // One that the primary had lost too must not stop every election. A member that has it keeps it.
+        let (id, fault) = self.find_fault(|ledger, id, fault| {
+            id == Id::CATALOG
+                || !matches!(fault, Fault::Missing(_))
+                || !ledger.upstream.faulty.contains(&id)
+        })?;
+        Some(format!(
+            "database {} is {fault}",
+            self.host.view().label(id)
+        ))
+    }
+
+    /// Only where the others can do better: a database that is lost everywhere must not stop the rest.
+    fn cannot_write(&self) -> Option<String> {
+        let (id, _) = self.first_fault()?;
+        let can_take_over = {
+            let replicas = &self.host.ledger().replicas;
+            let mut members = replicas
+                .awaited
+                .members
+                .iter()
+                .filter_map(|member| replicas.all.get(member))
+                .peekable();
+            members.peek().is_some()
+                && members.all(|it| {
+                    it.is_linked(Instant::now())
+                        && it.verification.is_sound
+                        && it.mark(id).is_some()
+                })
+        };
+        self.unsound().filter(|_| can_take_over)
+    }
+
+    fn engines(&self) -> Vec<Arc<Engine>> {
+        self.local
+            .resident()
+            .iter()
+            .filter_map(|it| it.frontend.engine.get())
+            .collect()
+    }
+
+    fn is_near(&self, node: &str) -> bool {
+        let replicas = &self.host.ledger().replicas;
+        replicas
+            .seen(Instant::now())
+            .iter()
+            .any(|it| replicas.all[&it.member].node == node && it.is_near && !it.is_unfit)
+    }
+
+    fn is_level(&self, node: &str) -> bool {
+        let head =
+            |it: &Arc<Database>| Some((it.id, it.frontend.engine.get()?.head().borrow().seq.get()));
+        let heads: Vec<_> = self.local.resident().iter().filter_map(head).collect();
+        let (view, ledger, now) = (self.host.view(), self.host.ledger(), Instant::now());
+        let is_entered = heads
+            .iter()
+            .all(|(id, seq)| ledger.own.get(*id).mark.is_some_and(|it| it.seq >= *seq));
+        let mut found = ledger
+            .replicas
+            .all
+            .values()
+            .filter(|it| it.node == node && it.is_linked(now) && it.mirror.is_complete);
+        // Reads go on, and each first one writes an epoch record, which is no loss.
+        is_entered
+            && found.any(|it| {
+                it.behind.iter(now).all(|(id, _)| {
+                    !matches!(view.state(id), Some(State::Live | State::Dropped))
+                        || ledger
+                            .replicas
+                            .recorded
+                            .get(&id)
+                            .is_some_and(|(before, after)| {
+                                before.is_some()
+                                    && it.mark(id) == *before
+                                    && ledger.own.get(id).mark == Some(*after)
+                            })
+                })
+            })
+    }
+
+    fn compare(&self, nodes: Vec<(String, String)>) -> Later<'_, Result<Shortfalls, String>> {
+        Box::pin(async move {
+            let all = try_join_all(
+                nodes
+                    .iter()
+                    .map(|(_, url)| self.host.peers().inventory(url)),
+            )
+            .await;
+            let all = all.map_err(|error| {
+                format!("the named databases cannot be compared: {}", error.message)
+            })?;
+            let named = || {
+                nodes
+                    .iter()
+                    .map(|(node, _)| node.as_str())
+                    .zip(all.iter().map(|it| &it.entries))
+            };
+            Ok(named()
+                .map(|(node, own)| (node.to_owned(), self.shortfall(own, named())))
+                .collect())
+        })
+    }
+
+    fn promotion_loss(&self) -> Later<'_, Vec<String>> {
+        Box::pin(async {
+            let peers = self.host.other_nodes();
+            let answers = join_all(
+                peers
+                    .iter()
+                    .map(|(_, url)| self.host.peers().inventory(url)),
+            )
+            .await;
+            let (own, last, is_known) = {
+                let ledger = self.host.ledger();
+                let (own, last) = (
+                    ledger.own.iter().map(|(id, it)| (id, it.clone())),
+                    &ledger.upstream.mirror,
+                );
+                (
+                    own.collect(),
+                    last.entries.clone(),
+                    last.is_complete
+                        || ledger.replicas.epoch > 0 && ledger.upstream.heard.is_none(),
+                )
+            };
+            let others = peers
+                .iter()
+                .zip(&answers)
+                .filter_map(|((node, _), it)| Some((node.as_str(), &it.as_ref().ok()?.entries)));
+            let mut lines = self.shortfall(&own, others.chain([("the primary", &last)]));
+            if !is_known && (answers.is_empty() || answers.iter().any(Result::is_err)) {
+                lines.push("an unknown amount, because this node has not received the primary's inventory since it started".to_owned());
+            }
+            lines.extend(self.unsound());
+            lines
+        })
+    }
+}

@@ -1,0 +1,237 @@
+//! `tidegate converge` for named databases.
+//!
+//! The replica does the work and judges it. Its primary passes the request on with the inventory, because a copy that
+//! cannot be opened has no stream.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tidegate_node::status::Role;
+
+use super::Replication;
+use crate::model::error::{Result, not_enabled, not_ready, unknown};
+use crate::model::ledger::{Fault, Finding, Inspection, Ledger, stops};
+use crate::model::name::{Id, random};
+use crate::peers::messages::{ANSWER_MAX, Question};
+
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+const TELL_EVERY: Duration = Duration::from_millis(500);
+/// So many faults fit into a message.
+const FAULTS_MAX: usize = 50;
+/// A check or a repair of one database that has failed so often is given up.
+const FAILURES_MAX: u64 = 5;
+
+impl Replication {
+    /// Has one database or all compared anew: on the primary by every replica, and on a replica by itself. Gives the
+    /// number for [`Self::findings`].
+    pub(crate) fn inspect(self: &Arc<Self>, only: Option<Id>, repairs: bool) -> Result<u64> {
+        if !self.host.is_enabled() {
+            return Err(not_enabled());
+        }
+        // Exact as a number of JSON.
+        let asked = Inspection {
+            number: random() >> 16,
+            only,
+            repairs,
+        };
+        let (status, now) = (
+            self.host.parts().frontend.status.borrow().clone(),
+            Instant::now(),
+        );
+        if status.role == Role::Replica {
+            self.take_on(asked, None);
+            return Ok(asked.number);
+        }
+        let mut ledger = self.host.ledger();
+        let members = status
+            .control
+            .iter()
+            .flat_map(|it| &it.members)
+            .filter(|it| !it.is_witness)
+            .map(|it| &it.node);
+        let linked = ledger
+            .replicas
+            .all
+            .values()
+            .filter(|it| it.is_linked(now))
+            .map(|it| &it.node);
+        // A recovery by hand leaves slots of former members.
+        let nodes = status
+            .replicas
+            .iter()
+            .filter(|_| status.control.is_none())
+            .map(|it| &it.node)
+            .chain(members)
+            .chain(linked);
+        let nodes = nodes
+            .filter(|node| **node != status.node)
+            .cloned()
+            .collect();
+        ledger.inspections.begin(asked, nodes, now);
+        self.host.news().raise();
+        Ok(asked.number)
+    }
+
+    /// What each replica has found so far. `None` if the request is not known here.
+    pub(crate) fn findings(&self, number: u64, only: Option<Id>) -> Option<Vec<(String, Finding)>> {
+        self.host
+            .ledger()
+            .inspections
+            .findings(number, only, Instant::now())
+    }
+
+    /// On a replica: does it, and keeps the primary at this address informed.
+    pub(super) fn take_on(self: &Arc<Self>, asked: Inspection, url: Option<&str>) {
+        let (this, url, began) = (self.clone(), url.map(str::to_owned), Instant::now());
+        if !self.host.ledger().inspections.begin(
+            asked,
+            vec![self.host.parts().node.to_string()],
+            began,
+        ) {
+            return;
+        }
+        self.host.spawn_until_stop("database inspection", async move {
+            let tell = |finding| this.tell(asked.number, url.as_deref(), finding);
+            let report = async {
+                while tell(this.finding(asked.only, began)).await {
+                    tokio::time::sleep(TELL_EVERY).await;
+                }
+            };
+            let outcome = tokio::select! {
+                outcome = this.examine(asked, began) => outcome,
+                () = this.host.until(|it| it.upstream.url.is_none().then_some(())) => Err(not_ready("the primary does not answer").into()),
+                () = report => return,
+            };
+            let finding = outcome.unwrap_or_else(|error| Finding { problem: Some(error.message), ..this.finding(asked.only, began) });
+            tell(Finding { has_ended: true, ..finding }).await;
+        });
+    }
+
+    /// False if nobody waits for it any more.
+    async fn tell(&self, number: u64, url: Option<&str>, finding: Finding) -> bool {
+        if let Some(url) = url {
+            let question = Question::Found(number, finding.clone());
+            self.host
+                .peers()
+                .ask::<bool>(url, question, ANSWER_MAX)
+                .await
+                .ok();
+        }
+        self.note_found(number, self.host.parts().node.as_str(), finding)
+    }
+
+    async fn examine(&self, asked: Inspection, began: Instant) -> Result<Finding> {
+        if asked.repairs {
+            // The catalog comes first.
+            let mut faults = self.host.ledger().faults.clone();
+            faults.retain(|id, it| stops(it) && asked.only.is_none_or(|only| only == *id));
+            for id in faults.into_keys() {
+                self.repair(id).await;
+            }
+        }
+        // Every database that was live at the request is known afterwards.
+        self.catalog.refresh().await?;
+        if let Some(id) = asked.only {
+            for _ in 0..FAILURES_MAX {
+                if !self.host.view().admits(id) {
+                    return Err(unknown(self.catalog.label(id)).into());
+                }
+                if is_decided(&self.host.ledger(), id, began) {
+                    break;
+                }
+                self.verify(id).await;
+            }
+            return Ok(self.finding(asked.only, began));
+        }
+        self.verify_all();
+        loop {
+            {
+                let ledger = self.host.ledger();
+                if ledger
+                    .checks
+                    .iter()
+                    .all(|(_, id)| is_decided(&ledger, id, began))
+                {
+                    return Ok(finding_in(&ledger, None, began));
+                }
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Returns when the new copy has been compared, or cannot be made. Its fault tells which.
+    async fn repair(&self, id: Id) -> Option<()> {
+        let database = self.local.get(id);
+        let _stream = database.stream().await.ok()?;
+        let follower = database.follower.borrow().clone()?;
+        let before = follower.state.borrow().clone();
+        if !self.host.ledger().upstream.offers(id) || !follower.request_repair("operator") {
+            return None;
+        }
+        while follower.state.has_changed().is_ok() {
+            tokio::time::sleep(LOOK_EVERY).await;
+            let now = follower.state.borrow().clone();
+            let is_copied = (now.repairs, now.snapshots) != (before.repairs, before.snapshots);
+            let differs_again = is_copied
+                && now.proof.diverged.is_some()
+                && now.proof.passes.diverged > before.proof.passes.diverged;
+            let ledger = self.host.ledger();
+            let is_sound = !ledger.faults.contains_key(&id) && ledger.checks.verified(id).is_some();
+            if is_sound
+                || differs_again
+                || now.failures > before.failures + FAILURES_MAX
+                || !ledger.upstream.offers(id)
+            {
+                break;
+            }
+        }
+        Some(())
+    }
+
+    fn finding(&self, only: Option<Id>, began: Instant) -> Finding {
+        finding_in(&self.host.ledger(), only, began)
+    }
+
+    /// Records what a replica has found. Returns false if nobody expects it.
+    pub(crate) fn note_found(&self, number: u64, node: &str, finding: Finding) -> bool {
+        let inspections = &mut self.host.ledger().inspections;
+        inspections.note(number, node, finding, Instant::now())
+    }
+}
+
+fn is_equal(ledger: &Ledger, id: Id, began: Instant) -> bool {
+    ledger.checks.verified(id) >= Some(began) && !ledger.faults.contains_key(&id)
+}
+
+/// Waiting longer would not change its verdict.
+fn is_decided(ledger: &Ledger, id: Id, began: Instant) -> bool {
+    is_equal(ledger, id, began)
+        || ledger.faults.get(&id).is_some_and(stops)
+        || ledger.upstream.mirror.get(id).fault.is_some()
+}
+
+fn finding_in(ledger: &Ledger, only: Option<Id>, began: Instant) -> Finding {
+    let ids = only.map_or_else(
+        || ledger.checks.iter().map(|(_, id)| id).collect(),
+        |id| vec![id],
+    );
+    let (equal, others): (Vec<Id>, Vec<Id>) =
+        ids.iter().partition(|id| is_equal(ledger, **id, began));
+    let own = ledger
+        .faults
+        .iter()
+        .filter(|(_, it)| stops(it))
+        .map(|(id, it)| (*id, it.clone()));
+    let lost = ledger.upstream.lost().filter(|(id, _)| others.contains(id));
+    let lost = lost.map(|(id, it)| (id, Fault::Missing(format!("the primary's copy is {it}"))));
+    Finding {
+        equal: equal.iter().filter(|id| **id != Id::CATALOG).count(),
+        others: others.len(),
+        faults: own
+            .chain(lost)
+            .filter(|(id, _)| only.is_none_or(|only| only == *id))
+            .take(FAULTS_MAX)
+            .collect(),
+        ..Finding::default()
+    }
+}

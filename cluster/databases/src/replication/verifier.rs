@@ -1,0 +1,193 @@
+//! A replica's work on databases that nobody is writing: copying those that differ, then verifying, the oldest first.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use tidegate_node::status::replication_status::LagBounds;
+use tidegate_replica::follower::state::{FollowerState, Phase};
+
+use super::Replication;
+use crate::local::database::Database;
+use crate::model::ledger::{Fault, Ledger};
+use crate::model::locks::lock;
+use crate::model::name::Id;
+use crate::peers::messages::{Print, Question};
+
+/// Databases that are worked on at once.
+const WORKERS: usize = 3;
+/// One that could not be finished waits so long.
+const RETRY: Duration = Duration::from_secs(3);
+/// Checks grow old without an event.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+/// A follower that has failed so often makes way for the next.
+const FAILURES_MAX: u64 = 3;
+const FINGERPRINT_MAX: Duration = Duration::from_secs(3600);
+
+/// The databases that are taken, and those that wait until a time.
+type Taken = Mutex<HashMap<Id, Option<Instant>>>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Chore {
+    Copy,
+    Verify,
+    Renew,
+}
+
+impl Replication {
+    pub(crate) fn start_chores(self: &Arc<Self>) {
+        let taken = Arc::new(Taken::default());
+        for worker in 0..WORKERS {
+            self.host.spawn_until_stop(
+                "database checks",
+                self.clone().work(taken.clone(), worker == 0),
+            );
+        }
+    }
+
+    async fn work(self: Arc<Self>, taken: Arc<Taken>, renews: bool) {
+        let mut rested = Instant::now();
+        loop {
+            let (news, began) = (self.host.chores().notified(), Instant::now());
+            let Some((id, chore)) = self.take(&taken, renews && began >= rested) else {
+                let pause = rested
+                    .checked_duration_since(began)
+                    .map_or(LOOK_EVERY, |left| left.min(LOOK_EVERY));
+                tokio::time::timeout(pause, news).await.ok();
+                continue;
+            };
+            let is_done = tokio::select! {
+                done = self.attend(id, chore) => done.is_some(),
+                () = self.host.until(|ledger| (!ledger.upstream.offers(id)).then_some(())) => true,
+            };
+            if is_done {
+                lock(&taken).remove(&id)
+            } else {
+                lock(&taken).insert(id, Some(Instant::now() + RETRY))
+            };
+            if chore == Chore::Renew {
+                rested = began
+                    + began.elapsed() * 100
+                        / self.host.parts().settings.background_duty_percent.max(1);
+            }
+        }
+    }
+
+    fn take(&self, taken: &Taken, renews: bool) -> Option<(Id, Chore)> {
+        let (mut taken, ledger, now) = (lock(taken), self.host.ledger(), Instant::now());
+        taken.retain(|_, until| until.is_none_or(|until| now < until));
+        let (upstream, checks) = (&ledger.upstream, &ledger.checks);
+        upstream
+            .url
+            .as_ref()
+            .filter(|_| upstream.mirror.is_complete)?;
+        let behind = upstream.behind.iter(now).map(|(id, _)| (id, Chore::Copy));
+        let behind = behind.filter(|(id, _)| !upstream.mirror.get(*id).is_active);
+        let due =
+            checks.iter().map_while(
+                |(at, id)| match at.filter(|_| at >= checks.required_after) {
+                    None => Some((id, Chore::Verify)),
+                    // At the pace of renewals it might expire.
+                    Some(at) if now - at > LagBounds::default().proof_age_max / 2 => {
+                        Some((id, Chore::Verify))
+                    }
+                    Some(at) => (renews
+                        && now - at > self.host.parts().settings.proof_renewed_after)
+                        .then_some((id, Chore::Renew)),
+                },
+            );
+        let due = due.filter(|(id, _)| !matches!(ledger.faults.get(id), Some(Fault::Diverged(_))));
+        let next = behind
+            .chain(due)
+            .find(|(id, _)| !taken.contains_key(id) && upstream.offers(*id))?;
+        taken.insert(next.0, None);
+        Some(next)
+    }
+
+    /// Compares one database now, outside the queue.
+    pub(super) async fn verify(&self, id: Id) {
+        tokio::select! {
+            _ = self.attend(id, Chore::Verify) => {}
+            () = self.host.until(|ledger| (!ledger.upstream.offers(id)).then_some(())) => {}
+        }
+    }
+
+    /// `None` if it could not be finished.
+    async fn attend(&self, id: Id, chore: Chore) -> Option<()> {
+        let (database, began) = (self.local.get(id), Instant::now());
+        if chore != Chore::Copy && self.compare_closed(&database).await.is_some() {
+            return Some(());
+        }
+        let _stream = database.stream().await.ok()?;
+        let follower = database.follower.borrow().clone()?;
+        let mut state = follower.state.clone();
+        let failures = state.borrow().failures;
+        let fails = |it: &FollowerState| {
+            it.failures >= failures + FAILURES_MAX
+                || matches!(
+                    it.phase,
+                    Phase::Stalled | Phase::IoError | Phase::Forked | Phase::Stopped
+                )
+        };
+        let is_done = |ledger: &Ledger| {
+            let is_level = ledger
+                .upstream
+                .behind
+                .since(id)
+                .is_none_or(|since| since > began);
+            let is_verified = ledger
+                .checks
+                .verified(id)
+                .is_some_and(|at| chore == Chore::Copy || at >= began);
+            (is_level
+                && (is_verified || matches!(ledger.faults.get(&id), Some(Fault::Diverged(_)))))
+            .then_some(())
+        };
+        // A new stream asks for a check by itself, and one that is running may have begun too early.
+        let ask = async {
+            loop {
+                tokio::time::sleep(Duration::from_millis(200)).await;
+                let now = follower.state.borrow();
+                let is_due =
+                    chore != Chore::Copy || self.host.ledger().checks.verified(id).is_none();
+                if is_due && now.phase == Phase::Following && now.proof.running.is_none() {
+                    follower.request_pass("verification");
+                }
+            }
+        };
+        tokio::select! {
+            () = self.host.until(is_done) => Some(()),
+            _ = state.wait_for(fails) => None,
+            never = ask => never,
+        }
+    }
+
+    /// `Some` if the database is closed on both nodes, and has the same rows at the same mark.
+    async fn compare_closed(&self, database: &Arc<Database>) -> Option<()> {
+        let (id, began) = (database.id, Instant::now());
+        let url = self.host.ledger().upstream.url.clone()?;
+        let theirs = self.host.peers().ask::<Option<Print>>(
+            &url,
+            Question::Fingerprint(id),
+            FINGERPRINT_MAX,
+        );
+        let (own, theirs) = tokio::join!(database.fingerprint(), theirs);
+        let (own, theirs) = (own?, theirs.ok()??);
+        // A follower that has begun meanwhile keeps its own book.
+        let _closed = database.file_lock().try_lock().ok()?;
+        let mut ledger = self.host.ledger();
+        if own.mark != theirs.mark || own.mark != ledger.own.get(id).sound_mark() {
+            return None;
+        }
+        ledger
+            .checks
+            .note(id, (own == theirs).then_some((began, own.rows)));
+        (own == theirs).then_some(())
+    }
+
+    /// On a replica: has every database verified again.
+    pub(super) fn verify_all(&self) {
+        self.host.ledger().checks.required_after = Some(Instant::now());
+        self.host.chores().notify_waiters();
+    }
+}

@@ -1,0 +1,145 @@
+//! What operators and probes are told.
+
+use std::time::Instant;
+
+use serde::Serialize;
+use tidegate_node::status::replication_status::LagBounds;
+
+use super::Reports;
+use super::shards::ShardSummary;
+use crate::model::ledger::Lags;
+use crate::model::load::Load;
+use crate::model::name::Id;
+use crate::model::records::Row;
+use crate::model::view::View;
+
+pub use crate::peers::listed::Listed;
+
+/// The named databases of one node, in numbers.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Summary {
+    /// That clients can use.
+    pub live: usize,
+    /// That can be brought back.
+    pub dropped: usize,
+    /// On this node.
+    pub open: usize,
+    /// On a replica: not compared with the primary's yet, or found different.
+    pub unverified: usize,
+    /// More than five seconds behind: here, or on the primary's slowest replica.
+    pub lagging: usize,
+    /// Missing, diverged or stalled on this node.
+    pub faulty: usize,
+    /// On a replica: those that have a fault on the primary.
+    pub faulty_on_primary: usize,
+    /// With quarantined changes, or quarantined as a whole.
+    pub quarantined: usize,
+    /// If there are shards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shard: Option<ShardSummary>,
+}
+
+impl Reports {
+    /// Their numbers now.
+    pub(crate) fn summary(&self) -> Summary {
+        let (tally, now) = (self.host.tally(), Instant::now());
+        let (open, quarantined) = (tally.open(), tally.quarantined());
+        let shard = self.shard_summary();
+        let follows = self.host.term().leading.is_none();
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let late = |lags: &Lags| {
+            lags.iter(now)
+                .take_while(|(_, it)| *it > LagBounds::default().leave)
+                .count()
+        };
+        let replicas = ledger.replicas.all.values().filter(|it| it.is_linked(now));
+        Summary {
+            live: view.live.len(),
+            dropped: view.dropped.len(),
+            open,
+            unverified: ledger
+                .checks
+                .iter()
+                .take_while(|(at, _)| follows && at.is_none())
+                .count(),
+            lagging: replicas
+                .map(|it| late(&it.behind))
+                .fold(late(&ledger.upstream.behind), usize::max),
+            faulty: ledger.faults.len(),
+            faulty_on_primary: ledger.upstream.lost().count(),
+            quarantined,
+            shard,
+        }
+    }
+
+    /// Those that have files, by name.
+    pub(crate) fn list(&self) -> Vec<Listed> {
+        let mut all = self.listed(|view| {
+            view.rows
+                .values()
+                .filter(|row| row.state.has_files())
+                .collect()
+        });
+        all.sort_by(Listed::order);
+        all
+    }
+
+    pub(super) fn listed(&self, choose: impl FnOnce(&View) -> Vec<&Row>) -> Vec<Listed> {
+        let (shard, progress) = (self.catalog.shard(), self.moves.progress());
+        let open: std::collections::HashSet<Id> = self
+            .local
+            .resident()
+            .iter()
+            .filter(|it| it.frontend.engine.get().is_some())
+            .map(|it| it.id)
+            .collect();
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let list = |row: &Row| {
+            let entry = ledger.own.get(row.id);
+            Listed {
+                row: row.clone(),
+                open: open.contains(&row.id),
+                bytes: entry.bytes,
+                load: Load::default(),
+                position: entry.mark.map(|it| it.seq),
+                fault: entry.fault.clone(),
+                shard: shard.clone(),
+                progress: progress.get(&row.id).cloned(),
+                in_transit: row.state.is_elsewhere()
+                    && view.map.pending.contains(&row.name)
+                    && view.map.home(&row.name).id == Some(row.id),
+            }
+        };
+        let mut all: Vec<Listed> = choose(&view).into_iter().map(list).collect();
+        drop((view, ledger));
+        for one in &mut all {
+            one.load = self.host.tally().load(Some(one.row.id));
+        }
+        all
+    }
+}
+
+impl Summary {
+    /// What needs attention, although the node may be ready. It names no database.
+    pub fn alarm(&self) -> Result<String, String> {
+        let counts = [
+            (self.faulty, "missing, diverged or stalled on this node"),
+            (self.faulty_on_primary, "unusable on the primary"),
+            (self.unverified, "not verified"),
+            (self.lagging, "copying or lagging"),
+            (
+                self.quarantined,
+                "with files in databases/quarantine/ or databases/ID/quarantine/ (`tidegate db list --output json` has the name of each ID)",
+            ),
+        ];
+        let wrong: Vec<String> = counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, what)| format!("{count} {what}"))
+            .collect();
+        match wrong.is_empty() {
+            true => Ok("no database needs attention".to_owned()),
+            false => Err(format!("databases: {}", wrong.join("; "))),
+        }
+    }
+}
