@@ -1,5 +1,7 @@
 """A push has its net effect, and one that is refused can be delivered in the way that its error names."""
 
+import itertools
+
 from embedding import TURSO, ClientError
 from harness.servers import PATIENT, single_node
 from syncing import AUDIT, NOTES, SyncCase, new_note
@@ -31,6 +33,29 @@ SOUND = {
     "new key": f"REPLACE {AUTHOR} ('c', 'Ann'); UPDATE book SET author = 'c' WHERE id = 1",
     "cycle": "INSERT INTO author VALUES ('c', 'Cy', 3, NULL); INSERT INTO book VALUES (3, 'c')",
 }
+NAME = "name TEXT COLLATE NOCASE"
+BY_NAME = "FOREIGN KEY (name) REFERENCES {} (name)"
+# The definitions of a parent and of its child.
+FAMILIES = [
+    (f"id INTEGER PRIMARY KEY, {NAME} UNIQUE, n", f"id INTEGER PRIMARY KEY, {NAME}, n, {BY_NAME}"),
+    (f"id, {NAME} PRIMARY KEY, n", f"id, {NAME}, n, {BY_NAME}"),
+    (f"id, {NAME} PRIMARY KEY, n", f"id, {NAME}, n, PRIMARY KEY (id, name), {BY_NAME}"),
+    (f"id, {NAME} UNIQUE, n", f"id INTEGER PRIMARY KEY, {NAME}, n, {BY_NAME}"),
+    (
+        f"id INTEGER PRIMARY KEY, {NAME}, n, UNIQUE (name, n)",
+        f"id INTEGER PRIMARY KEY, {NAME}, n, FOREIGN KEY (name, n) REFERENCES {{}} (name, n)",
+    ),
+]
+# A script, whether its push fails, and the names of the parents and of the children afterwards.
+MOVES = [
+    ("UPDATE {c} SET name = 'z'; DELETE FROM {p} WHERE id = 1", True, "ab", "A"),
+    ("UPDATE {c} SET name = 'z'; DELETE FROM {p} WHERE id = 2", True, "a", "A"),
+    ("UPDATE {c} SET name = 'z'; CREATE UNIQUE INDEX i{c} ON {c} (id); DELETE FROM {p} WHERE id = 1", True, "ab", "A"),
+    ("DELETE FROM {p} WHERE id = 1; UPDATE {c} SET name = 'z'", True, "ab", "A"),
+    ("DELETE FROM {p} WHERE id = 1; UPDATE {c} SET name = 'b'", False, "b", "b"),
+    ("DELETE FROM {p} WHERE id = 2; UPDATE {c} SET name = 'B'", True, "a", "A"),
+    ("DELETE FROM {p} WHERE id = 1; INSERT INTO {c} VALUES (2, 'b', 0)", False, "b", "b"),
+]
 
 
 class Pushes(SyncCase):
@@ -75,6 +100,35 @@ class Pushes(SyncCase):
             replica.push().pull().write("DELETE FROM author", "REPLACE INTO book VALUES (1, 'nobody')")
             self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.push)
             self.assertEqual([self.sql(sql) for sql in TABLES], before)
+
+    def test_a_child_outlasts_its_former_parent_under_any_keys(self):
+        for replica in self.devices():
+            for at, (parent, child) in enumerate(FAMILIES):
+                self.sql(f"CREATE TABLE p{at} ({parent})", f"CREATE TABLE c{at} ({child.format(f'p{at}')} ON DELETE CASCADE)")
+            for (at, family), (script, fails, parents, children) in itertools.product(enumerate(FAMILIES), MOVES):
+                p, c = f"p{at}", f"c{at}"
+                # A DELETE by row id runs in its place, and one of the clients sends no change of a primary key.
+                if (script.startswith("DELETE") and "PRIMARY" not in family[0]) or (
+                    "PRIMARY KEY (" in family[1] and replica.client != "pyturso"
+                ):
+                    continue
+                with self.subTest(script, family=family, client=replica.client):
+                    rows = f"INSERT INTO {p} VALUES (1, 'a', 0), (2, 'b', 0)", f"INSERT INTO {c} VALUES (1, 'A', 0)"
+                    self.sql(f"DELETE FROM {c}", f"DELETE FROM {p}", *rows)
+                    replica.pull().write(*script.format(p=p, c=c).split("; "))
+                    if fails:
+                        self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.push)
+                    replica.push()
+                    found = ["".join(name for (name,) in self.sql(f"SELECT name FROM {it} ORDER BY 1")) for it in (p, c)]
+                    self.assertEqual(found, [parents, children])
+
+    def test_a_new_parent_takes_over_the_unique_value_of_a_deleted_one(self):
+        for replica in self.devices():
+            self.sql("CREATE TABLE quote (id INTEGER PRIMARY KEY, name REFERENCES author (name) ON DELETE CASCADE)")
+            self.sql("INSERT INTO quote VALUES (1, 'Ann'), (2, 'Bob')")
+            replica.pull().write("DELETE FROM author WHERE id = 'a'", f"INSERT {AUTHOR} ('c', 'Ann')")
+            replica.write("UPDATE quote SET name = 'Ann' WHERE id = 2", "INSERT INTO quote VALUES (3, 'Ann')").push()
+            self.assertEqual(self.sql("SELECT * FROM quote ORDER BY id"), [(2, "Ann"), (3, "Ann")])
 
     def test_cycles_survive_beside_changes_that_are_dropped(self):
         for replica in self.devices():

@@ -12,6 +12,7 @@
 //! | `drops` | the schema changes that a push may not make |
 //! | `order`, `cycles` | when each change of a row runs |
 //! | `keys` | the foreign keys on which that depends |
+//! | `pending`, `moves` | the changes that wait, and those that have left a child with its former parent |
 //! | `errors` | which errors drop one change, and which roll the push back |
 
 mod change;
@@ -19,7 +20,9 @@ mod cycles;
 mod drops;
 mod errors;
 mod keys;
+mod moves;
 mod order;
+mod pending;
 
 use std::collections::BTreeMap;
 

@@ -14,6 +14,8 @@ use crate::session::Session;
 
 /// A longer statement is not the change of a row, which has at most 2,000 columns.
 const TOKENS_MAX: usize = 30_000;
+/// The column that names a row without a primary key.
+pub(super) const ROW_ID: &str = "rowid";
 
 #[derive(Clone)]
 pub(super) struct Change {
@@ -85,7 +87,18 @@ impl Change {
         Row::new(&self.shape.table, self.shape.key.iter().zip(&self.key()))
     }
 
-    /// The same for all keys that some collation takes for equal.
+    /// Returns the columns and values that find its stored row: the primary key, or else the row id.
+    pub fn target(&self) -> Option<(Vec<String>, Vec<Value>)> {
+        match self.shape.verb {
+            _ if !self.shape.key.is_empty() => Some((self.shape.key.clone(), self.key())),
+            Verb::Update | Verb::Delete if !self.is_barrier() => {
+                Some((vec![ROW_ID.to_owned()], vec![self.values.last()?.clone()]))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns a row that is the same for all keys that some collation takes for equal.
     pub fn similar_rows(&self) -> Option<Row> {
         let plain = |value| match value {
             Value::Text(text) => Value::Text(fold(text.trim_end_matches(' '))),

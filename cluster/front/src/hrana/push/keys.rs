@@ -7,13 +7,16 @@ use tidegate_engine::ddl::fold;
 use tidegate_sql::names::{quote, same};
 use tidegate_sql::stored_text::words;
 
-use super::change::{Change, Row, Shape, list, run};
+use super::change::{Change, ROW_ID, Row, Shape, list, run};
 use crate::error::WireError;
 use crate::session::Session;
 
 const REFERENCES: &str = r#"SELECT t.name, k.id, k."table", k."from",
     coalesce(k."to", (SELECT c.name FROM pragma_table_info(k."table") AS c WHERE c.pk = k.seq + 1)), k.on_delete
     FROM sqlite_schema AS t, pragma_foreign_key_list(t.name) AS k WHERE t.type = 'table' ORDER BY 1, 2"#;
+/// Each table has a row here, even without a primary key.
+const PRIMARY_KEYS: &str = "SELECT t.name, CASE WHEN c.pk > 0 THEN c.name END FROM sqlite_schema AS t, pragma_table_info(t.name) AS c
+    WHERE t.type = 'table' AND (c.pk > 0 OR c.cid = 0) ORDER BY 1";
 const CLAUSES: &str =
     "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND instr(lower(sql), 'conflict')";
 
@@ -22,6 +25,8 @@ const CLAUSES: &str =
 pub(super) struct Keys {
     by_child: HashMap<String, Vec<Reference>>,
     by_parent: HashMap<String, Vec<Reference>>,
+    /// The columns by which a DELETE names a row of each table.
+    identities: HashMap<String, Vec<String>>,
     /// The tables with an ON CONFLICT clause, in which a change that comes too early need not simply fail.
     pub resolving: HashSet<String>,
 }
@@ -58,6 +63,15 @@ impl Keys {
                 .or_default()
                 .push(key);
         }
+        let found = run(session, PRIMARY_KEYS, &[]).await?;
+        for rows in found.rows.chunk_by(|a, b| a[0] == b[0]) {
+            let mut columns =
+                Vec::from_iter(rows.iter().filter_map(|row| row[1].as_text()).map(fold));
+            if columns.is_empty() {
+                columns.push(ROW_ID.to_owned());
+            }
+            keys.identities.insert(name(&rows[0][0]), columns);
+        }
         for row in run(session, CLAUSES, &[]).await?.rows {
             let sql = row[1].as_text().unwrap_or_default();
             if words(sql).any(|(_, place)| same(&sql[place], "conflict")) {
@@ -75,27 +89,36 @@ impl Keys {
         self.by_child.contains_key(table)
     }
 
-    /// True if the table has children, and all refer to the key by which this shape names its row.
-    pub fn all_refer_to(&self, shape: &Shape) -> bool {
-        let is_key = |it: &Reference| {
-            it.to.len() == shape.key.len() && it.to.iter().all(|name| shape.key.contains(name))
-        };
-        let all = self.to(&shape.table);
-        !all.is_empty() && all.iter().all(is_key)
-    }
-
     /// The rows to which the values of a change refer.
     pub fn parents(&self, change: &Change) -> Vec<Row> {
         let parent = |key: &Reference| {
             let values: Option<Vec<_>> = key.from.iter().map(|it| change.value(it)).collect();
             Row::new(&key.parent, key.to.iter().zip(values?))
         };
-        self.by_child
-            .get(&change.shape.table)
-            .into_iter()
-            .flatten()
-            .filter_map(parent)
-            .collect()
+        self.set_by(change).filter_map(parent).collect()
+    }
+
+    /// Returns the stored rows of these tables to which a change would make its row refer.
+    pub async fn stored_parents(
+        &self,
+        session: &mut Session,
+        change: &Change,
+        tables: &HashSet<String>,
+    ) -> Result<Vec<Row>, WireError> {
+        let mut found = Vec::new();
+        for key in Vec::from_iter(self.set_by(change).filter(|it| tables.contains(&it.parent))) {
+            let mut stored = Vec::new();
+            if key.from.iter().any(|it| change.value(it).is_none())
+                && let Some((names, values)) = change.target()
+            {
+                stored = select(session, &key.from, &key.child, &names, &values).await?;
+            }
+            let value = |at: usize| change.value(&key.from[at]).or(stored.get(at)).cloned();
+            let values =
+                Vec::from_iter((0..key.from.len()).map(|at| value(at).unwrap_or(Value::Null)));
+            found.extend(self.find(session, key, &values).await?);
+        }
+        Ok(found)
     }
 
     /// Returns the rows whose deletion would cascade to the stored row of a change, by way of a parent that the change replaces.
@@ -104,30 +127,26 @@ impl Keys {
         session: &mut Session,
         change: &Change,
     ) -> Result<HashSet<Row>, WireError> {
-        let (shape, new_parents) = (&change.shape, self.parents(change));
-        let cascading = |table: &String| {
-            self.by_child
-                .get(table)
-                .into_iter()
-                .flatten()
-                .filter(|it| it.cascades)
+        let (mut found, new_parents) = (HashSet::new(), self.parents(change));
+        let Some((names, values)) = change.target() else {
+            return Ok(found);
         };
-        let set = cascading(&shape.table)
-            .filter(|key| key.from.iter().any(|it| shape.columns.contains(it)));
-        let mut open = Vec::from_iter(set.map(|key| (key, &shape.key, change.key())));
-        let mut found = HashSet::new();
+        let mut open = Vec::from_iter(self.set_by(change).map(|key| (key, &names, values.clone())));
         while let Some((key, names, values)) = open.pop() {
-            let sql = format!(
-                "SELECT {} FROM {} WHERE {}",
-                list(&key.from, ", ", |it| it),
-                quote(&key.child),
-                list(names, " AND ", |it| it + " = ?")
-            );
-            for values in run(session, &sql, &values).await?.rows {
-                let parent = Row::new(&key.parent, key.to.iter().zip(&values));
-                if parent.is_some_and(|it| !new_parents.contains(&it) && found.insert(it)) {
-                    open.extend(cascading(&key.parent).map(|next| (next, &key.to, values.clone())));
-                }
+            if !key.cascades {
+                continue;
+            }
+            let values = select(session, &key.from, &key.child, names, &values).await?;
+            if Row::new(&key.parent, key.to.iter().zip(&values))
+                .is_some_and(|it| !new_parents.contains(&it))
+                && let Some(parent) = self.find(session, key, &values).await?
+                && found.insert(parent)
+            {
+                open.extend(
+                    self.of(&key.parent)
+                        .iter()
+                        .map(|next| (next, &key.to, values.clone())),
+                );
             }
         }
         Ok(found)
@@ -163,4 +182,52 @@ impl Keys {
         };
         self.to(table).iter().map(term).collect()
     }
+
+    fn of(&self, child: &str) -> &[Reference] {
+        self.by_child.get(child).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the foreign keys of which a change sets a column.
+    fn set_by(&self, change: &Change) -> impl Iterator<Item = &Reference> {
+        let all = self.of(&change.shape.table).iter();
+        all.filter(|key| key.from.iter().any(|it| change.value(it).is_some()))
+    }
+
+    /// Returns the parent with these values as a DELETE names it. The key may be another unique one, or have a collation.
+    async fn find(
+        &self,
+        session: &mut Session,
+        key: &Reference,
+        values: &[Value],
+    ) -> Result<Option<Row>, WireError> {
+        let Some(identity) = self.identities.get(&key.parent) else {
+            return Ok(None);
+        };
+        let found = select(session, identity, &key.parent, &key.to, values).await?;
+        Ok(Row::new(&key.parent, identity.iter().zip(&found)))
+    }
+}
+
+/// Returns some columns of the row that has these values in a key, or nothing if there is no such row.
+async fn select(
+    session: &mut Session,
+    columns: &[String],
+    table: &str,
+    key: &[String],
+    values: &[Value],
+) -> Result<Vec<Value>, WireError> {
+    if values.contains(&Value::Null) {
+        return Ok(Vec::new());
+    }
+    let sql = format!(
+        "SELECT {} FROM {} WHERE {} LIMIT 1",
+        list(columns, ", ", |it| it),
+        quote(table),
+        list(key, " AND ", |it| it + " = ?")
+    );
+    Ok(run(session, &sql, values)
+        .await?
+        .rows
+        .pop()
+        .unwrap_or_default())
 }

@@ -14,6 +14,8 @@ use tidegate_sql::names::quote;
 use super::change::{Change, Row, Verb, params, run};
 use super::errors;
 use super::keys::{Keys, Reference};
+use super::moves::Moves;
+use super::pending::{Pending, Sequel, look_ahead};
 use crate::error::WireError;
 use crate::hrana::{AHEAD_BYTES_MAX, AHEAD_STEPS_MAX};
 use crate::session::Session;
@@ -30,6 +32,9 @@ pub(super) struct Order<'s> {
     pub pending: BTreeMap<usize, Pending>,
     pub steps: HashMap<Row, usize>,
     pub held: HashSet<usize>,
+    /// The tables that may have a held DELETE.
+    held_tables: HashSet<String>,
+    moves: Moves,
     /// The step of the last INSERT or UPDATE of each table.
     last_writes: HashMap<String, usize>,
     /// The errors of the changes that were given up, by step.
@@ -41,29 +46,6 @@ pub(super) struct Order<'s> {
     ahead: VecDeque<Result<ResultSet, WireError>>,
 }
 
-pub(super) struct Pending {
-    pub change: Change,
-    /// `None` until the change has been tried.
-    pub error: Option<WireError>,
-    /// Other changes may remove the cause of that error.
-    may_pass: bool,
-    /// The client has deleted the row and inserted it again.
-    pub is_replacement: bool,
-    /// The changes that were merged into it, each with whether it has succeeded by itself.
-    parts: Vec<(Change, bool)>,
-}
-
-/// What follows a DELETE in its push.
-#[derive(Default, Clone, Copy)]
-struct Sequel {
-    /// Some row is inserted or updated.
-    has_writes: bool,
-    /// An INSERT has its key, under some collation.
-    returns: bool,
-    /// Another row of its table is written before that.
-    is_overtaken: bool,
-}
-
 impl<'s> Order<'s> {
     pub fn new(session: &'s mut Session) -> Self {
         Self {
@@ -71,6 +53,8 @@ impl<'s> Order<'s> {
             pending: BTreeMap::new(),
             steps: HashMap::new(),
             held: HashSet::new(),
+            held_tables: HashSet::new(),
+            moves: Moves::default(),
             last_writes: HashMap::new(),
             dropped: BTreeMap::new(),
             refused: None,
@@ -100,8 +84,10 @@ impl<'s> Order<'s> {
                     self.withdraw(&row);
                     if self.must_hold(change, sequel).await? {
                         self.held.insert(change.at);
+                        self.held_tables.insert(change.shape.table.clone());
                         self.keep(Pending::new(change.clone(), sequel.returns));
                     } else {
+                        self.note_waiting_moves(change).await?;
                         self.attempt(Pending::new(change.clone(), false)).await?;
                     }
                 }
@@ -171,9 +157,11 @@ impl<'s> Order<'s> {
     /// Drops the changes that still wait.
     pub fn give_up(&mut self) {
         self.steps = HashMap::new();
-        let pending = std::mem::take(&mut self.pending).into_iter();
-        self.dropped
-            .extend(pending.filter_map(|(at, it)| Some((at, it.error?))));
+        for pending in std::mem::take(&mut self.pending).into_values() {
+            if let Some(error) = pending.error {
+                self.drop_change(&pending.change, error);
+            }
+        }
     }
 
     pub async fn attempt_steps(&mut self, steps: Vec<usize>) -> Result<(), WireError> {
@@ -266,7 +254,7 @@ impl<'s> Order<'s> {
                     .is_some_and(|at| *at > delete.at)
         };
         let children_may_move = others_wait || keys.to(table).iter().any(may_move);
-        Ok(sequel.returns || (children_may_move && keys.all_refer_to(&delete.shape)))
+        Ok(sequel.returns || (children_may_move && !keys.to(table).is_empty()))
     }
 
     async fn update(&mut self, update: &Change, row: Row) -> Result<(), WireError> {
@@ -285,7 +273,7 @@ impl<'s> Order<'s> {
         }
         let at = earlier.change.at;
         if !self.attempt(earlier.followed_by(update)).await?
-            && !self.has_held_parent(update).await?
+            && !self.has_held_parent(update, true).await?
         {
             // It may give the row another parent before a cascade. The waiting change reports any error.
             let outcome = self
@@ -314,7 +302,7 @@ impl<'s> Order<'s> {
                     ..
                 }) = self.withdraw(&row)
             {
-                self.dropped.insert(change.at, error);
+                self.drop_change(&change, error);
             }
         }
         self.run_in_place(update).await
@@ -324,15 +312,21 @@ impl<'s> Order<'s> {
     async fn run_in_place(&mut self, change: &Change) -> Result<(), WireError> {
         if !change.shape.verb.changes_rows() {
             self.keys = None;
+        } else if change.shape.verb == Verb::Delete {
+            self.note_waiting_moves(change).await?;
         }
-        if let Err(error) = self
-            .execute(change, &change.shape.sql, &change.values)
-            .await?
-        {
+        let outcome = match self.obstacle(change, false).await? {
+            Some(error) => Err(error),
+            None => {
+                self.execute(change, &change.shape.sql, &change.values)
+                    .await?
+            }
+        };
+        if let Err(error) = outcome {
             if errors::is_refusal(&error) {
                 self.refused.get_or_insert_with(|| error.clone());
             }
-            self.dropped.insert(change.at, error);
+            self.drop_change(change, error);
         }
         Ok(())
     }
@@ -340,8 +334,8 @@ impl<'s> Order<'s> {
     /// True if the change has succeeded. Otherwise it waits.
     async fn attempt(&mut self, mut pending: Pending) -> Result<bool, WireError> {
         let (change, shape) = (&pending.change, &pending.change.shape);
-        let outcome = if self.has_held_parent(change).await? {
-            Err(errors::orphan())
+        let outcome = if let Some(error) = self.obstacle(change, true).await? {
+            Err(error)
         } else if shape.verb == Verb::Delete && pending.is_replacement {
             // Under NOCASE, an INSERT with another spelling of the key has taken the row over.
             let sql = format!(
@@ -371,14 +365,71 @@ impl<'s> Order<'s> {
         Ok(false)
     }
 
+    /// Returns the error of a change that must not run now, because a cascade would delete a row that the client has kept.
+    async fn obstacle(
+        &mut self,
+        change: &Change,
+        can_wait: bool,
+    ) -> Result<Option<WireError>, WireError> {
+        if change.shape.verb != Verb::Delete {
+            return Ok(self
+                .has_held_parent(change, can_wait)
+                .await?
+                .then(errors::orphan));
+        }
+        if self.moves.is_empty() {
+            return Ok(None);
+        }
+        let (keys, pending, dropped) = (self.keys().await?, &self.pending, &self.dropped);
+        let error_of = |at: usize| {
+            dropped
+                .get(&at)
+                .or_else(|| pending.get(&at)?.error.as_ref())
+                .cloned()
+        };
+        self.moves
+            .obstacle(self.session, &keys, change, error_of)
+            .await
+    }
+
     /// True if a change refers to a row that the client had deleted before. It must fail, and not vanish in the cascade.
-    async fn has_held_parent(&mut self, change: &Change) -> Result<bool, WireError> {
-        if self.held.is_empty() || change.shape.verb == Verb::Delete {
+    /// One that cannot wait may refer to a row that will be inserted again.
+    async fn has_held_parent(
+        &mut self,
+        change: &Change,
+        can_wait: bool,
+    ) -> Result<bool, WireError> {
+        if self.held.is_empty() || change.shape.columns.is_empty() {
             return Ok(false);
         }
-        let parents = self.keys().await?.parents(change);
+        let keys = self.keys().await?;
+        let parents = keys
+            .stored_parents(self.session, change, &self.held_tables)
+            .await?;
         let mut steps = parents.iter().filter_map(|row| self.steps.get(row));
-        Ok(steps.any(|at| *at < change.at && self.held.contains(at)))
+        Ok(steps.any(|at| {
+            *at < change.at
+                && self.held.contains(at)
+                && (can_wait || !self.pending[at].is_replacement)
+        }))
+    }
+
+    /// The DELETE of a parent that cannot be held does not learn whether the waiting changes will succeed.
+    async fn note_waiting_moves(&mut self, delete: &Change) -> Result<(), WireError> {
+        if self.pending.len() > self.held.len()
+            && !self.keys().await?.to(&delete.shape.table).is_empty()
+        {
+            for (_, waiting) in self.pending.range(self.moves.noted_until..) {
+                self.moves.note(&waiting.change);
+            }
+            self.moves.noted_until = delete.at;
+        }
+        Ok(())
+    }
+
+    fn drop_change(&mut self, change: &Change, error: WireError) {
+        self.moves.note(change);
+        self.dropped.insert(change.at, error);
     }
 
     /// Saves a replica one round trip for each of the next changes, as far as they are sure to run in their order. The
@@ -393,6 +444,7 @@ impl<'s> Order<'s> {
             bytes += sql.len() + change.values.iter().map(Value::size_bytes).sum::<usize>();
             if bytes > AHEAD_BYTES_MAX
                 || sequel.has_writes
+                || (verb == Verb::Delete && !self.moves.is_empty())
                 || !verb.changes_rows()
                 || !self.session.goes_on_behind(sql)
             {
@@ -419,66 +471,12 @@ impl<'s> Order<'s> {
 
     pub fn remove(&mut self, at: usize) -> Option<Pending> {
         let pending = self.pending.remove(&at)?;
-        self.held.remove(&at);
+        if self.held.remove(&at) && self.held.is_empty() {
+            self.held_tables.clear();
+        }
         if let Some(row) = pending.change.row() {
             self.steps.remove(&row);
         }
         Some(pending)
     }
-}
-
-impl Pending {
-    fn new(change: Change, is_replacement: bool) -> Self {
-        Self {
-            change,
-            error: None,
-            may_pass: true,
-            is_replacement,
-            parts: Vec::new(),
-        }
-    }
-
-    /// Takes up a later INSERT or UPDATE of its row.
-    fn followed_by(mut self, later: &Change) -> Self {
-        if self.change.shape.verb != Verb::Delete {
-            if self.parts.is_empty() {
-                self.parts.push((self.change.clone(), false));
-            }
-            self.parts.push((later.clone(), false));
-        }
-        let change = match later.shape.verb {
-            Verb::Update => self.change.followed_by(later),
-            _ => later.clone(),
-        };
-        Self {
-            parts: self.parts,
-            ..Self::new(change, self.is_replacement)
-        }
-    }
-}
-
-/// The sequel of each change. Only those of DELETEs say anything.
-fn look_ahead(changes: &[Change]) -> Vec<Sequel> {
-    let mut sequels = vec![Sequel::default(); changes.len()];
-    let first = changes.iter().position(|it| it.shape.verb == Verb::Delete);
-    let (mut next_inserts, mut next_writes) = (HashMap::new(), HashMap::new());
-    for index in (first.unwrap_or(changes.len())..changes.len()).rev() {
-        let (change, table) = (&changes[index], &changes[index].shape.table);
-        match change.shape.verb {
-            Verb::Delete => {
-                let insert = change.similar_rows().and_then(|it| next_inserts.get(&it));
-                sequels[index] = Sequel {
-                    has_writes: !next_writes.is_empty(),
-                    returns: insert.is_some(),
-                    is_overtaken: next_writes.get(table) != insert,
-                };
-                continue;
-            }
-            Verb::Insert => next_inserts.extend(change.similar_rows().map(|it| (it, index))),
-            Verb::Update => {}
-            _ => continue,
-        }
-        next_writes.insert(table, index);
-    }
-    sequels
 }
