@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use crate::adapter::{Connection, table_exists};
 use crate::batch::apply::Applier;
+use crate::cause::Cause;
 use crate::change::Seq;
 use crate::clock;
 use crate::defaults;
@@ -264,7 +265,13 @@ impl Engine {
     /// or claims to. Transactions under way fail at their COMMIT at the latest; one that has
     /// begun its COMMIT may still succeed. Reads go on.
     pub fn fence(&self, why: &str) {
-        self.shared.fence.set(Some(why.to_owned()));
+        self.shared.fence.set(Some((why.to_owned(), None)));
+    }
+
+    /// Like [`Self::fence`], when another node is about to lead. Refusals have the cause [`Cause::Handover`].
+    pub fn fence_for_handover(&self, why: &str) {
+        let raised = (why.to_owned(), Some(Cause::Handover));
+        self.shared.fence.set(Some(raised));
     }
 
     /// Writes are taken again.

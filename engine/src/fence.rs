@@ -6,6 +6,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use crate::cause::Cause;
 use crate::error::{Error, Result};
 
 /// The fence of one engine. Clones are the same fence, and do not keep the engine open.
@@ -15,7 +16,7 @@ pub struct Fence(Arc<Mutex<State>>);
 #[derive(Debug, Default)]
 struct State {
     /// Why nothing is committed for clients.
-    raised: Option<String>,
+    raised: Option<(String, Option<Cause>)>,
     /// Why clients may only end what they have begun, and until when.
     winding_down: Option<(String, Instant)>,
     is_closed: bool,
@@ -32,7 +33,17 @@ impl Fence {
         self.lock()
             .raised
             .clone()
-            .map_or(Ok(()), |why| Err(Error::Fenced(why)))
+            .map_or(Ok(()), |(why, _)| Err(Error::Fenced(why)))
+    }
+
+    /// The cause of the fence's refusals, or `None` while it refuses nothing. Winding down always ends in a moment.
+    pub(crate) fn refuses_for(&self) -> Option<Option<Cause>> {
+        let state = self.lock();
+        match (&state.raised, &state.winding_down) {
+            (Some((_, cause)), _) => Some(*cause),
+            (None, Some((_, until))) if Instant::now() < *until => Some(Some(Cause::Handover)),
+            _ => None,
+        }
     }
 
     /// Runs `begin`, unless nothing new may begin. Winding down waits for it.
@@ -43,7 +54,7 @@ impl Fence {
         }
     }
 
-    pub(crate) fn set(&self, why: Option<String>) {
+    pub(crate) fn set(&self, why: Option<(String, Option<Cause>)>) {
         self.lock().raised = why;
     }
 

@@ -9,7 +9,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `engine`, `session`, `ending`, `rights`, `options`, `result`, `error`, `stats` | the public interface |
+//! | `engine`, `session`, `ending`, `rights`, `options`, `result`, `error`, `cause`, `stats` | the public interface |
 //! | `statement_gate`, `preflight` | which statements may run, and how they are rewritten |
 //! | `threads` | the threads that run them: one writer, readers, one for each open transaction |
 //! | `locking` | isolation levels, the lock table, and waits for locks |
@@ -32,6 +32,7 @@ pub mod adapter;
 pub mod batch;
 mod budget;
 mod bulk;
+mod cause;
 pub mod change;
 pub mod checks;
 pub mod clock;
@@ -99,6 +100,7 @@ pub use batch::apply::{Applied, Applier};
 pub use batch::batch_reader::BatchLimits;
 pub use batch::finals::FinalsKnown;
 pub use batch::spool::Spool;
+pub use cause::Cause;
 pub use change::Seq;
 pub use corrections::Corrected;
 pub use engine::{Engine, RolledBack};

@@ -21,6 +21,7 @@ use tokio::task::coop::consume_budget;
 
 use crate::activity::{Activity, Phase};
 use crate::adapter::Description;
+use crate::cause::Cause;
 use crate::change::Seq;
 use crate::ending::Ending;
 use crate::engine::Engine;
@@ -174,6 +175,16 @@ impl Session {
         let mut result = outcome.map_err(|error| self.explain(sql, error))?;
         result.elapsed = took;
         Ok(result)
+    }
+
+    /// The cause of the error, with this code, that the last call has returned. The cause of an interruption is
+    /// known only to a session that has an [activity](Self::set_activity).
+    pub fn cause_of(&self, code: &str) -> Option<Cause> {
+        match code {
+            "TIDEGATE_FENCED" => self.shared().cause_of_fencing(),
+            "SQLITE_INTERRUPT" => self.activity.as_ref()?.interruption(),
+            _ => None,
+        }
     }
 
     /// The memory reserved for the last result. Keep it until that has been sent.

@@ -74,6 +74,7 @@ fn generate(out: &Path) {
     for message in ["SessionRequestExtension", "SessionReplyExtension"] {
         builder = builder.message_attribute(message, "#[non_exhaustive]");
     }
+    builder = builder.enum_attribute("SessionCause", "#[non_exhaustive]");
     builder = builder.emit_rerun_if_changed(false);
     builder.compile_fds(set.clone()).expect("code");
     for file in &mut set.file {

@@ -13,7 +13,8 @@
 //! | [`proof`] | the convergence gate: consistency checks and their verdicts |
 //! | [`archive`] | the same batches, written to and replayed from a backup archive |
 //! | [`sessions`] | client sessions forwarded to the primary |
-//! | [`wire`], [`parts`], [`dial`], [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
+//! | [`wire`], [`parts`], [`dial`], `channels`, [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
+//! | `earlier_releases` | the only place that reads the messages of peers, for those that send no reasons |
 //! | [`intake`], [`lag`], [`backoff`], [`promise`] | stream validation, lag, retry delays and epoch fencing |
 //!
 //! Limits and intervals are in [`settings`]. Membership, leases, HTTP and configuration files belong to other crates.
@@ -21,7 +22,11 @@
 pub mod archive;
 pub mod backoff;
 pub mod blocking;
+#[doc(hidden)]
+pub mod channels;
 pub mod dial;
+#[doc(hidden)]
+pub mod earlier_releases;
 pub mod error;
 pub mod follower;
 pub mod history;

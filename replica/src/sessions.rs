@@ -2,5 +2,6 @@
 //! primary, in a session of its own.
 
 pub mod activity;
+mod causes;
 pub mod remote_session;
 pub mod session_service;

@@ -8,6 +8,7 @@
 //! | [`session`] | runs a client's statements locally, or forwards them to the primary |
 //! | [`freshness`] | how a request says how fresh its reads must be |
 //! | [`body`], [`results`], [`retained`] | memory limits for requests and results |
+//! | `retry` | when a request that has not reached a primary is sent again |
 //! | [`error`] | error codes and their HTTP statuses |
 //!
 //! This file has the listener's state, its routes, and the rules for browsers. A browser sends a page's requests to
@@ -33,6 +34,8 @@ mod rebinding;
 mod reply;
 pub mod results;
 pub mod retained;
+#[doc(hidden)]
+pub mod retry;
 pub mod seats;
 pub mod session;
 pub mod shares;

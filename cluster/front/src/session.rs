@@ -32,7 +32,7 @@ mod tracking;
 mod transactions;
 
 pub use forwarder::{ForwardLimits, Forwarder};
-pub use handover::ends_with_takeover;
+pub use handover::{ends_with_takeover, is_of_takeover};
 pub use temporary::sweep_temporary;
 
 use std::borrow::Cow;
@@ -48,7 +48,7 @@ use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
-use tidegate_engine::{Rights, Seq, Session as EngineSession};
+use tidegate_engine::{Cause, Rights, Seq, Session as EngineSession};
 use tidegate_node::config::Transactions;
 use tidegate_replica::sessions::activity::describe;
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
@@ -97,6 +97,8 @@ pub struct Session {
     wish: fresh::Wish,
     /// See [`Self::end_if_it_joins_databases`].
     began_empty: bool,
+    /// The cause of the last error that this node's engine or the primary has returned.
+    cause: Option<Cause>,
 }
 
 /// The transaction at the primary.
@@ -124,6 +126,7 @@ impl Session {
             switches: switches::Switches::default(),
             wish: fresh::Wish::default(),
             began_empty: false,
+            cause: None,
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -222,7 +225,7 @@ impl Session {
                 local.expect_schema(self.schema_read_at);
                 let outcome = local.execute(sql, params, wants_rows).await;
                 self.result_memory.merge(local.take_result_memory());
-                return Ok(outcome?);
+                return outcome.map_err(|error| self.failed_here(error));
             }
             Place::There(stake) => stake,
         };
@@ -295,7 +298,8 @@ impl Session {
         self.settle_freshness(None).await?;
 
         if !self.is_script_for_primary(sql)? {
-            return Ok(self.local.open()?.execute_script(sql).await?);
+            let outcome = self.local.open()?.execute_script(sql).await;
+            return outcome.map_err(|error| self.failed_here(error));
         }
         let stake = match self.forwarded {
             Forwarded::Open(_) => self.stake_of_script(sql)?,
@@ -345,7 +349,10 @@ impl Session {
         }
         let is_stale = !self.wish.unmet().is_any() && self.place(schema::PROBE) != Place::Here;
         match self.forwarded {
-            Forwarded::None if !is_stale => return Ok(self.local.open()?.describe(sql).await?),
+            Forwarded::None if !is_stale => {
+                let outcome = self.local.open()?.describe(sql).await;
+                return outcome.map_err(|error| self.failed_here(error));
+            }
             Forwarded::Lost => return Err(lost()),
             Forwarded::None | Forwarded::Open(_) => {}
         }
@@ -495,6 +502,7 @@ impl Session {
         stake: Stake,
     ) -> Pin<Box<dyn Future<Output = Result<Answer, WireError>> + Send + '_>> {
         Box::pin(async move {
+            self.cause = None;
             let answer = self.ask_primary(call, stake).await;
             self.note_returned(answer.as_ref().err());
             answer
@@ -570,10 +578,8 @@ impl Session {
             Ok(answer) => answer,
             Err(error) => return Err(self.failed(error, (of, remote), stake, inside)),
         };
-        if let Answer::Failed(failure) = &answer.answer
-            && !remote.takes_batches()
-            && handover::is_announced(&failure.code, &failure.message)
-        {
+        self.cause = remote.cause_of(&answer.answer);
+        if self.cause == Some(Cause::Handover) && !remote.takes_batches() {
             forwarder.leave_alone(&of);
         }
         let epoch = forwarder.epoch_of(&remote);
@@ -602,6 +608,13 @@ impl Session {
             Answer::Failed(failure) => Err(wire(failure)),
             answer => Ok(answer),
         }
+    }
+
+    /// Keeps the cause of an error of this node's engine.
+    fn failed_here(&mut self, error: tidegate_engine::Error) -> WireError {
+        let local = self.local.peek().ok();
+        self.cause = local.and_then(|local| local.cause_of(error.code()));
+        error.into()
     }
 
     fn failed(

@@ -13,7 +13,7 @@ use tidegate_replica::wire::Description;
 /// How long an answer counts. A dead machine answers nothing, and dialling it takes its time.
 pub const REACHABLE_FOR: Duration = Duration::from_secs(8);
 
-/// How a fence ends that lasts only until another node leads. Other nodes know it by these words.
+/// The advice to a client that is refused only until another node leads.
 pub const IN_A_MOMENT: &str = "try again in a moment";
 
 /// Where this node stands.

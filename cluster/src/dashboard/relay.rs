@@ -15,11 +15,11 @@ use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::dashboard_client::DashboardClient;
 use tidegate_proto::peer::v1::dashboard_server::{Dashboard as Served, DashboardServer};
+use tidegate_replica::channels::Channels;
 use tidegate_replica::dial;
 use tidegate_replica::settings::Settings;
 use tidegate_replica::source::caller::Caller;
 use tokio::time::timeout;
-use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
 use super::calls::{Answer, Call, Callee};
@@ -47,34 +47,27 @@ pub(super) struct Peer {
 /// The sending side.
 pub(super) struct Relay {
     status: StatusReceiver,
-    settings: Settings,
-    /// By peer address.
-    links: Mutex<BTreeMap<String, Link>>,
+    channels: Channels,
+    /// Where browsers reach each peer, by its peer address.
+    origins: Mutex<BTreeMap<String, Option<String>>>,
     learned: tokio::sync::Mutex<Option<Instant>>,
-}
-
-#[derive(Default)]
-struct Link {
-    /// With the [`Settings::generation`] that it was made in.
-    channel: Option<(u64, Channel)>,
-    origin: Option<String>,
 }
 
 impl Relay {
     pub(super) fn new(status: StatusReceiver, settings: Settings) -> Self {
         Self {
             status,
-            settings,
-            links: Mutex::default(),
+            channels: Channels::new(settings),
+            origins: Mutex::default(),
             learned: tokio::sync::Mutex::default(),
         }
     }
 
     pub(super) fn peers(&self) -> Vec<Peer> {
-        let (urls, links) = (self.urls(), self.lock());
+        let (urls, origins) = (self.urls(), self.lock());
         let peer = |(name, url): (String, String)| Peer {
             name,
-            origin: links.get(&url).and_then(|link| link.origin.clone()),
+            origin: origins.get(&url).cloned().flatten(),
         };
         urls.into_iter().map(peer).collect()
     }
@@ -112,12 +105,13 @@ impl Relay {
         } else {
             QUERY_MAX
         };
-        let exchange = timeout(deadline, self.exchange(&url, self.request(node, call))).await;
-        let late = |_| Err(Status::unavailable(format!("no answer in {deadline:?}")));
-        let status = match exchange.unwrap_or_else(late) {
+        let status = match self
+            .exchange(&url, self.request(node, call), deadline)
+            .await
+        {
             Ok(reply) => {
                 let origin = origin_of_peer(&reply.client_url, &url);
-                self.lock().entry(url).or_default().origin = origin;
+                self.lock().insert(url, origin);
                 return answer_of(reply);
             }
             Err(status) => status,
@@ -131,8 +125,6 @@ impl Relay {
                 ("refused", format!("{node} refused: {}.", status.message()))
             }
             _ => {
-                // After a cut in the network TCP takes long to try again; a new connection does not.
-                self.lock().entry(url.clone()).or_default().channel = None;
                 let cause = std::error::Error::source(&status);
                 let cause = cause.map_or_else(|| status.message().to_owned(), dial::deepest);
                 let cause = cause.split(" (os error").next().unwrap_or_default();
@@ -161,27 +153,26 @@ impl Relay {
         &self,
         url: &str,
         request: pb::RelayRequest,
+        deadline: Duration,
     ) -> Result<pb::RelayReply, Status> {
-        let mut client = DashboardClient::new(self.channel(url)?)
+        let cached = self.channels.get(url);
+        let cached = cached.map_err(|error| Status::unavailable(error.to_string()))?;
+        let mut client = DashboardClient::new(cached.channel())
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
-        Ok(client.relay(dial::request(request)).await?.into_inner())
-    }
-
-    fn channel(&self, url: &str) -> Result<Channel, Status> {
-        let generation = self.settings.generation();
-        let mut links = self.lock();
-        let link = links.entry(url.to_owned()).or_default();
-        if let Some((made_in, channel)) = &link.channel
-            && *made_in == generation
-        {
-            return Ok(channel.clone());
-        }
-        let endpoint = dial::endpoint(url, &self.settings);
-        let endpoint = endpoint.map_err(|error| Status::unavailable(error.to_string()))?;
-        let channel = dial::connect_lazy(&endpoint, &self.settings);
-        link.channel = Some((generation, channel.clone()));
-        Ok(channel)
+        let late = |_| Err(Status::unavailable(format!("no answer in {deadline:?}")));
+        let reply = timeout(deadline, client.relay(dial::request(request))).await;
+        let reply = reply.unwrap_or_else(late).inspect_err(|status| {
+            let answers = [
+                Code::Unimplemented,
+                Code::FailedPrecondition,
+                Code::PermissionDenied,
+            ];
+            if !answers.contains(&status.code()) {
+                self.channels.forget(url, &cached);
+            }
+        });
+        Ok(reply?.into_inner())
     }
 
     /// The peer addresses of the other nodes, by name.
@@ -195,8 +186,8 @@ impl Relay {
         all.filter(|(name, _)| *name != status.node).collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Link>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Option<String>>> {
+        self.origins.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -17,6 +17,7 @@ use tidegate_front::body::{BodyBudget, Held, held_until_read};
 use tidegate_front::error::WireError;
 use tidegate_front::hrana::baton::Holder;
 use tidegate_front::hrana::lost;
+use tidegate_front::retry::{Repeat, Retry};
 use tokio::time::sleep;
 
 use crate::lock;
@@ -28,7 +29,6 @@ use crate::tunnels::{Protocol, Tunnels};
 
 /// No further node is tried after this time.
 const SEARCH_MAX: Duration = Duration::from_secs(5);
-const RETRY_MAX: Duration = Duration::from_millis(100);
 /// A database's share of the connections is limit enough for bodies up to this size.
 const SMALL_BYTES: u64 = 4 << 10;
 
@@ -63,19 +63,16 @@ pub(crate) struct Parcel {
     subscriber: Option<Caller>,
 }
 
-/// The pauses between the attempts of one request.
-#[derive(Default)]
-pub(crate) struct Patience(Option<Instant>);
+/// The attempts of a request that may write.
+pub(crate) fn attempts() -> Retry {
+    Retry::new(SEARCH_MAX, Repeat::IfNotRun)
+}
 
-impl Patience {
-    async fn wait(&mut self, refusal: Refusal) -> Result<(), WireError> {
-        let waited = self.0.get_or_insert_with(Instant::now).elapsed();
-        if matches!(refusal, Refusal::Failed(..)) || waited > SEARCH_MAX {
-            return Err(refusal.into());
-        }
-        sleep((waited / 2).min(RETRY_MAX)).await;
-        Ok(())
-    }
+/// Pauses before the next attempt, or gives the refusal back as the client's error.
+async fn pause(retry: &mut Retry, refusal: Refusal) -> Result<(), WireError> {
+    let pause = retry.after(refusal.setback(), Instant::now());
+    sleep(pause.ok_or(refusal)?).await;
+    Ok(())
 }
 
 impl Gateway {
@@ -157,7 +154,7 @@ impl Gateway {
                 Err(failed) => return Err(failed.into()),
             }
         }
-        let mut patience = Patience::default();
+        let mut retry = attempts();
         while pass.is_none() {
             match self.databases.locate(name, false).await? {
                 Location::Here(found) => pass = Some(found),
@@ -165,7 +162,7 @@ impl Gateway {
                     parcel.question.target = Target::Owner(name.cloned());
                     match self.send(&route, &mut parcel).await {
                         Ok(response) => return Ok(Dispatched::Answered(response)),
-                        Err(refusal) => self.learn(name, &route, refusal, &mut patience).await?,
+                        Err(refusal) => self.learn(name, &route, refusal, &mut retry).await?,
                     }
                 }
             }
@@ -184,14 +181,14 @@ impl Gateway {
         let caller = principal(request.extensions())?;
         let mut parcel = self.pack(caller, None, request).await?;
         parcel.question.uri = uri;
-        let mut patience = Patience::default();
+        let mut retry = attempts();
         loop {
             match self.databases.route_to(shard).await {
                 Ok(route) => match self.send(&route, &mut parcel).await {
                     Ok(response) => return Ok(response),
-                    Err(refusal) => self.learn(None, &route, refusal, &mut patience).await?,
+                    Err(refusal) => self.learn(None, &route, refusal, &mut retry).await?,
                 },
-                Err(error) => patience.wait(error.into()).await?,
+                Err(error) => pause(&mut retry, error.into()).await?,
             }
         }
     }
@@ -202,7 +199,7 @@ impl Gateway {
         name: Option<&Name>,
         route: &Route,
         refusal: Refusal,
-        patience: &mut Patience,
+        retry: &mut Retry,
     ) -> Result<(), WireError> {
         if matches!(refusal, Refusal::Unavailable(_)) {
             self.databases.distrust(route);
@@ -210,7 +207,7 @@ impl Gateway {
         if let Some(name) = name.filter(|_| !matches!(refusal, Refusal::Failed(..))) {
             self.databases.reroute(name);
         }
-        patience.wait(refusal).await
+        pause(retry, refusal).await
     }
 
     pub(crate) async fn pack(
@@ -269,6 +266,14 @@ impl Gateway {
     pub(crate) async fn send(&self, route: &Route, parcel: &mut Parcel) -> Verdict<Response> {
         let tunnel = match self.pool.take(route) {
             Some(tunnel) => tunnel,
+            None if matches!(parcel.question.target, Target::Mirror)
+                && self.databases.shard().is_none() =>
+            {
+                let subject = "the primary cannot be reached";
+                self.tunnels
+                    .open_as(subject, route, Protocol::Http, Vec::new())
+                    .await?
+            }
             None => self.tunnels.open(route, Protocol::Http, Vec::new()).await?,
         };
         self.exchange(route, tunnel, parcel)

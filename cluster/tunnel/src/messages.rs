@@ -14,6 +14,7 @@ use tidegate_access::auth::Principal;
 use tidegate_databases::Name;
 use tidegate_front::error::WireError;
 use tidegate_front::results::stalled;
+use tidegate_front::retry::Setback;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::stream::{FRAME_BYTES_MAX, Tunnel};
@@ -76,6 +77,15 @@ pub(crate) enum Shape {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Headers(Vec<(String, String)>);
+
+impl Refusal {
+    pub fn setback(&self) -> Setback {
+        match self {
+            Self::NotOwner | Self::Unavailable(_) => Setback::NotRun,
+            Self::Failed(..) => Setback::Final,
+        }
+    }
+}
 
 impl From<WireError> for Refusal {
     fn from(error: WireError) -> Self {

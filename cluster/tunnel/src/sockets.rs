@@ -13,7 +13,7 @@ use tidegate_front::hrana::websocket::Whereabouts;
 use tidegate_front::seats::Seat;
 use tidegate_replica::link::Link;
 
-use crate::gateway::{Gateway, Patience};
+use crate::gateway::{Gateway, attempts};
 use crate::messages::{Refusal, Verdict};
 use crate::tunnels::Protocol;
 
@@ -81,11 +81,11 @@ impl Whereabouts for Search {
                 database: self.name.clone(),
                 caller,
             };
-            let mut patience = Patience::default();
+            let mut retry = attempts();
             while let Location::At(route) = gateway.databases.locate(name, false).await? {
                 match self.open(&route, &hello).await {
                     Ok(link) => return Ok(Some(link)),
-                    Err(refusal) => gateway.learn(name, &route, refusal, &mut patience).await?,
+                    Err(refusal) => gateway.learn(name, &route, refusal, &mut retry).await?,
                 }
             }
             Ok(None)

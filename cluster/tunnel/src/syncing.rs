@@ -14,6 +14,7 @@ use tidegate_front::authentication::principal;
 use tidegate_front::closed;
 use tidegate_front::error::WireError;
 use tidegate_front::listener::Endless;
+use tidegate_front::retry::{Repeat, Retry, Setback};
 use tokio::time::sleep;
 
 use crate::gateway::{Gateway, Located, Parcel};
@@ -22,7 +23,6 @@ use crate::stream::FRAME_BYTES_MAX;
 
 /// No attempt begins later than this after the first failure.
 const SEARCH_MAX: Duration = Duration::from_secs(10);
-const RETRY_MAX: Duration = Duration::from_millis(200);
 
 /// Marks a response that has the entry node look for the primary again, with the reason.
 #[derive(Clone)]
@@ -104,7 +104,8 @@ impl Gateway {
         let caller = principal(request.extensions())?;
         let mut parcel = self.pack(caller, name, &mut request).await?;
         parcel.question.target = Target::Mirror;
-        let (head, mut since) = (request.into_parts().0, None);
+        let head = request.into_parts().0;
+        let mut retry = Retry::new(SEARCH_MAX, Repeat::Freely);
         loop {
             let outcome = match self.forward(name, &mut parcel).await.transpose() {
                 Some(outcome) => outcome,
@@ -116,11 +117,12 @@ impl Gateway {
                     .await
                 }
             };
-            let waited = since.get_or_insert_with(Instant::now).elapsed();
-            if waited > SEARCH_MAX || !outcome.as_ref().is_err_and(is_passing) {
-                return outcome;
-            }
-            sleep((waited / 2).min(RETRY_MAX)).await;
+            let error = match outcome {
+                Ok(response) => return Ok(response),
+                Err(error) => error,
+            };
+            let pause = retry.after(Setback::of(&error.code), Instant::now());
+            sleep(pause.ok_or(error)?).await;
         }
     }
 
@@ -135,16 +137,11 @@ impl Gateway {
             Location::Here(_) if self.databases.leads() => return Ok(None),
             Location::Here(_) => self.databases.route_to_primary()?,
         };
-        let mut error = match self.send(&route, parcel).await {
+        let error = match self.send(&route, parcel).await {
             Ok(response) => return Ok(Some(response)),
             Err(refusal) => WireError::from(refusal),
         };
-        if self.databases.shard().is_none() {
-            error.message = error.message.replace(
-                &format!("shard {}:", route.shard),
-                "the primary cannot be reached:",
-            );
-        } else if is_passing(&error) {
+        if self.databases.shard().is_some() && is_passing(&error) {
             self.databases.distrust(&route);
             if let Some(name) = name {
                 self.databases.reroute(name);
@@ -156,14 +153,7 @@ impl Gateway {
 
 /// True for what a node says while the primary changes.
 fn is_passing(error: &WireError) -> bool {
-    matches!(
-        &*error.code,
-        "TIDEGATE_NOT_READY"
-            | "TIDEGATE_FENCED"
-            | "TIDEGATE_READ_ONLY"
-            | "TIDEGATE_INDETERMINATE"
-            | "TIDEGATE_NOT_ENOUGH_REPLICAS"
-    )
+    Setback::of(&error.code) != Setback::Final
 }
 
 fn not_ready(why: impl Into<String>) -> WireError {

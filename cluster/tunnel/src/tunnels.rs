@@ -120,6 +120,18 @@ impl Tunnels {
         protocol: Protocol,
         head: Vec<u8>,
     ) -> Result<Tunnel, WireError> {
+        let subject = format!("shard {}", route.shard);
+        self.open_as(&subject, route, protocol, head).await
+    }
+
+    /// Like [`Self::open`], with the words that begin the message of a failure.
+    pub(crate) async fn open_as(
+        &self,
+        subject: &str,
+        route: &Route,
+        protocol: Protocol,
+        head: Vec<u8>,
+    ) -> Result<Tunnel, WireError> {
         if head.len() > HEAD_BYTES_MAX {
             let why = format!(
                 "a session with more than {HEAD_BYTES_MAX} bytes of state cannot go to another shard"
@@ -140,8 +152,7 @@ impl Tunnels {
             .unwrap_or_else(|_| Err(Status::unavailable("its primary does not answer")))
             .map_err(|status| {
                 let why = format!(
-                    "shard {}: {}. Nothing was run; try again",
-                    route.shard,
+                    "{subject}: {}. Nothing was run; try again",
                     status.message()
                 );
                 if status.code() == Code::Unimplemented {

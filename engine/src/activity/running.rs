@@ -7,6 +7,7 @@ use super::shape::{Dialect, IsName};
 use super::statistics::{self, Shape};
 use super::stopping::{KILLED, TIME_LIMIT};
 use super::{Activity, Phase, slow_log};
+use crate::cause::Cause;
 
 /// This much of a statement's text is kept for listings.
 pub const TEXT_BYTES_MAX: usize = 4 << 10;
@@ -43,14 +44,22 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Of an error with this code and message.
-    pub fn of_error(code: &str, message: &str) -> Self {
-        match code {
-            "SQLITE_INTERRUPT" if message.contains(KILLED) => Self::Killed,
-            "SQLITE_INTERRUPT" if message.contains(TIME_LIMIT) => Self::TimeLimit,
+    /// The outcome of a statement that has failed with this code and cause.
+    pub fn of_failure(code: &str, cause: Option<Cause>) -> Self {
+        match (code, cause) {
+            ("SQLITE_INTERRUPT", Some(Cause::Killed)) => Self::Killed,
+            ("SQLITE_INTERRUPT", Some(Cause::TimeLimit)) => Self::TimeLimit,
             _ if code.starts_with("SQLITE_CONSTRAINT") => Self::Constraint,
             _ => Self::Failed,
         }
+    }
+
+    /// Guesses the cause from the message, for programs written against 0.3.0. Use [`Self::of_failure`].
+    #[doc(hidden)]
+    pub fn of_error(code: &str, message: &str) -> Self {
+        let known = [(KILLED, Cause::Killed), (TIME_LIMIT, Cause::TimeLimit)];
+        let found = known.into_iter().find(|(words, _)| message.contains(words));
+        Self::of_failure(code, found.map(|(_, cause)| cause))
     }
 
     /// Of a result of the engine.
@@ -102,6 +111,7 @@ impl Activity {
         let began = Instant::now();
         let mut state = self.lock();
         state.statement += 1;
+        state.stop.cause = None;
         (state.is_running, state.since, state.phase) = (true, Some(began), Phase::Running);
         state.is_truncated = text.len() > TEXT_BYTES_MAX;
         state.text.clear();

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use super::{Activity, Outcome, Phase, State, slow_log};
+use crate::cause::Cause;
 use crate::error::Error;
 use crate::threads::cancel::{Cancel, Reason};
 
@@ -59,6 +60,10 @@ pub(super) struct Stop {
     limit: Option<(Duration, Instant)>,
     /// Number of the last statement that was interrupted.
     interrupted: Option<u64>,
+    /// See [`Activity::interruption`].
+    pub(super) cause: Option<Cause>,
+    /// Why the last interrupted run of the engine's statement was cancelled, if it was.
+    cancelled: Option<Reason>,
 }
 
 impl Stop {
@@ -70,15 +75,15 @@ impl Stop {
         if matches!(outcome, Outcome::Killed | Outcome::TimeLimit) {
             self.interrupted = Some(statement);
         }
-        (self.killed_by, self.limit) = (None, None);
+        (self.killed_by, self.limit, self.cancelled) = (None, None, None);
     }
 
-    /// The message for the client, if the statement must stop now.
-    fn message(&self) -> Option<String> {
+    /// The cause and the message for the client, if the statement must stop now.
+    fn due(&self) -> Option<(Cause, String)> {
         match (&self.killed_by, self.limit) {
-            (Some(by), _) => Some(format!("{KILLED} by {by}")),
+            (Some(by), _) => Some((Cause::Killed, format!("{KILLED} by {by}"))),
             (None, Some((limit, end))) if Instant::now() >= end => {
-                Some(format!("{TIME_LIMIT} of {limit:?}"))
+                Some((Cause::TimeLimit, format!("{TIME_LIMIT} of {limit:?}")))
             }
             _ => None,
         }
@@ -133,7 +138,22 @@ impl Activity {
 
     /// True once the running statement was killed, or has reached its time limit.
     pub fn must_stop(&self) -> bool {
-        self.lock().stop.message().is_some()
+        self.lock().stop.due().is_some()
+    }
+
+    /// Why the running statement, or the last one, was interrupted.
+    pub fn interruption(&self) -> Option<Cause> {
+        self.lock().stop.cause
+    }
+
+    /// Records the cause of an interruption that this node's engine has not made, such as one on the primary.
+    pub fn note_interruption(&self, cause: Option<Cause>) {
+        self.lock().stop.cause = cause;
+    }
+
+    /// A run of the engine's statement was interrupted, by a cancellation if a reason is given.
+    pub(crate) fn note_cancelled(&self, reason: Option<Reason>) {
+        self.lock().stop.cancelled = reason;
     }
 
     /// True once the session was killed.
@@ -205,20 +225,26 @@ impl Activity {
         let is_translated = state.client.protocol == crate::activity::Protocol::Mysql;
         let cancel = Arc::new(Cancel::of(self.clone(), deadline, is_translated));
         (state.phase, state.cancel) = (Phase::Running, Arc::downgrade(&cancel));
-        if state.stop.message().is_some() {
+        if state.stop.due().is_some() {
             cancel.cancel(Reason::Killed);
         }
         cancel
     }
 
-    /// Says in the error of an interrupted statement why it was stopped.
+    /// Says in the error of an interrupted statement why it was stopped, and records the cause.
     pub(crate) fn explain(&self, error: Error) -> Error {
         if error.code() != "SQLITE_INTERRUPT" {
             return error;
         }
-        let Some(why) = self.lock().take_stop() else {
+        let mut state = self.lock();
+        let cancelled = state.stop.cancelled.take();
+        let Some((cause, why)) = state.take_stop() else {
+            // Apart from a cancellation, only the node's time limits interrupt with a message of their own.
+            let is_late = cancelled.is_none() && !matches!(error, Error::Interrupted);
+            state.stop.cause = is_late.then_some(Cause::TimeLimit);
             return error;
         };
+        state.stop.cause = Some(cause);
         match error {
             Error::TransactionGone { code, .. } => Error::TransactionGone { code, message: why },
             _ => Error::Sql {
@@ -235,9 +261,9 @@ impl Activity {
 }
 
 impl State {
-    fn take_stop(&mut self) -> Option<String> {
-        let message = self.stop.message();
+    fn take_stop(&mut self) -> Option<(Cause, String)> {
+        let due = self.stop.due();
         (self.stop.killed_by, self.stop.limit) = (None, None);
-        message
+        due
     }
 }

@@ -172,6 +172,13 @@ impl Cancel {
         state.reason
     }
 
+    /// A run has ended with an interrupt. `stopped` is what [`Self::finish`] has returned.
+    pub(crate) fn note_interrupted(&self, stopped: Option<Reason>) {
+        if let Some(activity) = &self.activity {
+            activity.note_cancelled(stopped);
+        }
+    }
+
     /// Stops the statement, now or before it starts. Who only wanted it out of the way of a
     /// checkpoint gives way to one who wants it gone.
     pub(crate) fn cancel(&self, reason: Reason) {

@@ -75,7 +75,7 @@ pub(crate) fn commit(
         })
         .and_then(|sealed| admit(connection, sealed, shared))
         .map_err(|error| sort_seal_failure(error, shared))?;
-    if sealed.moved() && shared.tenant.is_none() && shared.options.lease.excludes_default() {
+    if sealed.moved() && shared.is_excluded() {
         let why = "this cluster is becoming a shard, and `default` is on shard s1. Nothing was changed; connect again";
         return Err(CommitFailure::NotTried(Error::Fenced(why.to_owned())));
     }

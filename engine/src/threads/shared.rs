@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use crate::adapter::Connection;
+use crate::cause::Cause;
 use crate::change::Seq;
 use crate::clock;
 use crate::compaction::report::Latest;
@@ -206,6 +207,23 @@ impl Shared {
             Some(why) => Err(Error::Fenced(format!("{why}; nothing was changed"))),
             None => self.check_lease(),
         }
+    }
+
+    /// The cause of a refusal with [`Error::Fenced`]. If the obstacle has gone since the refusal, the statement is
+    /// worth another attempt, as after a handover.
+    pub(crate) fn cause_of_fencing(&self) -> Option<Cause> {
+        let of_node = || self.node_fence.get()?.refuses_for();
+        // A primary that hands over raises its fence before it gives up its lease, so the fence is read last.
+        let lasts = self.files.lost().is_some()
+            || matches!(self.check_lease(), Err(Error::Fenced(_)))
+            || self.is_excluded();
+        let raised = self.fence.refuses_for().or_else(of_node);
+        raised.unwrap_or((!lasts).then_some(Cause::Handover))
+    }
+
+    /// True for the database `default` of a cluster that is becoming a later shard.
+    pub(crate) fn is_excluded(&self) -> bool {
+        self.tenant.is_none() && self.options.lease.excludes_default()
     }
 
     /// An error when this node's time as the primary is over. Nothing was changed.

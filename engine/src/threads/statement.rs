@@ -91,6 +91,7 @@ pub(super) fn run_as(
 ) -> Result<ResultSet> {
     if !statement.cancel.start(connection.interrupt_handle()) {
         let stopped = statement.cancel.finish();
+        statement.cancel.note_interrupted(stopped);
         let (limit, ran) = (limits.time_max, Duration::ZERO);
         return Err(explain(Error::Interrupted, stopped, limit, ran));
     }
@@ -117,7 +118,12 @@ pub(super) fn run_as(
     });
     connection.set_query_timeout(Duration::ZERO);
     let stopped = statement.cancel.finish();
-    outcome.map_err(|error| explain(error, stopped, limits.time_max, started.elapsed()))
+    outcome.map_err(|error| {
+        if error.code() == "SQLITE_INTERRUPT" {
+            statement.cancel.note_interrupted(stopped);
+        }
+        explain(error, stopped, limits.time_max, started.elapsed())
+    })
 }
 
 /// The same for a read on a thread that may wait. When its result finds no memory it runs once more,

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use tidegate_engine::{Error, Params, Result, ResultSet, Value};
+use tidegate_engine::activity::{Activity, Client};
+use tidegate_engine::{Cause, Error, Params, Result, ResultSet, Value};
 use tokio::task::JoinSet;
 
 use crate::support::{Node, code, eventually, integer, ok, promptly, run};
@@ -16,8 +17,10 @@ async fn an_endless_read_is_stopped_at_its_time_limit() {
         options.statement_time_max = Duration::from_millis(100);
     });
     let mut session = node.session();
+    session.set_activity(Activity::new(Client::default()));
     let stopped = promptly("the limit", run(&mut session, ENDLESS)).await;
     assert_eq!(code(&stopped), "SQLITE_INTERRUPT");
+    assert_eq!(session.cause_of(code(&stopped)), Some(Cause::TimeLimit));
     assert!(stopped.unwrap_err().to_string().contains("time limit"));
     assert_eq!(integer(&mut session, "SELECT 1").await, 1);
 }

@@ -975,6 +975,9 @@ pub struct SessionRequestExtension {
     /// The level of freshness of the call, as a client writes it. Without it, any.
     #[prost(string, optional, tag = "70")]
     pub freshness: ::core::option::Option<::prost::alloc::string::String>,
+    /// With SessionOpen: every reply that reports a failure is to carry its `cause`.
+    #[prost(bool, tag = "80")]
+    pub wants_causes: bool,
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.
@@ -990,6 +993,9 @@ pub struct SessionReplyExtension {
     /// With `epoch`: the `freshness` of a call is honoured.
     #[prost(bool, tag = "70")]
     pub keeps_freshness: bool,
+    /// With a SessionError. Releases up to 0.3.0 do not send it.
+    #[prost(enumeration = "SessionCause", optional, tag = "80")]
+    pub cause: ::core::option::Option<i32>,
 }
 /// The client behind a forwarded call, for the primary's list of running statements.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1293,6 +1299,44 @@ impl Verdict {
             "VERDICT_EQUAL" => Some(Self::Equal),
             "VERDICT_DIVERGED" => Some(Self::Diverged),
             "VERDICT_INCONCLUSIVE" => Some(Self::Inconclusive),
+            _ => None,
+        }
+    }
+}
+/// Why a call failed, where the code of its error does not say. An unknown value counts as unspecified.
+#[non_exhaustive]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SessionCause {
+    /// The code says all that is known.
+    Unspecified = 0,
+    /// With TIDEGATE_FENCED: this node or another one takes writes again in a moment.
+    Handover = 1,
+    /// With SQLITE_INTERRUPT: the statement was killed.
+    Killed = 2,
+    /// With SQLITE_INTERRUPT: the statement reached a time limit.
+    TimeLimit = 3,
+}
+impl SessionCause {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "SESSION_CAUSE_UNSPECIFIED",
+            Self::Handover => "SESSION_CAUSE_HANDOVER",
+            Self::Killed => "SESSION_CAUSE_KILLED",
+            Self::TimeLimit => "SESSION_CAUSE_TIME_LIMIT",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SESSION_CAUSE_UNSPECIFIED" => Some(Self::Unspecified),
+            "SESSION_CAUSE_HANDOVER" => Some(Self::Handover),
+            "SESSION_CAUSE_KILLED" => Some(Self::Killed),
+            "SESSION_CAUSE_TIME_LIMIT" => Some(Self::TimeLimit),
             _ => None,
         }
     }

@@ -152,8 +152,9 @@ fn end(
     session: &Session,
     outcome: std::result::Result<Outcome, &tidegate_engine::Error>,
 ) {
-    let failed =
-        |error: &tidegate_engine::Error| Outcome::of_error(error.code(), &error.to_string());
+    let failed = |error: &tidegate_engine::Error| {
+        Outcome::of_failure(error.code(), session.cause_of(error.code()))
+    };
     if let Some(running) = running {
         running.end(outcome.unwrap_or_else(failed), !session.is_autocommit());
     }

@@ -7,9 +7,9 @@
 use std::time::{Duration, Instant};
 
 use prost::Message;
-use tidegate_engine::Rights;
 use tidegate_engine::memory::{Reservation, cost_of_rows};
 use tidegate_engine::session::SessionState;
+use tidegate_engine::{Cause, Rights};
 use tidegate_proto::PART_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
@@ -18,8 +18,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Code, Streaming};
 
-use super::session_service::NOT_TAKEN;
+use super::causes;
 use crate::dial;
+use crate::earlier_releases::NOT_TAKEN;
 use crate::error::{Error, Result};
 use crate::parts::{self, Joiner};
 use crate::settings::Settings;
@@ -181,6 +182,11 @@ impl RemoteSession {
     /// Further fields of the last answer.
     pub fn reply_extension(&self) -> &pb::SessionReplyExtension {
         &self.reply_extension
+    }
+
+    /// The cause of the failure that the last answer reports, if it has one.
+    pub fn cause_of(&self, answer: &Answer) -> Option<Cause> {
+        causes::read(answer, &self.reply_extension)
     }
 
     /// False when another one should be opened for the next client, see [`Settings::generation`].

@@ -17,7 +17,9 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
 use super::activity::Served;
+use super::causes;
 use crate::blocking::blocking;
+use crate::earlier_releases::NOT_TAKEN;
 use crate::error::Result;
 use crate::ids::NodeId;
 use crate::parts::{self, Joiner};
@@ -27,10 +29,6 @@ use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall, Step};
 
 /// When the results of a batch have so many bytes, what is left of it is asked for again.
 const BATCH_ANSWER_BYTES: usize = 1 << 20;
-
-/// With ABORTED, the end of a stream between two calls: one that is on its way will not be carried out.
-/// Part of the peer protocol: replicas of every version compare this text.
-pub(super) const NOT_TAKEN: &str = "this session takes no more calls";
 
 /// A stream that asks to be a session.
 pub(crate) struct IncomingSession {
@@ -98,9 +96,10 @@ impl IncomingSession {
                 answer = serve(&mut session, &served, request, &mut memory) => answer,
                 () = gone.closed() => return,
             };
-            let Some((position, answer)) = answer else {
+            let Some((position, mut answer)) = answer else {
                 return;
             };
+            causes::attach(&session, &mut answer, &mut reply, asked.wants_causes);
             let answer = self.answer(&session, position, answer);
             if !self.send(answer, &reply).await {
                 return;
@@ -297,12 +296,4 @@ async fn cluster_of(engine: Arc<Engine>) -> Result<String, Failure> {
         Ok::<_, tidegate_engine::Error>(cluster.map_or_else(String::new, |id| id.to_string()))
     });
     Ok(read.await?)
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_session_is_dismissed_with_the_text_that_released_replicas_compare() {
-        assert_eq!(super::NOT_TAKEN, "this session takes no more calls");
-    }
 }

@@ -2,6 +2,7 @@
 
 mod acknowledging;
 mod admission;
+mod causes;
 mod common;
 mod convergence;
 mod following;

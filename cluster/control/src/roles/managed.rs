@@ -164,7 +164,7 @@ impl RoleKeeper {
             return Ok(());
         }
         if let Some(engine) = self.parts.slot.get() {
-            engine.fence(&format!("{why}; {IN_A_MOMENT}"));
+            engine.fence_for_handover(&format!("{why}; {IN_A_MOMENT}"));
         }
         self.leave().await?;
         self.follow()
@@ -243,7 +243,7 @@ impl RoleKeeper {
             engine.wind_down(&why, WINDING_DOWN_MAX);
             wait_while(NAMED_MAX, || !named.is_level(to)).await;
         }
-        engine.fence(&why);
+        engine.fence_for_handover(&why);
         // What has passed the fence is answered while the lease lasts; afterwards it would be indeterminate.
         wait_while(ANSWERS_MAX, || any(Engine::owes_answers)).await;
         let is_level = |engine: &Arc<Engine>| {

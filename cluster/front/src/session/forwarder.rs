@@ -225,6 +225,7 @@ impl Forwarder {
         let mut client = self.client(url).await?;
         let mut asked = SessionRequestExtension::default();
         asked.wants_epoch = true;
+        asked.wants_causes = true;
         let opened =
             RemoteSession::open_with(&mut client, &cluster, &self.node, &self.settings, asked)
                 .await;

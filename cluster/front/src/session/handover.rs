@@ -7,15 +7,15 @@
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
-use tidegate_engine::Engine;
 use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
+use tidegate_engine::{Cause, Engine};
+use tidegate_replica::earlier_releases;
 
 use super::local::Local;
 use super::membership::is_removed;
 use super::{Forwarded, Forwarder, Session};
 use crate::error::WireError;
-use tidegate_node::seen::IN_A_MOMENT;
 use tidegate_node::status::Role;
 
 /// From the first refusal on, statements wait for so long.
@@ -155,7 +155,7 @@ impl Session {
                 self.execute_of_stream(&text, params, wants_rows).await,
                 again,
             ) {
-                (Err(error), Some(again)) if ends_with_takeover(&error) && self.let_go() => {
+                (Err(error), Some(again)) if self.awaits_takeover(&error) && self.let_go() => {
                     let since = *since.get_or_insert_with(Instant::now);
                     if !Box::pin(self.wait(since)).await {
                         break Err(error);
@@ -167,6 +167,11 @@ impl Session {
         };
         self.end(running, outcome.as_ref().map(Outcome::of_result));
         outcome
+    }
+
+    /// True if the error of the last call says that nothing was done, for a reason that ends with a takeover.
+    pub fn awaits_takeover(&self, error: &WireError) -> bool {
+        is_of_takeover(&error.code, self.cause)
     }
 
     /// True when it is worth another try.
@@ -202,16 +207,20 @@ impl Session {
     }
 }
 
-/// Nothing was done, for a reason that ends with a takeover.
+/// Guesses the cause from the message, for programs written against 0.3.0. Use [`Session::awaits_takeover`].
+#[doc(hidden)]
 pub fn ends_with_takeover(error: &WireError) -> bool {
-    let codes = ["TIDEGATE_NOT_READY", "TIDEGATE_NOT_ENOUGH_REPLICAS"];
-    codes.contains(&error.code.as_ref()) || is_announced(&error.code, &error.message)
+    let cause = earlier_releases::cause_of(&error.code, &error.message);
+    is_of_takeover(&error.code, cause)
 }
 
-/// True for the refusal of a primary that hands over. Not of one that is cut off, whose clients had better go elsewhere. Only
-/// its words tell the two apart, and version 0.1.0 has the same.
-pub(super) fn is_announced(code: &str, message: &str) -> bool {
-    code == "TIDEGATE_FENCED" && message.ends_with(IN_A_MOMENT)
+/// True if an error of this code and cause says that nothing was done, for a reason that ends with a takeover.
+pub fn is_of_takeover(code: &str, cause: Option<Cause>) -> bool {
+    match code {
+        "TIDEGATE_NOT_READY" | "TIDEGATE_NOT_ENOUGH_REPLICAS" => true,
+        "TIDEGATE_FENCED" => cause == Some(Cause::Handover),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -237,21 +246,13 @@ mod tests {
 
     #[test]
     fn what_may_have_been_done_is_not_tried_again() {
-        for (code, message, is_tried) in [
-            (
-                "TIDEGATE_FENCED",
-                "n2 takes over; try again in a moment",
-                true,
-            ),
-            ("TIDEGATE_FENCED", "this node has lost touch", false),
-            ("TIDEGATE_INDETERMINATE", IN_A_MOMENT, false),
-            ("STREAM_LOST", IN_A_MOMENT, false),
+        for (code, cause, is_tried) in [
+            ("TIDEGATE_FENCED", Some(Cause::Handover), true),
+            ("TIDEGATE_FENCED", None, false),
+            ("TIDEGATE_INDETERMINATE", Some(Cause::Handover), false),
+            ("STREAM_LOST", Some(Cause::Handover), false),
         ] {
-            assert_eq!(
-                ends_with_takeover(&WireError::new(code, message)),
-                is_tried,
-                "{code}"
-            );
+            assert_eq!(is_of_takeover(code, cause), is_tried, "{code}");
         }
     }
 }

@@ -31,7 +31,10 @@ impl Session {
 
     pub(super) fn end(&self, running: Option<Running>, outcome: Result<Outcome, &WireError>) {
         if let Some(running) = running {
-            running.end(outcome.unwrap_or_else(failed), !self.is_autocommit());
+            running.end(
+                outcome.unwrap_or_else(|error| self.outcome_of(error)),
+                !self.is_autocommit(),
+            );
         }
     }
 
@@ -51,7 +54,7 @@ impl Session {
             Err(error) => (
                 sql.as_str(),
                 began.elapsed().saturating_sub(known),
-                failed(error),
+                self.outcome_of(error),
             ),
         });
         running.end_parts(parts, &|name| self.local.has_name(name));
@@ -63,10 +66,13 @@ impl Session {
             let is_open = matches!(self.forwarded, Forwarded::Open(_));
             let was_interrupted = error.is_some_and(|error| error.code == "SQLITE_INTERRUPT");
             activity.note_returned(is_open, was_interrupted);
+            if was_interrupted {
+                activity.note_interruption(self.cause);
+            }
         }
     }
-}
 
-fn failed(error: &WireError) -> Outcome {
-    Outcome::of_error(&error.code, &error.message)
+    fn outcome_of(&self, error: &WireError) -> Outcome {
+        Outcome::of_failure(&error.code, self.cause)
+    }
 }

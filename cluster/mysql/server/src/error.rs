@@ -7,7 +7,7 @@
 //! it stands for everything that rolled one back; 1205 leaves it open. What may or may not have been
 //! committed is 1105, a number that nobody answers by sending the statement again.
 
-use tidegate_engine::activity::KILLED;
+use tidegate_engine::Cause;
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
 use tidegate_mysql_functions::errors;
 
@@ -102,6 +102,14 @@ pub fn out_of_memory(what: &str) -> MysqlError {
     MysqlError::of(errors::OUT_OF_RESOURCES, message)
 }
 
+/// Like [`refusal`], for a statement that may have been killed.
+pub fn refusal_with(error: &WireError, cause: Option<Cause>, database: &str) -> MysqlError {
+    match (&*error.code, cause) {
+        ("SQLITE_INTERRUPT", Some(Cause::Killed)) => interrupted(&error.message),
+        _ => refusal(error, database),
+    }
+}
+
 /// An error of the engine or the cluster, as MySQL's.
 pub fn refusal(error: &WireError, database: &str) -> MysqlError {
     let ours = error.message.as_str();
@@ -167,7 +175,6 @@ pub fn refusal(error: &WireError, database: &str) -> MysqlError {
             errors::NOT_SUPPORTED_YET,
             "This version of MySQL doesn't yet support this statement",
         ),
-        "SQLITE_INTERRUPT" if ours.contains(KILLED) => interrupted(ours),
         "SQLITE_INTERRUPT" => said(
             errors::QUERY_TIMEOUT,
             "Query execution was interrupted, maximum statement execution time exceeded",
@@ -257,6 +264,16 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_number_of_an_interruption_follows_its_cause_and_not_its_words() {
+        for message in ["other words", tidegate_engine::activity::KILLED] {
+            let error = WireError::new("SQLITE_INTERRUPT", message);
+            let told = |cause| refusal_with(&error, Some(cause), "shop");
+            assert!(told(Cause::Killed).is(errors::QUERY_INTERRUPTED));
+            assert!(told(Cause::TimeLimit).is(errors::QUERY_TIMEOUT));
+        }
+    }
 
     #[test]
     fn numbers_states_and_words_are_those_that_clients_look_for() {

@@ -13,6 +13,7 @@ use tidegate_databases::shards::Route;
 use tidegate_engine::activity::{Dialect, Outcome};
 use tidegate_engine::log::meta::ClusterId;
 use tidegate_engine::tenant::Tenant;
+use tidegate_front::retry::{Repeat, Retry, Setback};
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::command::Command;
@@ -30,7 +31,6 @@ use super::session::Session;
 
 /// A statement looks so long for a node that takes it.
 const SEARCH_MAX: Duration = Duration::from_secs(10);
-const PAUSE_STEP: Duration = Duration::from_millis(5);
 /// How soon a kill is passed on.
 const KILL_CHECK_EVERY: Duration = Duration::from_millis(20);
 /// How soon an idle connection ends with its token.
@@ -41,7 +41,9 @@ const SHAPE: &str = "EXECUTE";
 impl Connection {
     /// Carries out a command of a session that is on another shard, or has to go there.
     pub(super) async fn forward(&mut self, packet: &[u8]) -> Result<(), Broken> {
-        let (mut until, mut pause, mut reached) = (Instant::now() + SEARCH_MAX, Duration::ZERO, 0);
+        let now = std::time::Instant::now;
+        let attempts = || Retry::new(SEARCH_MAX, Repeat::IfNotRun).counted_from(now());
+        let (mut retry, mut pause, mut reached) = (attempts(), Duration::ZERO, 0);
         loop {
             let mut state = None;
             if let Some(Departure::To(route, name)) = self.session.selection.departure.take() {
@@ -51,7 +53,9 @@ impl Connection {
                         self.session.vacate().await;
                         self.session.list_in(&name);
                     }
-                    Err(error) if ends_connection(&error) && Instant::now() < until => {}
+                    Err(error) if ends_connection(&error) => {
+                        pause = retry.after(Setback::NotRun, now()).ok_or(error)?;
+                    }
                     Err(error) => return Err(error.into()),
                 }
             }
@@ -77,14 +81,12 @@ impl Connection {
             if self.session.selection.departure.is_none() {
                 return done;
             }
-            pause += PAUSE_STEP;
             if self.resume_at > reached {
-                (until, pause, reached) =
-                    (Instant::now() + SEARCH_MAX, Duration::ZERO, self.resume_at);
-            } else if Instant::now() > until {
-                return Err(
-                    closing("no shard takes this statement at the moment. It was not run").into(),
-                );
+                (retry, pause, reached) = (attempts(), Duration::ZERO, self.resume_at);
+            } else {
+                let late =
+                    || closing("no shard takes this statement at the moment. It was not run");
+                pause = retry.after(Setback::NotRun, now()).ok_or_else(late)?;
             }
         }
     }

@@ -9,7 +9,6 @@ use tidegate_engine::functions::convert;
 use tidegate_engine::locking::{Extent, LockCommand, LockMode, OnLocked, locking_read_of};
 use tidegate_engine::{Rights, Value, names};
 use tidegate_front::error::WireError;
-use tidegate_front::session::ends_with_takeover;
 use tidegate_mysql_dialect::{Answers, Definitions, MysqlError, Plan, Step};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
@@ -296,7 +295,9 @@ impl Session {
             rows.set_lock_timeout(limit);
             rows.set_table_lock_timeout(None);
             let answer = Box::pin(rows.lock(command.clone())).await;
-            self.nobody_could = answer.as_ref().is_err_and(ends_with_takeover);
+            self.nobody_could = answer
+                .as_ref()
+                .is_err_and(|error| rows.awaits_takeover(error));
             if !self.may_try_again(&mut patience).await {
                 return Ok(answer);
             }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tidegate_access::auth::{Role, Who};
 use tidegate_databases::DEFAULT;
+use tidegate_engine::Cause;
 use tidegate_engine::Value;
 use tidegate_engine::activity::{
     self, Dialect, KILLED, Listed, Outcome, Phase, Protocol, Running, Scope,
@@ -58,7 +59,7 @@ impl Session {
             Ok(Answer::Done { changes, .. }) => Outcome::Rows(*changes),
             Err(refusal) => match refusal.code() {
                 errors::QUERY_INTERRUPTED | errors::QUERY_TIMEOUT => {
-                    Outcome::of_error("SQLITE_INTERRUPT", &refusal.message)
+                    Outcome::of_failure("SQLITE_INTERRUPT", self.activity.interruption())
                 }
                 errors::BAD_NULL
                 | errors::DUP_ENTRY
@@ -92,6 +93,7 @@ impl Session {
         let who = &self.client.who;
         if id == self.client.connection {
             self.activity.kill(scope, None, killer(who));
+            self.activity.note_interruption(Some(Cause::Killed));
             return Err(interrupted(&format!("{KILLED} by its own session")));
         }
         let found = activity::find_where(id, &self.sight()).ok_or_else(unknown)?;

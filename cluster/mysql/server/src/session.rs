@@ -33,7 +33,7 @@ use super::transaction::{Lost, Transaction, lost};
 use super::user_variables::{UserVariables, is_user_variable};
 use tidegate_access::auth::Who;
 use tidegate_front::authentication::note_refused;
-use tidegate_front::session::{Session as RowSession, ends_with_takeover};
+use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{Moment, MysqlError, Variant};
 use tidegate_mysql_schema::wording::Wording;
 use tidegate_mysql_wire::literals::{Rules, Slot, Statement};
@@ -515,7 +515,10 @@ impl Session {
         let outcome = Box::pin(running).await;
         outcome.map_err(|error| {
             note_refused(self.client.who.name.as_deref(), &error);
-            self.nobody_could &= ends_with_takeover(&error);
+            self.nobody_could &= self
+                .rows
+                .as_ref()
+                .is_some_and(|rows| rows.awaits_takeover(&error));
             self.refusal(&error)
         })
     }
@@ -537,7 +540,11 @@ impl Session {
     }
 
     pub(super) fn refusal(&self, error: &tidegate_front::error::WireError) -> MysqlError {
-        error::refusal(error, &self.server.config.database)
+        error::refusal_with(
+            error,
+            self.activity.interruption(),
+            &self.server.config.database,
+        )
     }
 
     /// The value of `@@x`.

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use super::planning::Schema;
 use super::session::Session;
 use tidegate_front::closed;
-use tidegate_front::session::ends_with_takeover;
+use tidegate_front::session::is_of_takeover;
 use tidegate_mysql_dialect::MysqlError;
 
 /// A statement waits no longer than this.
@@ -42,6 +42,7 @@ impl Session {
         loop {
             let way = self.server.front.forwarder.as_ref();
             let usable = way.map_or(Ok(()), |way| way.require_database());
+            let mut cause = None;
             let read = match usable.and_then(|()| self.server.front.engine.get().ok_or_else(closed))
             {
                 Ok(_) if self.server.name().is_none() => Ok(Schema {
@@ -52,6 +53,9 @@ impl Session {
                     // Asked first: what is read afterwards is at least as new.
                     let read_at = Some(engine.schema_position());
                     let read = self.server.plans.definitions(&engine).await;
+                    if let Err(error) = &read {
+                        cause = engine.session().cause_of(&error.code);
+                    }
                     read.map(|definitions| Schema {
                         definitions,
                         read_at,
@@ -63,7 +67,7 @@ impl Session {
                 Ok(schema) => return Ok(schema),
                 Err(error) => error,
             };
-            self.nobody_could = ends_with_takeover(&error);
+            self.nobody_could = is_of_takeover(&error.code, cause);
             if !Box::pin(self.may_try_again(&mut patience)).await {
                 return Err(self.refusal(&error));
             }

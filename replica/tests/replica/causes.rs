@@ -1,0 +1,94 @@
+//! The cause of a forwarded call's failure reaches the replica, whatever the message says.
+
+use tidegate_engine::log::meta;
+use tidegate_engine::{Cause, Params};
+use tidegate_proto::peer::v1::{SessionClient, SessionRequestExtension};
+use tidegate_replica::dial;
+use tidegate_replica::sessions::remote_session::RemoteSession;
+use tidegate_replica::wire::{Answer, Call};
+
+use crate::common::{PATIENCE, Primary, settings};
+
+const WRITE: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY)";
+
+/// Replicas up to 0.3.0 do not ask for causes.
+async fn open(primary: &Primary, wants_causes: bool) -> RemoteSession {
+    let cluster = meta::cluster_id(&mut primary.engine.store().reader().unwrap());
+    let cluster = cluster.unwrap().unwrap().to_string();
+    let mut client = dial::dial(&primary.url(), &settings()).await.unwrap();
+    let mut asked = SessionRequestExtension::default();
+    asked.wants_causes = wants_causes;
+    RemoteSession::open_with(&mut client, &cluster, "n2", &settings(), asked)
+        .await
+        .unwrap()
+}
+
+async fn failure(session: &mut RemoteSession) -> (Option<Cause>, String) {
+    let call = Call::Execute {
+        sql: WRITE.to_owned(),
+        params: Params::default(),
+        wants_rows: false,
+        key: None,
+    };
+    let answer = session.ask(None, call, PATIENCE).await.unwrap().answer;
+    let Answer::Failed(failure) = &answer else {
+        panic!("{answer:?}");
+    };
+    (session.cause_of(&answer), failure.message.clone())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_handover_is_known_by_its_cause_and_not_by_its_words() {
+    let dir = tempfile::tempdir().unwrap();
+    let primary = Primary::start(dir.path()).await;
+    let mut session = open(&primary, true).await;
+    for words in ["other words", "n2 takes over; try again in a moment"] {
+        let handover = (Some(Cause::Handover), words.to_owned());
+        primary.engine.wind_down(words, PATIENCE);
+        assert_eq!(failure(&mut session).await, handover);
+        primary.engine.lift_fence();
+        primary.engine.fence_for_handover(words);
+        assert_eq!(failure(&mut session).await, handover);
+        primary.engine.fence(words);
+        assert_eq!(failure(&mut session).await, (None, words.to_owned()));
+        primary.engine.lift_fence();
+    }
+    drop(session);
+    primary.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_of_an_earlier_release_gets_the_words_that_it_looks_for() {
+    let dir = tempfile::tempdir().unwrap();
+    let primary = Primary::start(dir.path()).await;
+    let mut session = open(&primary, false).await;
+    primary.engine.fence_for_handover("other words");
+    let (cause, message) = failure(&mut session).await;
+    assert_eq!(message, "other words; try again in a moment");
+    assert_eq!(session.reply_extension().cause, None);
+    // The reply is now like that of an earlier primary, and is understood as well.
+    assert_eq!(cause, Some(Cause::Handover));
+    drop(session);
+    primary.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_kill_and_a_time_limit_arrive_as_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let primary = Primary::start(dir.path()).await;
+    let mut session = open(&primary, true).await;
+    for (killed_by, time_limit_us, cause) in
+        [(Some("ann"), 0, Cause::Killed), (None, 1, Cause::TimeLimit)]
+    {
+        session.extension_mut().client = Some(SessionClient {
+            session: 1,
+            killed_by: killed_by.map(str::to_owned),
+            time_limit_us,
+            ..SessionClient::default()
+        });
+        assert_eq!(failure(&mut session).await.0, Some(cause));
+        assert!(session.reply_extension().cause.is_some());
+    }
+    drop(session);
+    primary.stop().await;
+}
