@@ -28,6 +28,18 @@ pub struct At {
     is_zoneless: bool,
 }
 
+/// What a warning about a restore concerns, for callers that merge or omit some warnings.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Topic {
+    /// The requested time has no zone. This warning is the same for every database.
+    TimeZone,
+    /// Nothing is archived after the restored state, which is normal for an idle database.
+    EndOfArchive,
+    /// Anything else that the user must know.
+    Other,
+}
+
 impl At {
     /// The error is advice for the user.
     pub fn parse(text: &str) -> Result<Self, String> {
@@ -107,29 +119,21 @@ impl At {
 
     /// What the user must know before trusting the result.
     pub fn warnings(&self, plan: &Plan) -> Vec<String> {
+        let all = self.warnings_by_topic(plan);
+        all.into_iter().map(|(_, text)| text).collect()
+    }
+
+    /// The same warnings, each with its topic.
+    pub fn warnings_by_topic(&self, plan: &Plan) -> Vec<(Topic, String)> {
         let (reached, mut warnings) = (plan.reached(), Vec::new());
         let asked = match self.target {
             Target::Second(second) => {
                 let time = utc(second * 1000);
                 if self.is_zoneless {
-                    warnings.push(format!("--at has no time zone, and is taken as {time} UTC"));
+                    let text = format!("--at has no time zone, and is taken as {time} UTC");
+                    warnings.push((Topic::TimeZone, text));
                 }
-                match (plan.abandoned_by(), plan.next_epoch()) {
-                    (Some(epoch), _) => warnings.push(format!(
-                        "this state was live at that time, but epoch {epoch} went on from an earlier one: the cluster \
-                         may lack its last commits"
-                    )),
-                    (None, Some(epoch)) => warnings.push(format!(
-                        "the archive goes on in epoch {epoch}: commits of the former primary that were not archived, if \
-                         any, are missing"
-                    )),
-                    (None, None) => {}
-                }
-                if plan.meets_wrong_clock() {
-                    let why = "the next state is dated in the future, so it may have been committed before the requested \
-                         time: restore by position";
-                    warnings.push(why.to_owned());
-                }
+                warnings.extend(doubts_of_time(plan).map(|text| (Topic::Other, text)));
                 // More commits of the last second may follow.
                 let is_within = reached.committed_ms.div_euclid(1000) == second;
                 let end = if is_within { "the end of " } else { "" };
@@ -141,27 +145,59 @@ impl At {
             Target::End => None,
         };
         if let Some(asked) = asked.filter(|_| plan.next.is_none()) {
-            let reached = described(reached);
-            warnings.push(match plan.later() {
-                None => format!("the archive ends at {reached}, before {asked}: later commits, if any, are missing"),
-                Some(later) => format!(
-                    "the archive has nothing between {reached} and {}, so commits before {asked} may be missing",
-                    described(later)
-                ),
-            });
+            warnings.push(shortfall(plan, &asked));
         }
         if let Some((_, epoch)) = self
             .origin
             .as_ref()
             .filter(|(_, epoch)| *epoch < plan.end().epoch.get())
         {
-            warnings.push(format!(
+            let text = format!(
                 "the requested position is of epoch {epoch}, the restored one of epoch {}: a failover has replaced \
                  it. --epoch {epoch} restores it",
                 plan.end().epoch
-            ));
+            );
+            warnings.push((Topic::Other, text));
         }
         warnings
+    }
+}
+
+/// Why the state that a plan reaches may not be the one that was live at the requested time.
+fn doubts_of_time(plan: &Plan) -> impl Iterator<Item = String> {
+    let of_epoch = match (plan.abandoned_by(), plan.next_epoch()) {
+        (Some(epoch), _) => Some(format!(
+            "this state was live at that time, but epoch {epoch} went on from an earlier one: the cluster \
+             may lack its last commits"
+        )),
+        (None, Some(epoch)) => Some(format!(
+            "the archive goes on in epoch {epoch}: commits of the former primary that were not archived, if \
+             any, are missing"
+        )),
+        (None, None) => None,
+    };
+    let of_clock = "the next state is dated in the future, so it may have been committed before the requested \
+         time: restore by position";
+    let of_clock = plan.meets_wrong_clock().then(|| of_clock.to_owned());
+    of_epoch.into_iter().chain(of_clock)
+}
+
+/// The warning for a plan whose log ends before what was `asked` for.
+fn shortfall(plan: &Plan, asked: &str) -> (Topic, String) {
+    let reached = described(plan.reached());
+    match plan.later().map(described) {
+        None => (
+            Topic::EndOfArchive,
+            format!(
+                "the archive ends at {reached}, before {asked}: later commits, if any, are missing"
+            ),
+        ),
+        Some(later) => (
+            Topic::Other,
+            format!(
+                "the archive has nothing between {reached} and {later}, so commits before {asked} may be missing"
+            ),
+        ),
     }
 }
 

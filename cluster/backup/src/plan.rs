@@ -374,8 +374,18 @@ impl Plan {
     }
 
     /// Another way to the same state after this one has failed with `error`: from a copy of that very state, or from an
-    /// earlier base backup if this one is damaged.
+    /// earlier base backup if this one is damaged. The base backup is read to find that out.
     pub fn detour(&self, folder: &Folder, error: &Error) -> Option<Self> {
+        self.detour_if(folder, error, || self.base.check().is_err())
+    }
+
+    /// Like [`Self::detour`], for a caller that can tell whether the base backup has caused the error.
+    pub(crate) fn detour_if(
+        &self,
+        folder: &Folder,
+        error: &Error,
+        is_in_base: impl FnOnce() -> bool,
+    ) -> Option<Self> {
         if !matches!(error, Error::Damaged(_) | Error::WrongKey(_)) {
             return None;
         }
@@ -385,8 +395,7 @@ impl Plan {
             .ok()
             .filter(|copy| copy.dir() != own);
         let other = copy.map(Self::of_base).or_else(|| {
-            let is_in_base = error.to_string().contains(&own);
-            let bases = folder.list_bases(BASES).ok().filter(|_| is_in_base)?;
+            let bases = folder.list_bases(BASES).ok().filter(|_| is_in_base())?;
             let before = bases.range(..self.base.base.mark()).next_back()?;
             Self::spanning(folder, *before, end).ok()
         })?;

@@ -56,6 +56,13 @@ pub struct Export {
     _scratch: Scratch,
 }
 
+/// Why one way to a state has failed.
+struct Failure {
+    error: Error,
+    /// The error arose while the base backup was read, so an earlier base backup may avoid it.
+    is_in_base: bool,
+}
+
 impl Export {
     /// Fails when it would not fit beside the file.
     pub fn begin(base: &Base, file: &Path) -> Result<Self, Error> {
@@ -102,17 +109,17 @@ pub fn with_detours(
 ) -> Result<(Proven, bool), Error> {
     let (mut plan, mut failures) = (plan.clone(), Vec::new());
     loop {
-        let why = match restore_once(folder, &plan, into) {
+        let Failure { error, is_in_base } = match attempt(folder, &plan, into) {
             Ok(proven) => {
                 let told =
                     |why| format!("the archive is damaged, and another backup was used: {why}");
                 warnings.extend(failures.into_iter().map(told));
                 return Ok(proven);
             }
-            Err(why) => why,
+            Err(failure) => failure,
         };
-        let detour = plan.detour(folder, &why);
-        failures.push(why);
+        let detour = plan.detour_if(folder, &error, || is_in_base);
+        failures.push(error);
         match detour.filter(|_| failures.len() <= DETOURS_MAX) {
             Some(other) => plan = other,
             None => return Err(failures.swap_remove(0)),
@@ -125,34 +132,46 @@ pub(crate) fn restore_once(
     plan: &Plan,
     into: &Becomes,
 ) -> Result<(Proven, bool), Error> {
+    attempt(folder, plan, into).map_err(|failure| failure.error)
+}
+
+fn attempt(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<(Proven, bool), Failure> {
+    let failed = |is_in_base| move |error| Failure { error, is_in_base };
     let scratch;
     let dir = match into {
         Becomes::Node(dir) | Becomes::Replica(dir) => dir.as_path(),
         Becomes::File(file) => {
-            scratch = Scratch::beside(file)?;
+            scratch = Scratch::beside(file).map_err(failed(false))?;
             scratch.dir()
         }
     };
-    fetch_base(plan, dir)
-        .map(Restoring::hurried)
-        .and_then(|restoring| {
-            let proven = follow_segments(folder, plan, &restoring)?;
-            let has_databases = restoring
-                .store()
-                .reader()
-                .and_then(|mut it| meta::has_databases(&mut it))
-                .map_err(of_engine)?;
-            let installed = match into {
-                Becomes::Node(_) => restoring
-                    .into_cluster(plan.archived)
-                    .and_then(|c| c.install()),
-                Becomes::Replica(_) => restoring.into_replica().and_then(|c| c.install()),
-                Becomes::File(file) => restoring.into_file(file),
-            };
-            installed
-                .map(|()| (proven, has_databases))
-                .map_err(of_engine)
-        })
+    let restoring = fetch_base(plan, dir).map_err(failed(true))?;
+    complete(folder, plan, restoring.hurried(), into).map_err(failed(false))
+}
+
+/// Applies the log to a base backup, and puts the result in place.
+fn complete(
+    folder: &Folder,
+    plan: &Plan,
+    restoring: Restoring,
+    into: &Becomes,
+) -> Result<(Proven, bool), Error> {
+    let proven = follow_segments(folder, plan, &restoring)?;
+    let has_databases = restoring
+        .store()
+        .reader()
+        .and_then(|mut it| meta::has_databases(&mut it))
+        .map_err(of_engine)?;
+    let installed = match into {
+        Becomes::Node(_) => restoring
+            .into_cluster(plan.archived)
+            .and_then(|c| c.install()),
+        Becomes::Replica(_) => restoring.into_replica().and_then(|c| c.install()),
+        Becomes::File(file) => restoring.into_file(file),
+    };
+    installed
+        .map(|()| (proven, has_databases))
+        .map_err(of_engine)
 }
 
 /// Goes it in a directory of its own, up to where a caller can make something of it.

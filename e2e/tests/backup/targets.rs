@@ -6,6 +6,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
+use tidegate::backup::Error;
+use tidegate::backup::destination::{Access, connect};
+use tidegate::backup::folder::Folder;
+use tidegate::backup::plan::{Plan, Target};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
@@ -190,5 +194,10 @@ async fn a_restore_goes_round_a_damaged_backup_if_another_leads_to_the_same_stat
         restored_rows(place, &["--at", &at]).await? == rows,
         "from the base backup before"
     );
+    // The way round does not depend on what the error says.
+    let archive = Folder::find_all(&connect(place, &Access::default())?)?.remove(0);
+    let plan = Plan::to(&archive, Target::Position(at.parse()?))?;
+    let detour = plan.detour(&archive, &Error::Damaged("other words".to_owned()));
+    ensure!(detour.context("a detour")?.base.dir() != plan.base.dir());
     Ok(())
 }
