@@ -247,6 +247,10 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
         code == 1 && said.contains("could not catch up") && said.contains("mounted"),
         "{said}"
     );
+    let control = &client.health_json("/status").await?["control"];
+    ensure!(control["awaits_decision"] == true, "{control}");
+    // The command of an earlier release looks for these words instead.
+    ensure!(control["joining"].to_string().contains("--accept-loss"));
     std::fs::rename(&unmounted, &disaster.archive)?;
     disaster
         .survivor

@@ -17,26 +17,35 @@ use super::{ANSWER_MAX, Control};
 /// The others are asked this often.
 const PERIOD: Duration = Duration::from_millis(250);
 
+/// Why this node is in no cluster yet.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct Obstacle {
+    pub why: String,
+    /// A recovery cannot go on until the operator repairs the archive or accepts a further loss.
+    pub awaits_decision: bool,
+}
+
+impl From<String> for Obstacle {
+    fn from(why: String) -> Self {
+        Self {
+            why,
+            awaits_decision: false,
+        }
+    }
+}
+
 /// Runs until this node stops; there is something to do only at its first start.
 pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Result<(), Infallible> {
     let begun = async {
-        let mut told = String::new();
         while !control.is_admitted().await {
-            let tried = control.try_to_begin().await;
-            if tried.is_ok() {
-                control.joining.send_replace(None);
-                told.clear();
-            }
-            if let Err(why) = tried
-                && why != told
-            {
+            let obstacle = control.try_to_begin().await.err();
+            let is_new = control.joining.send_replace(obstacle.clone()) != obstacle;
+            if let Some(Obstacle { why, .. }) = obstacle.filter(|_| is_new) {
                 tracing::info!("not in a cluster yet: {why}");
                 control
                     .parts
                     .status
                     .send_modify(|status| status.detail.clone_from(&why));
-                control.joining.send_replace(Some(why.clone()));
-                told = why;
             }
             tokio::time::sleep(PERIOD).await;
         }
@@ -137,10 +146,10 @@ impl Control {
         }
     }
 
-    async fn try_to_begin(&self) -> Result<(), String> {
+    async fn try_to_begin(&self) -> Result<(), Obstacle> {
         let own = self.introduction("").await;
         if own.is_member {
-            return self.confirm_admission(&own).await;
+            return Ok(self.confirm_admission(&own).await?);
         }
         let (founders, intention) = (self.founders(), self.outset.intention.as_ref());
         let mut greetings = self.greet(&founders).await;
@@ -157,7 +166,7 @@ impl Control {
             return Err(format!(
                 "the recovery waits for {name}. If that lasts, repeat `tidegate recover`; if the former members have a \
                  quorum again, stop this node, delete control/ from its data directory, and start it"
-            ));
+            ).into());
         }
         if !greetings.values().any(is_member) {
             let has_met_all = greetings.len() == founders.len();
@@ -169,9 +178,23 @@ impl Control {
                 .values()
                 .find_map(|greeting| greeting.held.as_ref()))
             {
-                return Err(why.clone());
+                return Err(Obstacle {
+                    why: why.clone(),
+                    // Without an order to recover, a node is held only until it has looked for a group.
+                    awaits_decision: intention.is_some(),
+                });
             }
         }
+        Ok(self.found_or_join(&own, &founders, &greetings).await?)
+    }
+
+    async fn found_or_join(
+        &self,
+        own: &Introduction,
+        founders: &[(String, String)],
+        greetings: &BTreeMap<String, Greeting>,
+    ) -> Result<(), String> {
+        let intention = self.outset.intention.as_ref();
         let answers = greetings.iter();
         let answers = answers.map(|(name, greeting)| (name.clone(), greeting.introduction.clone()));
         let answers = answers.collect();
@@ -190,7 +213,7 @@ impl Control {
                     .into(),
                 )
             }
-            _ => founding::begin(&own, &founders, &answers),
+            _ => founding::begin(own, founders, &answers),
         };
         match beginning {
             Beginning::Wait(why) => Err(why),
@@ -208,7 +231,7 @@ impl Control {
                 let founded = self.raft.initialize(records.collect::<Records>()).await;
                 founded.map_err(|error| error.to_string())
             }
-            Beginning::Join => self.ask_to_join(&own, &founders, &greetings).await,
+            Beginning::Join => self.ask_to_join(own, founders, greetings).await,
         }
     }
 

@@ -152,7 +152,7 @@ pub struct Control {
     /// The last answer of each member; `None` if it gave none.
     probes: watch::Sender<BTreeMap<MemberId, Option<Looked>>>,
     /// Why this node is in no cluster yet, while that is so.
-    joining: watch::Sender<Option<String>>,
+    joining: watch::Sender<Option<bootstrap::Obstacle>>,
     /// The others have removed this member, or a recovery has.
     removed: watch::Sender<bool>,
     /// The epoch of that recovery.

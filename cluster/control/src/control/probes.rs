@@ -227,7 +227,9 @@ impl Control {
         let mut answers = probes.values().flatten();
         control["no_primary"] = json!(answers.find_map(|looked| looked.no_primary.as_ref()));
         control["failover_paused"] = json!(membership::is_paused(&records));
-        control["joining"] = json!(*self.joining.borrow());
+        let joining = self.joining.borrow().clone();
+        control["joining"] = json!(joining.as_ref().map(|it| &it.why));
+        control["awaits_decision"] = json!(joining.is_some_and(|it| it.awaits_decision));
         control["outranked"] = json!(self.outranked());
         control["unreachable"] = json!(self.unreachable());
         control["removed"] = json!(*self.removed.borrow());

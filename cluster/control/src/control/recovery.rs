@@ -33,7 +33,7 @@ use super::{ANSWER_MAX, Identity, Links, control_error, store};
 
 /// Epochs in a generation.
 pub const GENERATION: u64 = EPOCHS_APART;
-/// The reason in an epoch record of a managed cluster, or its beginning.
+/// The reason in an epoch record of a managed cluster, or its beginning. Databases store it, so it must not change.
 pub(crate) const ELECTED: &str = "elected by the members";
 /// The files of an [`Intention`], and of the epoch that has outranked this member.
 const INTENTION: &str = "recovery";
@@ -160,6 +160,7 @@ impl Outset {
                 "{what}. If it becomes the primary, commits that only the archive has are abandoned"
             ),
             Some(_) => {
+                // The commands of earlier releases know this state by the flag's name.
                 self.held = Some(format!(
                     "{what}. Correct that and restart it, or give up what only the archive has with `tidegate recover \
                      --accept-loss`"
