@@ -103,6 +103,7 @@ impl Translator<'_> {
             }
             "min" | "max" => {
                 let function = if name == "max" { name } else { "min" };
+                let (ty, arg) = (Type::merged([&arg.ty]), self.among_rows(&arg).into_owned());
                 let sql = match arg.class {
                     Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
                     // The last digits carry the stored value, which a key may have to match.
@@ -129,7 +130,7 @@ impl Translator<'_> {
                     _ if arg.needs_folding() => self.extreme_text(&arg, |text| of(function, text)),
                     _ => of(function, arg.collated()),
                 };
-                Typed::of(sql, Type::merged([&arg.ty]))
+                Typed::of(sql, ty)
             }
             "sum" | "avg" => self.summed(name, &arg, window, &of),
             "json_arrayagg" => {
@@ -159,13 +160,16 @@ impl Translator<'_> {
                 let args = self.expressions(arguments(list)?)?;
                 match args.as_slice() {
                     [only] if !is_distinct(list) => compose("count({})", &[&only.sql]),
-                    [only] => compose("count(DISTINCT {})", &[&only.identity()]),
+                    [only] => compose("count(DISTINCT {})", &[&self.among_rows(only).identity()]),
                     several if is_distinct(list) => {
                         let set: Vec<Sql> = several
                             .iter()
                             .map(|arg| compose("{} IS NOT NULL", &[&arg.operand()]))
                             .collect();
-                        let all: Vec<Sql> = several.iter().map(as_json_key).collect();
+                        let all: Vec<Sql> = several
+                            .iter()
+                            .map(|arg| as_json_key(&self.among_rows(arg)))
+                            .collect();
                         let (set, all) = (set.joined(" AND "), all.joined(", "));
                         compose(
                             "count(DISTINCT CASE WHEN {set} THEN json_array({all}) END)",
@@ -209,6 +213,7 @@ impl Translator<'_> {
     }
 
     fn json_sort_key(&self, typed: &Typed) -> Sql {
+        let typed = &*self.among_rows(typed);
         match self.sorted_mark(typed) {
             Some(mark) => compose("mysql_hex({})", &[&padding::call("key", typed, &mark)]),
             None => as_json_key(typed),
@@ -245,8 +250,10 @@ impl Translator<'_> {
         }));
         let strings = Strings::of(&args);
         let mut value = concatenated(&args).sql;
+        let text = self.among_rows(&strings.result(value.clone())).into_owned();
         // Neither the engine's aggregate nor JSON takes bytes, and `mysql_joined` ignores case.
-        let in_hex = strings.may_be_blob || (strings.counts_case && is_distinct(list));
+        let in_hex =
+            strings.may_be_blob || ((strings.counts_case || text.is_binary()) && is_distinct(list));
         if in_hex {
             value = compose("mysql_hex({value})", &[&value]);
             separator = compose("mysql_hex({separator})", &[&separator]);
@@ -274,12 +281,9 @@ impl Translator<'_> {
                 row.extend(args.iter().map(|arg| self.json_sort_key(arg)));
                 directions.push_str(&"+".repeat(args.len()));
             }
-            let key = match strings.of_result() {
-                Collation::Unicode(weights) => Some(concatenated(&args).key(&weights.to_string())),
-                _ => strings
-                    .derivation
-                    .trims
-                    .then(|| concatenated(&args).counted_bytes()),
+            let key = match text.collation {
+                Collation::Unicode(weights) => Some(text.key(&weights.to_string())),
+                _ => text.derivation.trims.then(|| text.counted_bytes()),
             };
             if let Some(key) = key.filter(|_| is_distinct(list)) {
                 // Its key follows, for telling equal ones.

@@ -82,7 +82,8 @@ impl Translator<'_> {
         let mut typed = self.expressions(args)?;
         self.table_beside_aggregates(&mut typed);
         self.counts_alike(counts_of(&name, &mut typed));
-        self.call_of_values(&name, &typed)
+        let made = self.call_of_values(&name, &typed)?;
+        Ok(self.with_json_collation(&name, made))
     }
 
     /// Calls whose arguments are no plain values.

@@ -1,12 +1,15 @@
 //! The collation of a value in its session.
 
-use tidegate_mysql_schema::column_type::Class;
+use std::borrow::Cow;
 
-use super::Translator;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::pads;
+
 use super::derivation::{Derivation, Rank};
 use super::sql::{Sql, Trait, compose};
-use super::typed::Typed;
+use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family};
+use super::{Translator, Within};
 
 impl Translator<'_> {
     pub(super) fn collation_name<'n>(&'n self, of: &'n Derivation) -> &'n str {
@@ -25,6 +28,40 @@ impl Translator<'_> {
             }
             _ => value,
         }
+    }
+
+    /// Returns a value as it is sorted and grouped: text to which no column gave a collation has that of the connection.
+    /// The result serves only as a key, because a binary collation would no longer yield to that of a column.
+    pub(super) fn among_rows<'t>(&self, value: &'t Typed) -> Cow<'t, Typed> {
+        let Some(collation) = self.implied_collation(value) else {
+            return Cow::Borrowed(value);
+        };
+        let mut text = value.clone().with_collation(collation).shaped(Shape::Made);
+        text.derivation.trims = text.is_binary() && pads(self.collation_name(&value.derivation));
+        Cow::Owned(text)
+    }
+
+    /// Returns the collation of a computed text whose type has none.
+    pub(super) fn implied_collation(&self, value: &Typed) -> Option<Collation> {
+        let lacks_one = value.family() == Family::Text
+            && value.collation == Collation::Nocase
+            && (!value.has_collation() || value.origin.is_none() || value.is_derived())
+            && !value.may_be_blob();
+        let collation = lacks_one.then(|| self.collation_between(&[value]))?;
+        (collation != Collation::Nocase).then_some(collation)
+    }
+
+    /// Gives the text of a JSON function `utf8mb4_bin`, which yields to the collation of a column. Constraints and
+    /// generated columns keep that of the connection, under which their rows were stored.
+    pub(super) fn with_json_collation(&self, function: &str, mut result: Typed) -> Typed {
+        if matches!(function, "json_unquote" | "json_quote" | "json_pretty")
+            && result.class == Class::Text
+            && !self.site.is_in_schema
+            && !matches!(self.site.clause, Within::Check | Within::GeneratedColumn)
+        {
+            result.derivation = Derivation::new(Rank::Constant, "utf8mb4_bin");
+        }
+        result
     }
 
     /// CHARSET, COLLATION and COERCIBILITY.

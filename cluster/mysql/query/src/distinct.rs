@@ -12,19 +12,28 @@ use super::typed::{Origin, Output, Shape, Typed};
 use super::value_type::Collation;
 
 /// True for text of which different values may be equal.
-pub(super) fn has_weights(value: &Typed) -> bool {
+fn has_weights(value: &Typed) -> bool {
     value.is_string() && matches!(value.collation, Collation::Unicode(_))
 }
 
 impl Translator<'_> {
+    /// True for text whose collation the engine does not apply.
+    pub(super) fn needs_key(&self, value: &Typed) -> bool {
+        has_weights(value) || self.implied_collation(value).is_some()
+    }
+
     /// True when the engine's DISTINCT would keep rows apart that are equal.
     pub(super) fn needs_keys(&self, outputs: &[Output]) -> bool {
         let mut values = outputs.iter().map(|(_, value)| value);
-        values.any(|value| has_weights(value) && !self.is_determined(value, outputs))
+        values.any(|value| match has_weights(value) {
+            true => !self.is_determined(value, outputs),
+            // The engine groups no rows in a recursive SELECT.
+            false => self.needs_key(value) && !value.is_constant() && !self.query.is_recursive,
+        })
     }
 
     /// Returns a GROUP BY that stands for DISTINCT, if it can give the rows in MySQL's order: that of an index, or else
-    /// that of their first occurrences. It takes half the time of [`distinct_rows`].
+    /// that of their first occurrences. It takes half the time of [`Self::distinct_rows`].
     pub(super) fn distinct_as_groups(
         &self,
         outputs: &[Output],
@@ -33,6 +42,12 @@ impl Translator<'_> {
     ) -> Option<Sql> {
         let values = || outputs.iter().map(|(_, value)| value);
         if values().any(|it| it.aggregate || it.sql.has(Trait::Window) || !it.is_repeatable()) {
+            return None;
+        }
+        // The engine's GROUP BY sees no columns of an outer query.
+        if self.scopes.last()?.outer_reads != self.outer_reads()
+            && !values().all(|it| self.is_own_column(it))
+        {
             return None;
         }
         let order = match self.sources() {
@@ -50,6 +65,10 @@ impl Translator<'_> {
         };
         let keys = values().map(|it| self.group_key(&it.clone().exact_if_computed(), conditions));
         Some(compose(" GROUP BY {}", &[&Vec::from_iter(keys).joined(", ")]) + order)
+    }
+
+    fn is_own_column(&self, value: &Typed) -> bool {
+        origin(value).is_some_and(|own| self.sources().iter().any(|it| it.alias == own.alias))
     }
 
     /// True for a column whose table has a whole unique key among the outputs, which tells its rows apart.
@@ -70,41 +89,48 @@ impl Translator<'_> {
             key.kind == KeyKind::Primary && key.parts.iter().all(|(name, _)| is_selected(name))
         })
     }
-}
 
-/// The first of the equal rows of a query, in its order.
-pub(super) fn distinct_rows(query: &Sql, outputs: &[Output]) -> Sql {
-    grouped(&numbered(query, outputs.len()), outputs, "")
-}
+    /// The first of the equal rows of a query, in its order.
+    pub(super) fn distinct_rows(&self, query: &Sql, outputs: &[Output]) -> Sql {
+        self.first_of_groups(&numbered(query, outputs.len()), outputs, "")
+    }
 
-/// `left UNION right`, or EXCEPT, or INTERSECT.
-pub(super) fn combined(left: &Sql, word: &str, right: &Sql, outputs: &[Output]) -> Sql {
-    let having = match word {
-        "EXCEPT" => " HAVING sum(\"_side\") = 0",
-        "INTERSECT" => " HAVING sum(\"_side\") BETWEEN 1 AND count(*) - 1",
-        _ => return distinct_rows(&compose("{} UNION ALL {}", &[left, right]), outputs),
-    };
-    let [left, right] = [left, right].map(|side| numbered(side, outputs.len()));
-    let both = compose(
-        "SELECT *, 0 AS \"_side\" FROM ({}) UNION ALL SELECT *, 1 FROM ({})",
-        &[&left, &right],
-    );
-    grouped(&both, outputs, having)
-}
+    /// `left UNION right`, or EXCEPT, or INTERSECT.
+    pub(super) fn combined_by_keys(
+        &self,
+        left: &Sql,
+        word: &str,
+        right: &Sql,
+        outputs: &[Output],
+    ) -> Sql {
+        let having = match word {
+            "EXCEPT" => " HAVING sum(\"_side\") = 0",
+            "INTERSECT" => " HAVING sum(\"_side\") BETWEEN 1 AND count(*) - 1",
+            _ => return self.distinct_rows(&compose("{} UNION ALL {}", &[left, right]), outputs),
+        };
+        let [left, right] = [left, right].map(|side| numbered(side, outputs.len()));
+        let both = compose(
+            "SELECT *, 0 AS \"_side\" FROM ({}) UNION ALL SELECT *, 1 FROM ({})",
+            &[&left, &right],
+        );
+        self.first_of_groups(&both, outputs, having)
+    }
 
-fn grouped(rows: &Sql, outputs: &[Output], having: &str) -> Sql {
-    let column = |(at, (_, value)): (usize, &Output)| Typed::of(column_at(at), value.computed());
-    let columns = Vec::from_iter(outputs.iter().enumerate().map(column));
-    let values = Vec::from_iter(columns.iter().map(|column| column.sql.clone()));
-    let keys = Vec::from_iter(columns.iter().map(Typed::identity));
-    let groups = compose(
-        "SELECT {}, min(\"_row\") AS \"_first\" FROM (SELECT *, row_number() OVER () AS \"_row\" FROM ({})) \
-         GROUP BY {}{}",
-        &[&values.joined(", "), rows, &keys.joined(", "), &having],
-    );
-    let ordered = named_again(&groups, outputs, &[]) + " ORDER BY \"_\".\"_first\"";
-    // It may be a part of a compound, and a LIMIT or an ORDER BY may follow.
-    named_again(&numbered(&ordered, outputs.len()), outputs, &[])
+    fn first_of_groups(&self, rows: &Sql, outputs: &[Output], having: &str) -> Sql {
+        let column =
+            |(at, (_, value)): (usize, &Output)| Typed::of(column_at(at), value.computed());
+        let columns = Vec::from_iter(outputs.iter().enumerate().map(column));
+        let values = Vec::from_iter(columns.iter().map(|column| column.sql.clone()));
+        let keys = Vec::from_iter(columns.iter().map(|it| self.among_rows(it).identity()));
+        let groups = compose(
+            "SELECT {}, min(\"_row\") AS \"_first\" FROM (SELECT *, row_number() OVER () AS \"_row\" FROM ({})) \
+             GROUP BY {}{}",
+            &[&values.joined(", "), rows, &keys.joined(", "), &having],
+        );
+        let ordered = named_again(&groups, outputs, &[]) + " ORDER BY \"_\".\"_first\"";
+        // It may be a part of a compound, and a LIMIT or an ORDER BY may follow.
+        named_again(&numbered(&ordered, outputs.len()), outputs, &[])
+    }
 }
 
 fn origin(value: &Typed) -> Option<&Origin> {

@@ -77,6 +77,7 @@ impl Translator<'_> {
 
     /// What a value is sorted by.
     pub(super) fn sort_key(&self, typed: &Typed) -> Sql {
+        let typed = &*self.among_rows(typed);
         match typed.class {
             _ if let Some(mark) = self.sorted_mark(typed) => padding::call("key", typed, &mark),
             _ if let Some(key) = typed.own_key() => key,
@@ -143,6 +144,7 @@ impl Translator<'_> {
 
     /// What rows with a value are grouped by. What that needs in WHERE is added to `conditions`.
     pub(super) fn group_key(&self, typed: &Typed, conditions: &mut Vec<Typed>) -> Sql {
+        let typed = &*self.among_rows(typed);
         if let Some(key) = typed.own_key() {
             return key;
         }

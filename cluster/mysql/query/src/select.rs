@@ -14,7 +14,6 @@ use tidegate_sql::names;
 
 use super::budget::STRUCTURE;
 use super::deferring::{is_computed, settled_rows};
-use super::distinct::distinct_rows;
 use super::finding::has_group_by;
 use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
@@ -193,9 +192,10 @@ impl Translator<'_> {
             .as_ref()
             .map(|with| self.with_tables(with))
             .transpose()?;
+        let is_searched = reader.is_search && query.limit_clause.is_none();
         let site = QuerySite {
-            is_unordered: query.order_by.is_some()
-                || reader.is_search && query.limit_clause.is_none(),
+            is_unordered: query.order_by.is_some() || is_searched,
+            is_searched,
             ..self.query
         };
         let (mut sql, mut outputs) = self.in_query(site, |this| this.sorted_body(query, reader))?;
@@ -351,7 +351,7 @@ impl Translator<'_> {
             sql = named_again(&sql, &outputs, &[]);
         }
         if needs_keys && !is_grouped_by_keys {
-            sql = distinct_rows(&sql, &outputs);
+            sql = self.distinct_rows(&sql, &outputs);
         }
         Ok((sql, outputs))
     }
@@ -436,8 +436,9 @@ impl Translator<'_> {
                     && (typed.needs_folding()
                         || typed.mark().is_some() && typed.may_hold_nul()) =>
                 {
-                    self.without_nul(typed).collated()
+                    self.without_nul(&self.among_rows(typed)).collated()
                 }
+                Class::Text if self.query.is_recursive_set => self.among_rows(typed).collated(),
                 // Quotients that look alike are alike.
                 Class::Decimal if is_distinct || (reader.is_stored && typed.may_be_digits()) => {
                     typed.clone().exact_if_computed().sql

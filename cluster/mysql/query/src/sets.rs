@@ -10,14 +10,13 @@ use super::Translator;
 use super::aggregates::is_descending;
 use super::budget::EXPRESSION;
 use super::convert::Purpose;
-use super::distinct;
 use super::order::order_terms;
 use super::scope::{Naming, Scope};
 use super::select::Reader;
 use super::site::QuerySite;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Output, Shape, Typed};
-use super::value_type::Type;
+use super::value_type::{Collation, Type};
 
 impl Translator<'_> {
     pub(super) fn set(&mut self, body: &SetExpr) -> Result<(Sql, Vec<Output>), MysqlError> {
@@ -65,19 +64,15 @@ impl Translator<'_> {
             }
             _ => return Err(MysqlError::unsupported("this form of SELECT")),
         };
-        for (at, &(word, other)) in others.iter().enumerate() {
-            let (mut right, values) = self.naming(Naming::Unseen, |this| this.set(other))?;
-            if matches!(other, SetExpr::SetOperation { .. }) {
-                // INTERSECT binds more tightly than UNION, which it does not in SQLite.
-                right = compose("SELECT * FROM ({right})", &[&right]);
-            }
-            if outputs.len() != values.len() {
-                let message = "The used SELECT statements have a different number of columns";
-                return Err(MysqlError::of(
-                    errors::WRONG_NUMBER_OF_COLUMNS_IN_SELECT,
-                    message,
-                ));
-            }
+        let parts = others
+            .iter()
+            .map(|(_, other)| self.later_part(other, outputs.len()));
+        let parts: Vec<_> = parts.collect::<Result<_, _>>()?;
+        let whole = Vec::from_iter(outputs.iter().enumerate().map(|(at, (_, first))| {
+            let later = parts.iter().map(|(_, values)| &values[at].1.ty);
+            Type::merged(std::iter::once(&first.ty).chain(later))
+        }));
+        for (at, (&(word, _), (right, values))) in others.iter().zip(parts).enumerate() {
             let both = outputs.iter().zip(&values).map(|((name, a), (_, b))| {
                 (
                     name.clone(),
@@ -93,10 +88,31 @@ impl Translator<'_> {
             let right = self.converted(right, &values, &both, false)?;
             let mut later = others[at + 1..].iter().map(|(word, _)| *word);
             let is_repeated = later.find(|word| *word != "UNION ALL") == Some("UNION");
-            sql = self.combined(left, word, &right, &both, is_repeated)?;
+            sql = self.combined(left, word, &right, &collated_as(&both, &whole), is_repeated)?;
             outputs = both;
         }
         Ok((sql, outputs))
+    }
+
+    /// Translates a part behind the first, which has `width` columns.
+    fn later_part(
+        &mut self,
+        part: &SetExpr,
+        width: usize,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let (mut sql, values) = self.naming(Naming::Unseen, |this| this.set(part))?;
+        if matches!(part, SetExpr::SetOperation { .. }) {
+            // INTERSECT binds more tightly than UNION, which it does not in SQLite.
+            sql = compose("SELECT * FROM ({sql})", &[&sql]);
+        }
+        if values.len() != width {
+            let message = "The used SELECT statements have a different number of columns";
+            return Err(MysqlError::of(
+                errors::WRONG_NUMBER_OF_COLUMNS_IN_SELECT,
+                message,
+            ));
+        }
+        Ok((sql, values))
     }
 
     /// `left word right`. The engine's own operators take texts for equal that differ behind a NUL, and tell an
@@ -120,21 +136,26 @@ impl Translator<'_> {
             |typed: &Typed| typed.class == Class::Text && (!typed.is_binary() || typed.trims());
         let is_exact =
             |typed: &Typed| !typed.needs_folding() && !has_spellings(typed) && !has_fraction(typed);
-        let has_weights = columns.iter().any(distinct::has_weights);
+        let needs_keys = columns.iter().any(|it| self.needs_key(it));
         // The engine's UNION sorts its rows, and MySQL's returns them as it finds them.
         let may_sort = word != "UNION" || self.query.is_unordered;
         if word == "UNION ALL"
             || self.query.is_recursive
-            || (may_sort && !has_weights && columns.iter().all(is_exact))
+            || (may_sort && !needs_keys && columns.iter().all(is_exact))
         {
             return Ok(left + compose(" {word} {right}", &[&word, &right]));
         }
-        if word == "UNION" && is_repeated {
+        // A column that is sought among constants compares them by its own collation, under which they may differ.
+        let is_sought = self.query.is_searched
+            && columns
+                .iter()
+                .any(|it| self.implied_collation(it).is_some());
+        if word == "UNION" && (is_repeated || is_sought) {
             return Ok(left + compose(" UNION ALL {right}", &[&right]));
         }
         self.spend(left.len() + right.len())?;
-        if has_weights {
-            return Ok(distinct::combined(&left, word, right, outputs));
+        if needs_keys {
+            return Ok(self.combined_by_keys(&left, word, right, outputs));
         }
         let values = columns.iter().map(|column| match has_fraction(column) {
             true => compose(
@@ -251,6 +272,7 @@ impl Translator<'_> {
             matches!(typed.class, Class::Bytes | Class::Time)
                 || ((typed.needs_folding()
                     || typed.mark().is_some()
+                    || self.needs_key(typed)
                     || self.sorted_mark(typed).is_some())
                     && !self.query.is_recursive)
         });
@@ -313,6 +335,22 @@ pub(super) fn without_parentheses(mut part: &SetExpr) -> &SetExpr {
         part = &query.body;
     }
     part
+}
+
+/// Returns the columns of the first parts of a set under the collations of the `whole`, by which MySQL merges their rows.
+fn collated_as(outputs: &[Output], whole: &[Type]) -> Vec<Output> {
+    let mut outputs = outputs.to_vec();
+    for ((_, own), whole) in outputs.iter_mut().zip(whole) {
+        if own.class == Class::Text && whole.class == Class::Text && !own.is_binary() {
+            // The engine has no binary collation for these rows yet, so they need the key that its name implies.
+            own.collation = match whole.collation {
+                Collation::Binary => Collation::Nocase,
+                other => other,
+            };
+            own.derivation = whole.derivation.clone();
+        }
+    }
+    outputs
 }
 
 /// True for a value whose text is known to be UTF-8 without NUL.

@@ -91,6 +91,8 @@ pub(super) struct QuerySite<'a> {
     pub prints_names: bool,
     /// Nothing depends on the order in which its rows are found.
     pub is_unordered: bool,
+    /// Its rows are only searched, so equal ones may stay.
+    pub is_searched: bool,
     /// Views around it.
     pub views: usize,
     /// Inside of a recursive WITH table, whose UNION the engine has to see as it is.

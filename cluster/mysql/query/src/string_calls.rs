@@ -177,11 +177,12 @@ impl Translator<'_> {
             Strings::of(deciding),
             self.collation_between(&Vec::from_iter(deciding)),
         );
+        let pads = strings.pads() || self.among_rows(&strings.result(Sql::EMPTY)).trims();
         list(args, |arg| match collation {
             Collation::Unicode(weights) => {
                 compose("mysql_hex({})", &[&arg.key(&weights.to_string())])
             }
-            Collation::Binary if strings.pads() => {
+            Collation::Binary if pads => {
                 compose("mysql_hex(mysql_trim({}, ' ', 2))", &[&arg.text()])
             }
             Collation::Nocase if !strings.may_be_blob => compose("mysql_text({})", &[&arg.text()]),

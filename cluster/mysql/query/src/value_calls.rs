@@ -53,7 +53,8 @@ impl Translator<'_> {
                 return strings.result(compose("mysql_extreme_text({}, '', {})", &[&way, &all]));
             }
             Class::Text | Class::Bytes
-                if strings.counts_case || strings.derivation.conflict.is_some() =>
+                if self.collation_between(&Vec::from_iter(args)) == Collation::Binary
+                    || strings.derivation.conflict.is_some() =>
             {
                 let mut sql = compose("mysql_text({})", &[&of(&Typed::blob)]);
                 if args.iter().any(Typed::is_document)

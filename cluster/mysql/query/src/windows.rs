@@ -84,7 +84,7 @@ impl Translator<'_> {
         let (mut parts, mut partition) = (Vec::new(), Vec::new());
         if !spec.partition_by.is_empty() {
             let by = self.expressions(&spec.partition_by)?;
-            partition = by.iter().map(Typed::identity).collect();
+            partition = by.iter().map(|it| self.among_rows(it).identity()).collect();
             parts.push(compose("PARTITION BY {}", &[&partition.joined(", ")]));
         }
         if !spec.order_by.is_empty() {

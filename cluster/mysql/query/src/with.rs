@@ -7,7 +7,6 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Translator;
-use super::distinct::{distinct_rows, has_weights};
 use super::naming::{column_list, engine_names};
 use super::scope::{Naming, WithTable};
 use super::select::field;
@@ -62,10 +61,10 @@ impl Translator<'_> {
         let list = engine_names(outputs.iter().map(|(name, _)| name));
         let values = outputs.iter().map(|(_, value)| value.clone());
         // The engine's UNION has merged only texts that differ in the case of ASCII letters.
-        let rows = match is_set && outputs.iter().any(|(_, value)| has_weights(value)) {
+        let rows = match is_set && outputs.iter().any(|(_, value)| self.needs_key(value)) {
             true => compose(
                 "({})",
-                &[&distinct_rows(
+                &[&self.distinct_rows(
                     &compose("SELECT * FROM {}", &[&name]),
                     &Vec::from_iter(list.iter().cloned().zip(values)),
                 )],
