@@ -457,7 +457,8 @@ pub(crate) const UPSERT_SUBQUERY: Refusal = Refusal {
 
 pub(crate) const EVALUATED_TWICE: Refusal = Refusal {
     reason: "evaluated_twice",
-    what: "random() and the like: in a row value behind CASE, or in a WITH table with several readers that is read in a \
+    what: "random() and the like: in a row value behind CASE, in a subquery that is compared with a row value that has an \
+           aggregate and other types, or in a WITH table with several readers that is read in a \
            subquery of LIMIT or of an outer join's ON, or has a correlated subquery beside a join, a group or a compound",
     why: "the engine would compute it several times, with different values",
     instead: "store the values in a table first",

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use turso_parser::ast::*;
 
 use super::aggregates::may_pick;
-use super::forms::{bare, is_numeric_cast};
+use super::forms::{arm_alone, bare, is_numeric_cast};
 use super::scope::{Scope, Source, has_row_id};
 use crate::error::Result;
 use crate::names;
@@ -50,15 +50,7 @@ impl Scope<'_> {
 
     /// The same for one SELECT of a compound.
     pub fn columns_of_arm(&mut self, compound: &Select, arm: &OneSelect) -> Columns {
-        self.columns_of(&Select {
-            with: compound.with.clone(),
-            body: SelectBody {
-                select: arm.clone(),
-                compounds: Vec::new(),
-            },
-            order_by: Vec::new(),
-            limit: None,
-        })
+        self.columns_of(&arm_alone(compound, arm))
     }
 
     /// The same for the SELECT of a WITH table, which is told its columns by the first one.

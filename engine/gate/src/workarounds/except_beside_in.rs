@@ -6,10 +6,12 @@
 
 use turso_parser::ast::*;
 
-use super::forms::pair;
+use super::forms::{arm_alone, pair};
+use super::parsed::typed_as;
 use super::scope::Scope;
 use super::select_of;
 use crate::error::Result;
+use crate::weights::count_copy;
 
 pub(super) fn is_suspect(rhs: &Select) -> bool {
     let mut compounds = rhs.body.compounds.iter();
@@ -17,7 +19,7 @@ pub(super) fn is_suspect(rhs: &Select) -> bool {
 }
 
 /// Rewrites an expression whose parts are rewritten.
-pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>) -> Result<bool> {
+pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, copied: &mut usize) -> Result<bool> {
     let Expr::InSelect { lhs, rhs, .. } = expr else {
         return Ok(false);
     };
@@ -30,11 +32,9 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>) -> Result<bool> {
         pairs.any(|(member, column)| scope.kind_of(member).affinity != column.kind.affinity)
     });
     if converts {
-        let typed = match rhs.with {
-            None => format!(" UNION ALL SELECT * FROM ({}) WHERE 0", last.select),
-            Some(_) => String::new(),
-        };
-        **rhs = select_of(&format!("SELECT * FROM ({rhs}){typed}"))?;
+        let typed = arm_alone(rhs, &last.select).to_string();
+        count_copy(copied, typed.len())?;
+        **rhs = select_of(&typed_as(&format!("SELECT * FROM ({rhs})"), &typed))?;
     }
     Ok(converts)
 }

@@ -117,3 +117,16 @@ pub(super) fn alias_of(column: &ResultColumn) -> Option<&Name> {
         _ => None,
     }
 }
+
+/// Returns one SELECT of a compound as a query of its own.
+pub(super) fn arm_alone(compound: &Select, arm: &OneSelect) -> Select {
+    Select {
+        with: compound.with.clone(),
+        body: SelectBody {
+            select: arm.clone(),
+            compounds: Vec::new(),
+        },
+        order_by: Vec::new(),
+        limit: None,
+    }
+}

@@ -46,7 +46,7 @@ workarounds! {
     // A SELECT, before its parts.
     /// Each reader of a WITH table calls its `random()` anew. The calls get a table that is computed once.
     VolatileTables,
-    /// A WITH table is not found in a subquery of ON. The subquery gets the WITH clause.
+    /// A WITH table is not found in a subquery of ON, which gets the WITH clause. An inner one whose name is taken gets another.
     LentTables,
     /// A term in parentheses in the ORDER BY of a compound is rejected. It loses them.
     EnclosedTerms,

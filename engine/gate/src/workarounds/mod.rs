@@ -52,6 +52,7 @@ pub(super) mod like_escapes;
 mod list;
 pub(super) mod local_times;
 pub(super) mod many_aggregates;
+mod nested_names;
 mod no_hash_join;
 mod own_writes;
 mod pairs;
@@ -154,7 +155,7 @@ pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Re
 pub(super) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<()> {
     let mut pass = Pass::new(facts, Place::Statement);
     pass.has_many_aggregates = many_aggregates::are_too_many(&weight_of(select), facts);
-    walk::select(select, &mut pass)
+    pass.query(select)
 }
 
 /// The same for what is to be stored in the schema. A view gets only aliases, but must be one that
@@ -201,7 +202,7 @@ fn changes(select: &Select, facts: &SchemaFacts, mends_values: bool) -> bool {
     let mut pass = Pass::new(facts, Place::Statement);
     pass.mends_values = mends_values;
     (pass.mends_documents, pass.mends_times) = (false, false);
-    let outcome = walk::select(&mut select.clone(), &mut pass);
+    let outcome = pass.query(&mut select.clone());
     outcome.is_err() || pass.changed
 }
 
@@ -261,7 +262,20 @@ impl<'f> Pass<'f> {
                 || self.mends_times && facts.signs_of_view(view).is_some_and(|it| it.has_rare_form))
     }
 
+    /// Runs before the rewrites that find the readers of a WITH table by its name, and after those that add tables.
+    fn separate_names(&mut self, reader: Reader<'_>) -> Result<()> {
+        self.changed |= LentTables.apply(|| nested_names::fix(reader))?;
+        Ok(())
+    }
+
+    fn query(&mut self, select: &mut Select) -> Result<()> {
+        self.separate_names(Reader::Select(select))?;
+        walk::select(select, self)?;
+        self.separate_names(Reader::Select(select))
+    }
+
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
+        self.separate_names(Reader::Change(statement))?;
         self.changed |= VolatileTables
             .apply(|| volatile_tables::fix(Reader::Change(statement), &mut self.scope))?;
         self.changed |=
@@ -272,7 +286,7 @@ impl<'f> Pass<'f> {
         self.changed |= ReadTwiceCorrelated.apply(|| {
             read_twice::separate_joins(Reader::Change(statement), &mut self.scope, &mut self.copied)
         })?;
-        Ok(())
+        self.separate_names(Reader::Change(statement))
     }
 
     fn parts_of(&mut self, statement: &mut Stmt) -> Result<()> {
@@ -378,7 +392,8 @@ impl Visitor for Pass<'_> {
         self.changed |= Comparisons.apply(|| comparisons::fix(expr, scope, place))?;
         self.changed |=
             SubqueriesBesideIn.apply(|| subqueries_beside_in::fix(expr, scope, place))?;
-        self.changed |= ExceptBesideIn.apply(|| except_beside_in::fix(expr, scope))?;
+        self.changed |=
+            ExceptBesideIn.apply(|| except_beside_in::fix(expr, scope, &mut self.copied))?;
         self.changed |= Pairs.apply(|| self.pairs.fix(expr, scope))?;
         self.changed |= LikeEscapes.apply(|| Ok(like_escapes::fix(expr)))?;
         self.changed |= Percentiles.apply(|| Ok(percentiles::fix(expr, place)))?;
@@ -447,6 +462,9 @@ impl Visitor for Pass<'_> {
         self.changed |= TableFunctionRowIds.apply(|| table_functions::fix_hidden(select))?;
         self.changed |= ReadTwice.apply(|| Ok(read_twice::materialize(Reader::Select(select))))?;
         scope::select(select, self)?;
+        if select.with.is_some() {
+            self.separate_names(Reader::Select(select))?;
+        }
         self.changed |= LentToLimits
             .apply(|| lent_tables::fix_limits(Reader::Select(select), &mut self.copied))?;
         self.changed |= ReadTwiceCorrelated.apply(|| {

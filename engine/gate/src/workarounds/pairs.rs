@@ -16,8 +16,8 @@ use std::fmt::Write;
 use turso_parser::ast::*;
 
 use super::expr_of;
-use super::forms::pair;
-use super::parsed::name_around;
+use super::forms::{arm_alone, pair};
+use super::parsed::typed_as;
 use super::scope::Scope;
 use crate::error::Result;
 use crate::refusals;
@@ -118,9 +118,9 @@ impl Pairs {
         if members.len() > MEMBERS_MAX {
             return Err(refusals::ROW_VALUE_IN.refuse(""));
         }
-        let members: Vec<String> = members.iter().map(ToString::to_string).collect();
         let query = Query::of(rhs, scope);
-        self.copied += query.text.len() << members.len();
+        let members = Vec::from_iter(members.iter().map(|it| Member::of(it, &query, scope)));
+        self.copied += query.size() << members.len();
         if self.copied > COPIED_BYTES_MAX {
             return Err(refusals::ROW_VALUE_IN.refuse(""));
         }
@@ -135,62 +135,74 @@ struct Query {
     text: String,
     /// The last SELECT of a compound whose SELECTs differ in their affinities. IN converts by those of that one.
     last: Option<String>,
+    /// One of its SELECTs gives a column a collation.
+    has_collation: bool,
+}
+
+/// A member of the row value.
+struct Member {
+    text: String,
+    /// Its text for where another member is NULL. SQLite then compares it by its own collation, whatever the query has.
+    beside_null: String,
 }
 
 impl Query {
     fn of(query: &Select, scope: &mut Scope<'_>) -> Self {
-        let alone = |core: &OneSelect| Select {
-            with: query.with.clone(),
-            body: SelectBody {
-                select: core.clone(),
-                compounds: Vec::new(),
-            },
-            order_by: Vec::new(),
-            limit: None,
-        };
-        let last = query.body.compounds.last().map(|arm| alone(&arm.select));
-        let last = last.filter(|last| {
-            let own = scope.columns_of(last).unwrap_or_default();
-            let differs = |core| {
-                let other = scope.columns_of(&alone(core)).unwrap_or_default();
-                (own.iter().zip(other.iter())).any(|(a, b)| a.kind.affinity != b.kind.affinity)
-            };
-            // It would also lend its collations, which SQLite does not apply beside NULL.
-            own.iter().all(|it| it.kind.collation == Collation::Binary)
-                && walk::cores_of(&query.body).any(differs)
+        let arms = walk::cores_of(&query.body).filter_map(|arm| scope.columns_of_arm(query, arm));
+        let arms = Vec::from_iter(arms);
+        let differ = arms.windows(2).any(|two| {
+            (two[0].iter().zip(two[1].iter())).any(|(a, b)| a.kind.affinity != b.kind.affinity)
         });
+        let last = query.body.compounds.last().filter(|_| differ);
+        let has_collation = (arms.iter().flat_map(|arm| arm.iter()))
+            .any(|it| it.kind.collation != Collation::Binary);
         Self {
             text: query.to_string(),
-            last: last.map(|last| last.to_string()),
+            last: last.map(|last| arm_alone(query, &last.select).to_string()),
+            has_collation,
         }
+    }
+
+    /// Returns the bytes that each copy of it takes.
+    fn size(&self) -> usize {
+        self.text.len() + self.last.as_ref().map_or(0, String::len)
     }
 
     /// Returns a query for some of its columns, of which it has `width`.
     fn select(&self, columns: &str, width: usize) -> String {
         let all = Vec::from_iter((0..width).map(column)).join(", ");
-        let table = name_around(&self.text);
-        let with = format!("WITH {table}({all}) AS ({})", self.text);
-        let Some(last) = &self.last else {
-            return format!("{with} SELECT {columns} FROM {table}");
+        let of =
+            |query: &str| format!("WITH \"~in\"({all}) AS ({query}) SELECT {columns} FROM \"~in\"");
+        match &self.last {
+            Some(last) => typed_as(&of(&self.text), &of(last)),
+            None => of(&self.text),
+        }
+    }
+}
+
+impl Member {
+    fn of(value: &Expr, query: &Query, scope: &mut Scope<'_>) -> Self {
+        let text = value.to_string();
+        let beside_null = match scope.kind_of(value).collation.name() {
+            Some(name) if query.has_collation => format!("({text}) COLLATE {name}"),
+            _ => text.clone(),
         };
-        let typed = name_around(&with);
-        format!(
-            "{with}, {typed}({all}) AS ({last}) SELECT {columns} FROM {table} UNION ALL SELECT {columns} FROM {typed} WHERE 0"
-        )
+        Self { text, beside_null }
     }
 }
 
 /// The test of the chosen members against the columns of the same places.
-fn test(members: &[String], chosen: &[usize], not: bool, query: &Query) -> String {
+fn test(members: &[Member], chosen: &[usize], not: bool, query: &Query) -> String {
     let list = |of: &dyn Fn(usize) -> String| {
         let all: Vec<String> = chosen.iter().map(|i| of(*i)).collect();
         all.join(", ")
     };
     let operator = if not { "NOT IN" } else { "IN" };
-    let row = list(&|i| members[i].clone());
     let plain = if chosen.len() == members.len() {
+        let row = list(&|i| members[i].text.clone());
         format!("({row}) {operator} ({})", query.text)
     } else {
+        let row = list(&|i| members[i].beside_null.clone());
         let rows = query.select(&list(&column), members.len());
         format!("({row}) {operator} ({rows})")
     };
@@ -205,7 +217,7 @@ fn test(members: &[String], chosen: &[usize], not: bool, query: &Query) -> Strin
     for at in before {
         let rest: Vec<usize> = chosen.iter().copied().filter(|i| i != at).collect();
         let rest = test(members, &rest, not, query);
-        let member = &members[*at];
+        let member = &members[*at].text;
         write!(
             text,
             " WHEN ({member}) IS NULL THEN nullif({rest}, {found})"

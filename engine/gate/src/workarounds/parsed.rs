@@ -33,13 +33,9 @@ pub(super) fn command_of(text: &str) -> Result<TriggerCmd> {
     }
 }
 
-/// Returns a quoted name for a WITH table around this query. The engine can take an inner table of the same name for a
-/// circular reference.
-pub(super) fn name_around(query: &str) -> String {
-    match query.matches("\"~in").count() {
-        0 => "\"~in\"".to_owned(),
-        inner => format!("\"~in{inner}\""),
-    }
+/// Returns a query with these rows, which IN converts by the affinities of `typed`: it takes those of the last SELECT.
+pub(super) fn typed_as(rows: &str, typed: &str) -> String {
+    format!("{rows} UNION ALL SELECT * FROM ({typed}) WHERE 0")
 }
 
 /// The text of a clause that may be absent, behind a word.

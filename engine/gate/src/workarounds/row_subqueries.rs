@@ -8,7 +8,7 @@ use turso_parser::ast::*;
 use super::comparisons::conversion;
 use super::expr_of;
 use super::forms::{bare, is_column, is_volatile, pair};
-use super::parsed::{clause, name_around};
+use super::parsed::clause;
 use super::planner::summarizes;
 use super::scope::Scope;
 use crate::error::Result;
@@ -77,10 +77,9 @@ fn take_apart(query: &mut Expr, collations: &[Collation], copied: &mut usize) ->
     let columns = Vec::from_iter((0..collations.len()).map(|at| format!("\"~{at}\"")));
     let (all, text) = (columns.join(", "), bare(query).to_string());
     count_copy(copied, text.len() * columns.len())?;
-    let table = name_around(&text);
     let values = columns.iter().zip(collations).map(|(column, collation)| {
         let collate = clause("COLLATE", collation.name().as_ref());
-        format!("(WITH {table} ({all}) AS {text} SELECT {column} FROM {table}) {collate}")
+        format!("(WITH \"~row\" ({all}) AS {text} SELECT {column} FROM \"~row\") {collate}")
     });
     *query = expr_of(&format!("({})", Vec::from_iter(values).join(", ")))?;
     Ok(true)

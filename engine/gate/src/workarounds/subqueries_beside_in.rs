@@ -8,7 +8,6 @@ use turso_parser::ast::*;
 
 use super::comparisons::{call, conversion, untype};
 use super::forms::bare;
-use super::parsed::name_around;
 use super::scope::Scope;
 use super::select_of;
 use crate::builtins::{AS_NUMBER, AS_TEXT};
@@ -65,9 +64,8 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Resul
         texts.join(", ")
     };
     let plain: Vec<Expr> = (0..columns.len()).map(self::result).collect();
-    let table = name_around(&rhs.to_string());
     **rhs = select_of(&format!(
-        "WITH {table}({}) AS ({rhs}) SELECT {} FROM {table}",
+        "WITH \"~in\"({}) AS ({rhs}) SELECT {} FROM \"~in\"",
         list(&plain),
         list(&results)
     ))?;

@@ -177,3 +177,66 @@ fn match_reaches_through_views_subqueries_and_with_tables() {
          SELECT * FROM f, t WHERE s MATCH 'red'",
     );
 }
+
+#[test]
+fn a_name_means_the_innermost_with_table() {
+    Twins::with(SHOP).same(
+        "WITH c AS (SELECT 1 x) SELECT (WITH C AS (SELECT 2 x) SELECT (SELECT c.x FROM c)), x FROM c
+         WITH c AS (WITH d AS (SELECT 1 x) SELECT x FROM d), d AS (SELECT * FROM c) SELECT * FROM d
+         WITH c AS (SELECT 1 x) SELECT (WITH c AS (SELECT 2 x), \"c~1\" AS (SELECT 3) SELECT 2 IN c)
+         WITH c AS (SELECT 7 i) SELECT (WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 3) SELECT (SELECT sum(i) FROM c))
+         WITH c AS (SELECT n FROM one) SELECT (WITH one AS (SELECT 9 n) SELECT (SELECT sum(n) FROM c))
+         WITH c AS (SELECT n FROM one) SELECT (WITH one AS (SELECT n + 1 n FROM c) SELECT (SELECT sum(n) FROM one))
+         WITH c AS (SELECT (WITH c AS (SELECT 1 x) SELECT (SELECT x FROM c)) x) SELECT (SELECT x FROM c)
+         SELECT ('1', 1) = (SELECT k, w FROM u WHERE ('1', 1) = (SELECT k, w FROM u))
+         !WITH c AS (SELECT 1) SELECT (WITH c AS (SELECT 2), c AS (SELECT 3) SELECT * FROM c)
+         CREATE VIEW v AS WITH c AS (SELECT (WITH c AS (SELECT 1 x) SELECT (SELECT x FROM c)) + 1 x) SELECT (SELECT x FROM c) y
+         SELECT * FROM v
+         CREATE TRIGGER g AFTER INSERT ON one BEGIN INSERT INTO log WITH c AS (SELECT 1 x) SELECT (WITH c AS (SELECT 2 x) SELECT (SELECT x FROM c)), y FROM v; END
+         INSERT INTO one VALUES (1)
+         SELECT * FROM log
+         WITH c AS (SELECT 1 x) DELETE FROM u WHERE k IN (WITH c AS (SELECT 2 x) SELECT id FROM t WHERE id IN (SELECT x FROM c))
+         SELECT * FROM u",
+    );
+}
+
+#[test]
+fn a_row_value_with_a_null_is_converted_by_the_last_select_and_keeps_its_own_collations() {
+    let mut twins = Twins::with(SHOP);
+    for member in ["k", "+k", "w", "w || ''", "w COLLATE NOCASE"] {
+        for first in [
+            "",
+            "SELECT 1, 1, 9 UNION ALL",
+            "SELECT 1, 1, s FROM t UNION",
+        ] {
+            for last in ["s", "b", "a COLLATE NOCASE"] {
+                twins.same(&format!(
+                    "SELECT k, (NULL, 1, {member}) IN ({first} SELECT 1, 1, {last} FROM t) FROM u"
+                ));
+            }
+        }
+    }
+}
+
+#[test]
+fn the_copies_of_a_last_select_count_towards_the_limit_of_a_row_value() {
+    let long = "x".repeat(200_000);
+    let query = |last| {
+        format!(
+            "SELECT (NULL, 1) IN (SELECT 1, a FROM t UNION ALL SELECT 1, {last} FROM u WHERE w <> '{long}') AS found"
+        )
+    };
+    let mut twins = Twins::with(SHOP);
+    twins.same(&query("k"));
+    twins.fail_with("row_value_in", &query("w"));
+}
+
+#[test]
+fn a_random_subquery_beside_a_row_value_with_an_aggregate_is_refused() {
+    let mut twins = Twins::with(SHOP);
+    twins.same("SELECT (count(*), 7) = (SELECT w, v FROM u ORDER BY k DESC) FROM one");
+    twins.fail_with(
+        "evaluated_twice",
+        "SELECT (count(*), 7) = (SELECT w, v FROM u ORDER BY random()) FROM one",
+    );
+}
