@@ -43,7 +43,6 @@ use tidegate_replica::source::trimmer::Trimmer;
 use tidegate_tunnel::{Gateway, Tunnels};
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, mpsc, watch};
-use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
 use crate::admin::{self, Admin};
@@ -164,6 +163,7 @@ async fn serve(
     let routes = service.routes_with(node.compact_in_turn(&databases));
     let services = node.tunnels.serve_peers(databases.clone(), routes);
     let met = node.serve_peers(peer, databases.serve_peers(services));
+    node.start_services(databases.parts().frontend.clone());
     node.watch_peers(met);
     if !node.config.cluster.is_witness {
         tokio::select! {
@@ -487,7 +487,6 @@ impl Node {
             self.tasks.spawn("certificates and tokens", watch);
         }
         self.hear_acknowledgements();
-        self.keep_log_short();
         let stopping = self.tasks.stopping();
         let (named, status) = (self.databases.clone(), self.status.subscribe());
         let are_ready = move || !matches!(named.get().and_then(|it| it.readiness()), Some(Err(_)));
@@ -506,20 +505,21 @@ impl Node {
         self.feeding.spawn("acknowledgements", hearing);
     }
 
-    /// In whatever role: a replica keeps as much of the log as its primary.
-    fn keep_log_short(&self) {
+    /// Starts what runs beside the engine of `default`, in whatever role.
+    fn start_services(&self, frontend: Arc<Frontend>) {
         let (engine, followers) = (self.mount.current(), self.followers.clone());
         if self.config.backup.is_some() {
             // Nothing is trimmed before it is known what the archive has.
             followers.keep_for_archive(Seq::ZERO);
         }
         let trimmer = Trimmer::new(engine, followers, self.settings.retention);
-        let stopping = self.tasks.stopping();
-        let trimming = async move {
-            trimmer.run(stopping).await;
+        frontend.start_services(trimmer, &self.tasks);
+        // This task outlives the others, because closing the engine waits until nobody holds it.
+        let stopping = self.probes.stopping();
+        self.probes.spawn("stream release", async move {
+            frontend.releasing(stopping.cancelled()).await;
             Ok::<(), std::convert::Infallible>(())
-        };
-        self.tasks.spawn("log trimmer", trimming);
+        });
     }
 
     /// `is_restored`: at each start without a database.
@@ -639,13 +639,9 @@ impl Node {
         let serve = listener::serve_with(socket, self.guards, routes, limits, self.tasks.clone());
         self.tasks.spawn("client listener", serve);
         self.tasks.spawn("stream expiry", expire(frontend.clone()));
-        self.tasks.spawn("TEMP tables", sweep(frontend.clone()));
         if let Some(way) = frontend.forwarder.clone() {
             self.tasks.spawn("membership", way.watch_membership());
         }
-        // Outlives the others: closing the engine waits until nobody holds it.
-        let release = release(frontend.clone(), self.slot.clone(), self.probes.stopping());
-        self.probes.spawn("stream release", release);
         self.frontend.set(frontend).ok();
         self.status.send_modify(|status| status.started = true);
         health.test_now.notify_one();
@@ -722,34 +718,6 @@ async fn fatal(mut slot: EngineSlot) -> String {
             }
             () = slot.closed() => {}
         }
-    }
-}
-
-/// Has all streams let go of the engine for as long as it is closed. A request under way
-/// puts its own back a moment later.
-async fn release(
-    frontend: Arc<Frontend>,
-    mut slot: EngineSlot,
-    stopping: CancellationToken,
-) -> Result<(), std::convert::Infallible> {
-    const PERIOD: Duration = Duration::from_millis(50);
-    loop {
-        tokio::select! {
-            () = slot.closed() => frontend.streams.let_go(),
-            () = stopping.cancelled() => return Ok(()),
-        }
-        tokio::select! {
-            () = tokio::time::sleep(PERIOD) => {}
-            () = stopping.cancelled() => return Ok(()),
-        }
-    }
-}
-
-async fn sweep(frontend: Arc<Frontend>) -> Result<(), std::convert::Infallible> {
-    let (slot, way) = (frontend.engine.clone(), frontend.forwarder.clone());
-    tokio::select! {
-        never = tidegate_front::session::sweep_temporary(slot, way) => Err(never),
-        () = frontend.stopping.cancelled() => Ok(()),
     }
 }
 

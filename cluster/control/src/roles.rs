@@ -40,7 +40,7 @@ use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, NextEpoch, Opening, Store};
 use tidegate_replica::follower::mount::Mount;
-use tidegate_replica::follower::{Follower, FollowerConfig, FollowerHandle, SourceAddress};
+use tidegate_replica::follower::{FollowerConfig, FollowerHandle, SourceAddress};
 use tidegate_replica::history::{History, Standing};
 use tidegate_replica::ids::{BootId, NodeId};
 use tidegate_replica::promise::Promise;
@@ -53,6 +53,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tidegate_node::blocking::blocking;
 use tidegate_node::config::{ClusterConfig, Mode, RoleSetting};
 use tidegate_node::error::Error;
+use tidegate_node::following;
 use tidegate_node::identity::{self, Identity};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::seen::IN_A_MOMENT;
@@ -376,17 +377,13 @@ impl RoleKeeper {
             member: self.parts.member,
             promise: self.parts.promise.clone(),
         };
-        let (follower, handle) = Follower::new(config, self.parts.mount.clone());
         self.parts.status.send_modify(|status| {
             status.role = Role::Replica;
             status.replicas.clear();
         });
-        let stopping = self.inside.stop.clone();
-        let following = async move {
-            follower.run(stopping).await;
-            Ok::<(), std::convert::Infallible>(())
-        };
-        self.inside.spawn(&self.parts.tasks, "follower", following);
+        let (mount, stop) = (self.parts.mount.clone(), self.inside.stop.clone());
+        let (handle, task) = following::start(config, mount, None, &self.parts.tasks, stop);
+        self.inside.tasks.push(task);
         let watch = replication_status::watch_follower(
             handle.state.clone(),
             self.primary.subscribe(),

@@ -9,6 +9,7 @@
 //! | [`freshness`] | how a request says how fresh its reads must be |
 //! | [`body`], [`results`], [`retained`] | memory limits for requests and results |
 //! | `retry` | when a request that has not reached a primary is sent again |
+//! | `services` | what runs beside the open engine of any database |
 //! | [`error`] | error codes and their HTTP statuses |
 //!
 //! This file has the listener's state, its routes, and the rules for browsers. A browser sends a page's requests to
@@ -37,6 +38,7 @@ pub mod retained;
 #[doc(hidden)]
 pub mod retry;
 pub mod seats;
+mod services;
 pub mod session;
 pub mod shares;
 mod unread;

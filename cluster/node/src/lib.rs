@@ -6,7 +6,7 @@
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`] | the node's status and readiness checks |
-//! | [`tasks`], [`blocking`], [`error`] | supervised tasks, and fatal errors with their exit codes |
+//! | [`tasks`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -14,6 +14,7 @@ pub mod autosize;
 pub mod blocking;
 pub mod config;
 pub mod error;
+pub mod following;
 pub mod history;
 pub mod identity;
 pub mod mounted;

@@ -434,7 +434,8 @@ impl Database {
         if let Err(error) = self
             .in_turn(
                 is_awaited,
-                self.releasing(blocking(move || mount.close(engine))),
+                self.frontend
+                    .releasing(blocking(move || mount.close(engine))),
             )
             .await
         {

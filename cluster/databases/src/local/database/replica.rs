@@ -1,16 +1,16 @@
 //! An open database on a replica. Its follower has a source only while there is something to copy or to compare.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_node::blocking::blocking;
+use tidegate_node::following;
 use tidegate_node::mounted::Unavailable;
 use tidegate_node::status::State;
 use tidegate_node::status::replication_status::{LagBounds, of_follower, told};
 use tidegate_node::tasks::Tasks;
+use tidegate_replica::follower::FollowerConfig;
 use tidegate_replica::follower::state::{FollowerState, Phase};
-use tidegate_replica::follower::{Follower, FollowerConfig};
 use tidegate_replica::history::Refusal;
 use tokio::sync::watch;
 
@@ -45,7 +45,8 @@ impl Database {
             steady: Some([0; 4]),
         };
         self.start_services(&tasks);
-        self.releasing(self.keep_following(term, &source, &mut state, &mut tracked, &tasks))
+        self.frontend
+            .releasing(self.keep_following(term, &source, &mut state, &mut tracked, &tasks))
             .await;
 
         self.demand.set_open(None, false);
@@ -58,7 +59,9 @@ impl Database {
             tasks.wait(Duration::MAX).await;
             head.map(|head| head.borrow().seq.get())
         };
-        let seq = self.in_turn(is_awaited, self.releasing(close)).await;
+        let seq = self
+            .in_turn(is_awaited, self.frontend.releasing(close))
+            .await;
         if let Some(forwarder) = &self.frontend.forwarder {
             forwarder.disconnect();
         }
@@ -94,15 +97,9 @@ impl Database {
             member: parts.member,
             promise: parts.promise.clone(),
         };
-        let (follower, handle) = Follower::new(config, self.mount.clone());
-        let following = follower
-            .with_proof(self.host.ledger().checks.proof(self.id))
-            .run(tasks.stopping());
-        let following = tracing::Instrument::in_current_span(following);
-        tasks.spawn("follower", async {
-            following.await;
-            Ok::<(), Infallible>(())
-        });
+        let proof = Some(self.host.ledger().checks.proof(self.id));
+        let (handle, _) =
+            following::start(config, self.mount.clone(), proof, tasks, tasks.stopping());
         let mut state = handle.state.clone();
         self.host.tally().note_follower(state.clone());
         self.follower.send_replace(Some(handle));

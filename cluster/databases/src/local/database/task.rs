@@ -1,11 +1,9 @@
 //! The task of a database that is wanted, and what it does in either role.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::Engine;
-use tidegate_front::session::sweep_temporary;
 use tidegate_node::blocking::blocking;
 use tidegate_node::error::Exit;
 use tidegate_node::seen::IN_A_MOMENT;
@@ -25,8 +23,6 @@ pub(super) const TICK: Duration = Duration::from_millis(500);
 const RETRY: Duration = Duration::from_millis(250);
 /// A database that stays open for the node's own work frees its place after this time.
 const PARTING_MAX: Duration = Duration::from_secs(2);
-/// A request that is under way puts its stream back a moment after the engine was taken away.
-const RELEASE_EVERY: Duration = Duration::from_millis(10);
 
 impl Database {
     /// Has its task look at what is wanted.
@@ -120,29 +116,7 @@ impl Database {
             self.followers.clone(),
             self.host.parts().settings.retention,
         );
-        let (frontend, stopping) = (self.frontend.clone(), tasks.stopping());
-        tasks.spawn("log trimmer", async move {
-            tokio::select! {
-                () = trimmer.run(stopping) => Ok::<(), Infallible>(()),
-                never = sweep_temporary(frontend.engine.clone(), frontend.forwarder.clone()) => Err(never),
-            }
-        });
-    }
-
-    /// Runs `work`. Meanwhile idle streams let go of the engine whenever that is taken away.
-    pub(super) async fn releasing<T>(&self, work: impl Future<Output = T>) -> T {
-        let mut slot = self.frontend.engine.clone();
-        let release = async {
-            loop {
-                slot.closed().await;
-                self.frontend.streams.let_go();
-                tokio::time::sleep(RELEASE_EVERY).await;
-            }
-        };
-        tokio::select! {
-            done = work => done,
-            never = release => never,
-        }
+        self.frontend.start_services(trimmer, tasks);
     }
 
     /// True when nobody wants it any more. Nobody is let in afterwards.
