@@ -3,6 +3,8 @@
 //! The health listener answers GET only, so that nobody who may look may also change. Work
 //! that takes time is started here and watched in `/status`.
 
+mod base_backup;
+pub(crate) mod converge;
 mod members;
 mod recovery;
 
@@ -24,14 +26,13 @@ use tidegate_replica::source::slots::{self, Forgotten};
 use tokio::sync::{mpsc, watch};
 
 use crate::backup::copy::{self, Refused};
-use crate::backup::renewal;
 use crate::config::BackupConfig;
 use crate::control::Control;
 use crate::history;
 use crate::mounted::EngineSlot;
 use crate::orders::{self, AdminCommand, Asked, Outcome};
 use crate::roles::promotion::Accept;
-use crate::status::{NodeStatus, Role, State as NodeState, StatusReceiver};
+use crate::status::{Role, StatusReceiver};
 
 /// What stands behind the calls.
 pub struct Admin {
@@ -55,8 +56,7 @@ pub struct Admin {
 pub fn router(admin: Arc<Admin>) -> Router {
     let compaction = crate::compaction::router(admin.engine.clone());
     Router::new()
-        .route("/admin/v1/converge", post(converge))
-        .route("/admin/v1/repair", post(repair))
+        .merge(converge::router())
         .route("/admin/v1/forget", post(forget))
         .route("/admin/v1/promote", post(promote))
         .route("/admin/v1/demote", post(demote))
@@ -65,41 +65,11 @@ pub fn router(admin: Arc<Admin>) -> Router {
         .route("/admin/v1/history", get(history_of))
         .route("/admin/v1/copy", get(copy))
         .route("/admin/v1/backup", post(backup))
-        .route("/admin/v1/base-backup", post(base_backup))
+        .route("/admin/v1/base-backup", post(base_backup::take))
         .route("/admin/v1/recover", post(recovery::recover))
         .merge(members::router(admin.control.clone()))
         .with_state(admin)
         .merge(compaction)
-}
-
-/// Starts a convergence pass of every attached replica, or of this one. The answer names
-/// them with the number of passes that had ended before, so that the caller knows a new one.
-async fn converge(State(admin): State<Arc<Admin>>) -> Response<Body> {
-    if let Some(why) = admin.engine.lost_files() {
-        let why = format!("{why}: a comparison with this node would prove nothing");
-        return told(StatusCode::CONFLICT, why);
-    }
-    let asked = |follower: &FollowerHandle| follower.request_pass("operator");
-    admin.start(asked, |followers| followers.begin_pass(None))
-}
-
-/// Makes every attached replica that was found different, or this one, take over its source's
-/// side. A new pass follows by itself. The answer is like that of `converge`.
-async fn repair(State(admin): State<Arc<Admin>>) -> Response<Body> {
-    let status = admin.status.borrow().clone();
-    let diverged: Vec<NodeId> = status
-        .replica_list()
-        .into_iter()
-        .filter(|replica| matches!(replica.state, NodeState::Diverged | NodeState::Stalled))
-        .filter_map(|replica| NodeId::new(replica.node).ok())
-        .collect();
-    let asked = |follower: &FollowerHandle| follower.request_repair("operator");
-    admin.start(asked, |followers| {
-        let each = diverged
-            .iter()
-            .flat_map(|node| followers.begin_repair(Some(node)));
-        each.collect()
-    })
 }
 
 /// Takes the slot of a node that will not come back: `{"node": "n2"}`. From then on the log is
@@ -325,42 +295,6 @@ async fn backup(
     }
 }
 
-/// Has the archive go on from a new base backup, whichever node writes it. 202 when that is still under way.
-async fn base_backup(State(admin): State<Arc<Admin>>) -> Response<Body> {
-    let Some(BackupConfig { to, access, .. }) = admin.backup.clone() else {
-        let why = "this node has no archive: set backup.to";
-        return told(StatusCode::CONFLICT, why.to_owned());
-    };
-    let status = admin.status.borrow().clone();
-    let head = admin
-        .engine
-        .get()
-        .map(|engine| engine.head().borrow().seq.get());
-    let Some(head) = head.filter(|_| status.state == NodeState::Ready) else {
-        let why = format!(
-            "{} is not ready, or holds no rows: ask another node",
-            status.node
-        );
-        return told(StatusCode::SERVICE_UNAVAILABLE, why);
-    };
-    match renewal::force((to, access), status.cluster_id, head).await {
-        Ok(Some(found)) => {
-            let mut body = copy::told(&found.base, Some(found.dir()));
-            let (at, dir) = (found.base.position, found.dir());
-            let text =
-                format!("the archive continues from the base backup of position {at}, in {dir}");
-            body["message"] = Value::String(text);
-            axum::Json(body).into_response()
-        }
-        Ok(None) => {
-            let text = "the base backup is requested, but not complete yet: see `tidegate backup list`, and the alarm \
-                        `backup`";
-            told(StatusCode::ACCEPTED, text.to_owned())
-        }
-        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, error.into()),
-    }
-}
-
 /// An empty body is the default.
 fn read_body<T: Default + serde::de::DeserializeOwned>(
     body: &str,
@@ -411,66 +345,5 @@ impl Admin {
         let mut body = done.more;
         body["message"] = Value::String(done.message);
         (code, axum::Json(body)).into_response()
-    }
-
-    fn start(
-        &self,
-        of_replica: impl FnOnce(&FollowerHandle) -> bool,
-        of_primary: impl FnOnce(&Followers) -> Vec<NodeId>,
-    ) -> Response<Body> {
-        let status = self.status.borrow().clone();
-        let follower = self.follower.borrow().clone();
-        let started: Vec<String> = match (status.role, &follower) {
-            (Role::Replica, Some(follower)) if of_replica(follower) => vec![status.node.clone()],
-            (Role::Replica, _) => Vec::new(),
-            _ => of_primary(&self.followers)
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
-        };
-        answer(&status, &started)
-    }
-}
-
-/// A pass under way is none to wait for: it may have compared already what was changed since.
-fn answer(status: &NodeStatus, started: &[String]) -> Response<Body> {
-    let mut nodes: Vec<_> = status
-        .replica_list()
-        .into_iter()
-        .map(|replica| {
-            json!({
-                "node": replica.node,
-                "started": started.contains(&replica.node),
-                "passes_before": replica.passes.ended() + u64::from(replica.pass_rows.is_some()),
-            })
-        })
-        .collect();
-    // The status may not show a replica that has just attached.
-    for name in started {
-        if nodes.iter().all(|known| known["node"] != *name) {
-            nodes.push(json!({"node": name, "started": true, "passes_before": 0}));
-        }
-    }
-    let code = match started.is_empty() {
-        true => StatusCode::CONFLICT,
-        false => StatusCode::ACCEPTED,
-    };
-    let body = json!({"role": status.role, "nodes": nodes});
-    (code, axum::Json(body)).into_response()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_replica_that_the_status_lacks_is_waited_for() {
-        let body = answer(&NodeStatus::starting("n1", "c"), &["n2".to_owned()]).into_body();
-        let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
-        let nodes = serde_json::from_slice::<Value>(&body).unwrap()["nodes"].take();
-        assert_eq!(
-            nodes,
-            json!([{"node": "n2", "started": true, "passes_before": 0}])
-        );
     }
 }

@@ -85,6 +85,10 @@ pub struct Archive {
     is_well: bool,
     /// The database, for threads that read a base.
     shared: Option<EngineSlot>,
+    /// Where the archive was last seen to end although it could not be continued from there yet.
+    loose_end: Option<u64>,
+    /// An operator waits for a new base backup of a named database.
+    is_renewing: bool,
 }
 
 /// What is to be done next.
@@ -128,6 +132,8 @@ impl Archive {
             repair: Repair::default(),
             is_well: false,
             shared: None,
+            loose_end: None,
+            is_renewing: false,
         }
     }
 
@@ -151,6 +157,13 @@ impl Archive {
             Course::Wait(tip) => Some(tip),
             Course::Look | Course::Begin(_) => None,
         }
+    }
+
+    /// Returns the newest archived position, also if the change log no longer reaches back to it. The log must be
+    /// retained again after such a base backup, or a busy database would outrun the next one too.
+    #[doc(hidden)]
+    pub fn end(&self) -> Option<u64> {
+        self.tip().map(|tip| tip.mark.at.get()).or(self.loose_end)
     }
 
     /// It is time for the next log segment, or to see whether another node has written one.
@@ -288,7 +301,8 @@ impl Archive {
             }
             Course::Begin(_) | Course::Look | Course::Wait(_) => return Ok(()),
         };
-        let is_wanted = self.repair.is_wanted() && is_due && self.making.is_free(now);
+        let is_wanted = self.repair.is_wanted() || self.is_renewing;
+        let is_wanted = is_wanted && is_due && self.making.is_free(now);
         if is_wanted && work.is_level(head) {
             self.repair.begun(&work.tip, self.pace.every, now);
             let tip = work.tip.clone();
@@ -362,11 +376,13 @@ impl Archive {
                 .as_mut()
                 .map(|first| make(&self.folder, &self.maker, first, ""));
             begun.take_if(|first| !first.can_be_written());
-            made.transpose()?;
+            self.is_renewing = false;
+            self.loose_end = made.transpose()?.map(|base| base.position);
             (self.course, self.looked) = (Course::Look, None);
             return Ok(());
         }
         let made = self.making.done(now);
+        self.is_renewing &= matches!(made, Ok(None));
         if let (Ok(Some(base)), Course::GoOn(work)) = (&made, &mut self.course) {
             self.repair.made(&base.seal, now);
             work.tip.adopt(base.clone());

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::{Seq, clock};
+use tidegate_node::archive_end::ArchiveEnd;
 use tidegate_node::mounted::EngineSlot;
 pub use tidegate_node::status::BackupStatus;
 use tidegate_node::status::{State, StatusSender};
@@ -387,20 +388,15 @@ impl Archiver {
         // Without a database nothing is known of what the archive lacks.
         let own = self.engine.get();
         let own = own.map_or(u64::MAX, |engine| engine.head().borrow().seq.get());
-        let (mut is_given_up, mut position) = (false, 0);
+        let mut progress = ArchiveEnd::default();
         self.status.send_modify(|status| {
             let head = status.primary_head.map_or(own, |head| head.seq.max(own));
             let before = status.backup.take();
-            position = match tip {
-                Some(tip) => tip.mark.at.get(),
-                None => before.as_ref().map_or(0, |before| before.position),
-            };
-            let is_level = tip.is_some() && position >= head;
+            let is_level = tip.is_some_and(|tip| tip.mark.at.get() >= head);
+            progress = before.as_ref().map_or(progress, ArchiveEnd::from);
+            progress = progress.after(archive.and_then(Archive::end), is_level, now);
             // A place that does not answer may have nothing any more.
             let is_sure = is_level && problem.is_none();
-            let went_on = before
-                .as_ref()
-                .is_none_or(|before| before.position < position);
             let known = before.as_ref().map_or(0, |before| before.recoverable_ms);
             let recoverable_ms = match is_sure {
                 true => clock::now_ms(),
@@ -409,25 +405,16 @@ impl Archiver {
                     tip.committed_ms.min(clock::now_ms()).max(known)
                 }),
             };
-            let since = before.and_then(|before| before.still_since);
-            let still_since = match is_level {
-                true => None,
-                false if went_on => Some(now),
-                false => since.or(Some(now)),
-            };
-            is_given_up = still_since.is_some_and(|since| since.elapsed() > self.keep_age);
             status.backup = Some(BackupStatus {
                 writes: turn::is_ours(status, self.uploader.as_deref()),
-                position,
+                position: progress.position,
                 recoverable_ms,
-                still_since,
+                still_since: progress.still_since,
                 proven_ms: examiner.map_or(0, Verifier::passed_ms),
                 problem: problem.or(notice),
             });
         });
-        self.followers.keep_for_archive(match is_given_up {
-            true => Seq::new(u64::MAX),
-            false => Seq::new(position),
-        });
+        self.followers
+            .keep_for_archive(progress.retains_after(self.keep_age, now));
     }
 }

@@ -63,6 +63,12 @@ pub fn tend(folder: &Folder, position: u64, pace: Pace, scratch: &Path) -> Resul
     Ok(())
 }
 
+/// Returns when the archive last passed restore verification, or else when it began, in milliseconds since 1970.
+#[doc(hidden)]
+pub fn proven_ms(folder: &Folder) -> Result<Option<i64>, Error> {
+    Ok(Some(verification::last(folder)?).filter(|ms| *ms > 0))
+}
+
 /// Records that their destination has a catalog of this cluster, for when there is no backup of `default` beside it.
 pub fn note_cluster(destination: &Destination, cluster: &str) -> Result<(), Error> {
     destination.create(&format!("{CLUSTERS}/{cluster}"), b"\n".to_vec())?;

@@ -16,7 +16,8 @@ use crate::Error;
 /// So much of a reason is read.
 const REASON_BYTES_MAX: usize = 1024;
 /// So long the answer to an operator waits for the base backup.
-const WAIT_MAX: Duration = Duration::from_secs(600);
+#[doc(hidden)]
+pub const WAIT_MAX: Duration = Duration::from_secs(600);
 /// Pauses between looks grow up to this.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
@@ -81,17 +82,39 @@ fn step(
     if asked.as_ref() == Some(&name) {
         return Ok(None);
     }
-    if found.base.position >= position {
-        // One that was there before is only as good as a new one if it is whole.
-        match asked.as_ref().map_or_else(|| found.check(), |_| Ok(())) {
-            Ok(()) => return Ok(Some(found)),
-            Err(error) if error.is_unreadable() => {}
-            Err(error) => return Err(error),
-        }
+    if found.base.position >= position && (asked.is_some() || is_whole(&found)?) {
+        return Ok(Some(found));
     }
     request(folder, &urgent(&name), "")?;
     request(folder, asked.insert(name), "")?;
     Ok(None)
+}
+
+/// Describes a base backup that was requested, for the answer to an operator.
+#[doc(hidden)]
+pub fn report(found: &Found) -> serde_json::Value {
+    let (at, dir) = (found.base.position, found.dir());
+    let mut report = super::copy::told(&found.base, Some(dir.clone()));
+    report["message"] =
+        format!("the archive continues from the base backup of position {at}, in {dir}").into();
+    report
+}
+
+/// Finds the newest base backup if it is at this epoch and position or later, and either `is_new` or is read back whole.
+#[doc(hidden)]
+pub fn current(folder: &Folder, least: (u64, u64), is_new: bool) -> Result<Option<Found>, Error> {
+    match newest(folder)?.filter(|it| (it.base.epoch, it.base.position) >= least) {
+        Some(found) if is_new || is_whole(&found)? => Ok(Some(found)),
+        _ => Ok(None),
+    }
+}
+
+/// A base backup that was there before is only as good as a new one if it is whole.
+fn is_whole(found: &Found) -> Result<bool, Error> {
+    match found.check() {
+        Err(error) if error.is_unreadable() => Ok(false),
+        checked => checked.map(|()| true),
+    }
 }
 
 fn newest(folder: &Folder) -> Result<Option<Found>, Error> {

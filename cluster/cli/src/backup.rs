@@ -1,5 +1,6 @@
 //! `tidegate backup`: a copy now, and the subcommands for backups that are there.
 
+mod base;
 mod chosen;
 mod expire;
 mod look;
@@ -56,7 +57,7 @@ pub struct BackupArgs {
 #[derive(Subcommand)]
 enum BackupCommand {
     /// Takes a new base backup for the archive now, and waits for it; works through any ready node
-    Base(Address),
+    Base(base::BaseArgs),
     /// Lists the backups of each cluster, the time ranges that can be restored, and the latest schema changes
     List {
         #[command(flatten)]
@@ -87,10 +88,7 @@ enum BackupCommand {
 /// Makes a backup, or looks at those that are there. Exit code 1 when it could not be made, or something is wrong.
 pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
     match args.command {
-        Some(BackupCommand::Base(address)) => {
-            let (exit, told) = order(&address.node(CLIENT_DEFAULT)?, "base-backup", output).await?;
-            Ok(finish(exit, &told, output))
-        }
+        Some(BackupCommand::Base(args)) => base::run(&args, output).await,
         Some(BackupCommand::Expire(args)) => expire::run(&args, output),
         Some(BackupCommand::List {
             at,
@@ -153,7 +151,15 @@ fn finish(exit: Exit, report: &Value, output: Output) -> Exit {
 }
 
 async fn order(node: &Node, what: &str, output: Output) -> Result<(Exit, Value), Failure> {
-    let (status, told) = node.order(what, &json!({})).await?;
+    tell(node, node.order(what, &json!({})).await?, output)
+}
+
+/// Prints a node's answer to an order, or turns it into a failure.
+fn tell(
+    node: &Node,
+    (status, told): (u16, Value),
+    output: Output,
+) -> Result<(Exit, Value), Failure> {
     let message = told["message"].as_str().unwrap_or_default();
     if status != 200 && status != 202 {
         return Err(Failure::failed(format!("{}: {message}", node.base())));

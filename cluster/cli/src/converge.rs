@@ -11,7 +11,7 @@ mod moves;
 mod named;
 mod shards;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
@@ -20,6 +20,7 @@ use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
+use tidegate_node::convergence::{BROKEN_OFF, Passes};
 
 use super::address::{CLIENT_DEFAULT, Node};
 use super::database::DatabaseAddress;
@@ -52,10 +53,6 @@ const PERIOD: Duration = Duration::from_millis(50);
 
 /// A pass breaks off when a node restarts or its stream is lost; so many are begun.
 const TRIES_MAX: usize = 3;
-/// The status shows a replica that has just attached within this time.
-const STATUS_AGE_MAX: Duration = Duration::from_secs(2);
-/// Said of a node whose pass gave no verdict.
-const BROKEN_OFF: &str = "no consistency check was completed; try again";
 
 /// Runs the check.
 pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
@@ -116,11 +113,6 @@ async fn check(
     before_repair: impl Fn(&[Value]),
 ) -> Result<Found, Failure> {
     let is_named = status["database"]["name"].is_string();
-    if is_named && args.table.is_some() {
-        return Err(Failure::usage(
-            "--table works only in the database `default`: leave it out",
-        ));
-    }
     let compared = if is_named {
         Found::default()
     } else {
@@ -134,9 +126,6 @@ async fn check(
         expected,
         note,
     } = compared;
-    if let Some(table) = &args.table {
-        verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
-    }
     let covers_all = status["databases"].is_object()
         && args.table.is_none()
         && args.address.database().is_none();
@@ -166,6 +155,9 @@ async fn check(
     }
     let expected = expected + others.len();
     verdicts.extend(others);
+    if let Some(table) = &args.table {
+        verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
+    }
     Ok(Found {
         verdicts,
         expected,
@@ -180,7 +172,7 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
     for _ in 0..TRIES_MAX {
         let asked = Instant::now();
         let (_, started) = node.order("converge", &json!({})).await?;
-        let waiting = passes_before(&started);
+        let waiting = Passes::of_check(&started, asked);
         if waiting.is_empty() {
             if !verdicts.is_empty() {
                 break;
@@ -196,14 +188,8 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
                 ..Found::default()
             });
         }
-        nodes.extend(waiting.keys().cloned());
-        let is_lost = |replica: &Value| {
-            // A primary forgets the request with the stream. A replica keeps its own for the next one.
-            started["role"] == "primary"
-                && replica["state"] == "disconnected"
-                && asked.elapsed() > STATUS_AGE_MAX
-        };
-        let newer = wait(node, &waiting, (asked, deadline), is_lost, output).await?;
+        nodes.extend(waiting.nodes().cloned());
+        let newer = wait(node, &waiting, deadline, output).await?;
         let is_whole = newer.iter().all(|v| v["detail"] != BROKEN_OFF);
         merge(&mut verdicts, newer);
         if is_whole || Instant::now() > deadline {
@@ -269,55 +255,29 @@ fn repairs(verdicts: &[Value]) -> String {
 async fn repair(node: &Node, deadline: Instant, output: Output) -> Result<Vec<Value>, Failure> {
     let asked = Instant::now();
     let (_, started) = node.order("repair", &json!({})).await?;
-    let waiting = passes_before(&started);
+    let waiting = Passes::of_repair(&started, asked);
     if waiting.is_empty() {
         return Err(Failure {
             exit: Exit::Inconclusive,
             message: "no replica could be repaired: no diverged replica is attached".into(),
         });
     }
-    wait(node, &waiting, (asked, deadline), |_| false, output).await
-}
-
-/// The nodes that will be compared, and how many passes each had ended before.
-fn passes_before(started: &Value) -> BTreeMap<String, u64> {
-    let nodes = started["nodes"].as_array().into_iter().flatten();
-    nodes
-        .filter(|node| node["started"] == true)
-        .filter_map(|node| {
-            let name = node["node"].as_str()?.to_owned();
-            Some((name, node["passes_before"].as_u64()?))
-        })
-        .collect()
+    wait(node, &waiting, deadline, output).await
 }
 
 /// Watches until each node has ended one more pass, or its request is lost. Nodes without a verdict at the deadline
 /// come back as they are.
 async fn wait(
     node: &Node,
-    waiting: &BTreeMap<String, u64>,
-    (asked_at, deadline): (Instant, Instant),
-    is_lost: impl Fn(&Value) -> bool,
+    waiting: &Passes,
+    deadline: Instant,
     output: Output,
 ) -> Result<Vec<Value>, Failure> {
     let bar = progress_bar(output);
     let mut rows_before = None;
     loop {
         let status = node.get_json("/status").await?;
-        let replicas = status["replicas"].as_array().cloned().unwrap_or_default();
-        let asked: Vec<Value> = replicas
-            .into_iter()
-            .filter(|r| waiting.contains_key(r["node"].as_str().unwrap_or_default()))
-            .collect();
-        let ended = |r: &Value| {
-            let before = waiting.get(r["node"].as_str().unwrap_or_default());
-            r["passes"].as_u64() > before.copied()
-        };
-        // One that was broken off ends too, and leaves the verdict of the pass before.
-        let is_old = |r: &Value| {
-            let age = r["proof"]["age_seconds"].as_f64().unwrap_or_default();
-            r["proof"]["verdict"] == "equal" && age > asked_at.elapsed().as_secs_f64()
-        };
+        let asked = waiting.replicas(&status);
         let rows: u64 = asked.iter().filter_map(|r| r["pass_rows"].as_u64()).sum();
         // The pass before tells how much there is, roughly.
         let before = *rows_before.get_or_insert_with(|| {
@@ -326,37 +286,13 @@ async fn wait(
         });
         bar.set_length(before.max(rows).max(1));
         bar.set_position(rows);
-        let done = asked.len() == waiting.len() && asked.iter().all(|r| ended(r) || is_lost(r));
-        if done || Instant::now() > deadline {
+        let found = waiting.judge(&status, Instant::now());
+        if found.ended || Instant::now() > deadline {
             bar.finish_and_clear();
-            return Ok(asked
-                .into_iter()
-                .map(|r| verdict_of(&r, ended(&r) && !is_old(&r)))
-                .collect());
+            return Ok(found.nodes);
         }
         tokio::time::sleep(PERIOD).await;
     }
-}
-
-fn verdict_of(replica: &Value, ended: bool) -> Value {
-    let proof = &replica["proof"];
-    let verdict = match ended {
-        true => proof["verdict"].as_str().unwrap_or("inconclusive"),
-        false => "inconclusive",
-    };
-    let detail = match ended {
-        true => proof["detail"].as_str().unwrap_or_default(),
-        false => BROKEN_OFF,
-    };
-    json!({
-        "node": replica["node"],
-        "verdict": verdict,
-        "at_seq": proof["at_seq"],
-        "applied_seq": replica["applied_seq"],
-        "detail": detail,
-        "differing": proof["differing"],
-        "repair": proof["repair"].as_str().filter(|_| ended),
-    })
 }
 
 /// What a verdict says of one table.
@@ -375,6 +311,10 @@ fn of_table(verdict: &Value, table: &str) -> Value {
     });
     let others = others.collect::<Vec<_>>().join(", ");
     let (word, detail) = match differing.contains(&"") {
+        _ if !verdict["differing"].is_array() => (
+            "inconclusive",
+            "the database differs, but no tables were named: try again without --table, or upgrade nodes that run 0.3.0".to_owned(),
+        ),
         true => (
             "inconclusive",
             format!("{table} is not among the reported differences: {others}"),
@@ -498,12 +438,5 @@ mod tests {
         let said = repairs(&[verdict("equal"), differs]);
         assert_eq!(said, "a repair of n2 fetches 2 rows of t");
         assert!(repairs(&[verdict("equal")]).contains("nothing"));
-    }
-
-    #[test]
-    fn an_earlier_verdict_is_not_the_answer() {
-        let replica = json!({"node": "n2", "proof": {"verdict": "equal", "at_seq": 3}});
-        assert_eq!(verdict_of(&replica, false)["verdict"], "inconclusive");
-        assert_eq!(verdict_of(&replica, true)["verdict"], "equal");
     }
 }

@@ -6,13 +6,16 @@
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`] | the node's status and readiness checks |
+//! | [`archive_end`], [`convergence`] | judgements of an archive, and of an operator's consistency check |
 //! | [`tasks`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+pub mod archive_end;
 pub mod autosize;
 pub mod blocking;
 pub mod config;
+pub mod convergence;
 pub mod error;
 pub mod following;
 pub mod history;

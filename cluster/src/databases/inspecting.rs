@@ -11,7 +11,9 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::ledger::{Fault, Finding};
 use tidegate_databases::{Database, Databases, Id};
+use tidegate_node::convergence::Verdicts;
 
+use crate::admin::converge::verdicts_of;
 use crate::front::error::WireError;
 use crate::front::error_reply;
 
@@ -47,23 +49,27 @@ async fn start(State(databases): Shared, selected: Selected, uri: Uri, body: Byt
 
 async fn follow(State(databases): Shared, selected: Selected, uri: Uri) -> Response {
     let only = selected.map(|it| it.id);
-    let id = uri
-        .query()
-        .and_then(|it| it.strip_prefix("id=")?.parse().ok());
-    let Some(findings) = id.and_then(|id| databases.findings(id, only)) else {
-        let why =
-            "no such check is known to this node: start one with POST, and pass its number as ?id=";
-        return (StatusCode::NOT_FOUND, Json(json!({"message": why}))).into_response();
-    };
-    let nodes = findings
-        .iter()
-        .flat_map(|(node, it)| verdicts(&databases, only, node, it));
-    let has_ended = findings.iter().all(|(_, it)| it.has_ended);
-    Json(json!({"ended": has_ended, "nodes": Vec::from_iter(nodes)})).into_response()
+    verdicts_of(&uri, |id| {
+        let findings = databases.findings(id, only)?;
+        let nodes = findings
+            .iter()
+            .flat_map(|(node, it)| verdicts(&databases, id, only, node, it));
+        Some(Verdicts::new(
+            findings.iter().all(|(_, it)| it.has_ended),
+            nodes,
+        ))
+    })
 }
 
 /// One for each database with a fault, and one for the others.
-fn verdicts(databases: &Databases, only: Option<Id>, node: &str, finding: &Finding) -> Vec<Value> {
+fn verdicts(
+    databases: &Databases,
+    check: u64,
+    only: Option<Id>,
+    node: &str,
+    finding: &Finding,
+) -> Vec<Value> {
+    let differing = databases.differing_tables(check, node);
     let of_fault = |(id, fault): &(Id, Fault)| {
         let label = databases.label(*id);
         let repair = (!matches!(fault, Fault::Missing(_)))
@@ -73,7 +79,7 @@ fn verdicts(databases: &Databases, only: Option<Id>, node: &str, finding: &Findi
         } else {
             "inconclusive"
         };
-        json!({"node": node, "database": label, "verdict": verdict, "detail": fault.detail(), "repair": repair})
+        json!({"node": node, "database": label, "verdict": verdict, "detail": fault.detail(), "differing": differing, "repair": repair})
     };
     let mut all: Vec<Value> = finding.faults.iter().map(of_fault).collect();
     let Finding { equal, others, .. } = finding;

@@ -82,13 +82,13 @@ async fn db(node: &Node, line: &str) -> Result<String> {
     command(&format!("db {line} --url {}", node.client().url())).await
 }
 
-fn fails(outcome: Result<String>, part: &str) -> Result<()> {
+pub(crate) fn fails(outcome: Result<String>, part: &str) -> Result<()> {
     let said = outcome.err().with_context(|| format!("no error: {part}"))?;
     ensure!(said.to_string().contains(part), "{said}");
     Ok(())
 }
 
-async fn insert(client: &Client) -> Result<()> {
+pub(crate) async fn insert(client: &Client) -> Result<()> {
     run(client, "INSERT INTO t (v) VALUES (1)").await.map(drop)
 }
 
@@ -107,7 +107,7 @@ pub(crate) async fn past_second() -> u64 {
     at
 }
 
-async fn wait_alarm(node: &Node, part: &str, is_raised: bool) -> Result<()> {
+pub(crate) async fn wait_alarm(node: &Node, part: &str, is_raised: bool) -> Result<()> {
     eventually(async || {
         let backup = node.client().health_json("/status").await?["backup"].to_string();
         ensure!(backup.contains(part) == is_raised, "{part}: {backup}");

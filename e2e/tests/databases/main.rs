@@ -1,7 +1,9 @@
 //! Named databases.
 
+mod archives;
 mod backup;
 mod catalog;
+mod converging;
 mod failover;
 mod fairness;
 mod freshness;

@@ -57,7 +57,7 @@ async fn enabling_waits_for_the_rolling_update_and_then_shuts_earlier_releases_o
     Ok(())
 }
 
-fn restart(node: &mut Node, program: Option<PathBuf>) -> Result<()> {
+pub(crate) fn restart(node: &mut Node, program: Option<PathBuf>) -> Result<()> {
     node.stop_in_order()?;
     node.options_mut().program = program;
     node.spawn()

@@ -17,7 +17,7 @@ use super::{
 const IDLE: &str = "--databases-idle=1s";
 
 /// `shop` and `blog` with one row each, closed on both nodes.
-async fn closed_pair(extra: &[&str]) -> Result<Pair> {
+pub(crate) async fn closed_pair(extra: &[&str]) -> Result<Pair> {
     let pair = pair(&[&[IDLE], extra].concat()).await?;
     for name in ["shop", "blog"] {
         let client = create(&pair.primary.client(), name).await?;
@@ -31,7 +31,7 @@ async fn closed_pair(extra: &[&str]) -> Result<Pair> {
 }
 
 /// Waits until the node has let go of the file.
-async fn tamper(dir: &Path, sql: &str) -> Result<()> {
+pub(crate) async fn tamper(dir: &Path, sql: &str) -> Result<()> {
     let _lock = eventually(async || {
         let lock = std::fs::File::open(dir.join("LOCK"))?;
         lock.try_lock()?;
@@ -41,7 +41,12 @@ async fn tamper(dir: &Path, sql: &str) -> Result<()> {
     Ok(rusqlite::Connection::open(dir.join(DATABASE_FILE))?.execute_batch(sql)?)
 }
 
-async fn converges(node: &Node, flags: &[&str], exit: i32, words: &[&str]) -> Result<()> {
+pub(crate) async fn converges(
+    node: &Node,
+    flags: &[&str],
+    exit: i32,
+    words: &[&str],
+) -> Result<()> {
     let (code, said) = converge(node, &[&["--timeout=40"], flags].concat()).await?;
     ensure!(
         code == exit && words.iter().all(|word| said.contains(word)),

@@ -35,6 +35,8 @@ impl Archive {
         if let Some(why) = damage {
             self.note_at(why, found.as_ref().map(|(tip, _)| tip));
         }
+        let end = found.as_ref().map(|(tip, _)| tip.mark.at);
+        self.loose_end = end.filter(|end| *end < floor).map(Seq::get);
         self.course = match found {
             None => Course::Begin(None),
             Some((tip, Step::Further)) => Course::Wait(Box::new(tip)),

@@ -60,6 +60,11 @@ impl Making {
         made.map(Some)
     }
 
+    /// Lets the next one begin at once, although the last one has failed.
+    pub(super) fn end_pause(&mut self) {
+        self.failed = None;
+    }
+
     /// Another node takes them now.
     pub(super) fn forget_problem(&mut self) {
         self.problem = None;

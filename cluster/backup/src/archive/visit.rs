@@ -53,6 +53,19 @@ impl Archive {
         (self.course, self.looked) = (Course::Begin(None), None);
     }
 
+    /// Has the next visits take a base backup to which the log segments lead, so that no second is lost.
+    #[doc(hidden)]
+    pub fn renew(&mut self) {
+        self.making.end_pause();
+        self.is_renewing = true;
+    }
+
+    /// Returns true after [`Self::renew`] until a base backup is complete or has failed.
+    #[doc(hidden)]
+    pub fn is_renewing(&self) -> bool {
+        self.is_renewing
+    }
+
     /// The states of the next log segment that span more than two seconds: where and when each begins.
     fn gaps(&self, engine: &Engine) -> Vec<(u64, i64)> {
         let Course::GoOn(work) = &self.course else {

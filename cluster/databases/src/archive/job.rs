@@ -8,7 +8,8 @@ use tidegate_backup::base::Maker;
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::{Error, named};
-use tidegate_engine::{Seq, clock};
+use tidegate_engine::clock;
+use tidegate_node::archive_end::ArchiveEnd;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_replica::archive::line;
@@ -16,6 +17,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
 use super::Archives;
+use super::base_backups::Requests;
 use crate::local::database::Database;
 use crate::model::name::Id;
 
@@ -36,7 +38,8 @@ impl Archives {
         let (folder, progress) = (self.folder(config, id).await?, &self.progress);
         let (database, is_damaged) = (self.local.get(id), progress.book().damaged.contains(&id));
         let was_in_use = database.is_in_use();
-        if !was_in_use && !is_damaged && self.is_archived(&folder, id).await? {
+        let wants_base = is_damaged || progress.book().requests.contains_key(&id);
+        if !was_in_use && !wants_base && self.is_archived(&folder, id).await? {
             return Ok(());
         }
         // A shard that recovers from an archived catalog without the arrival would take the database as it was at its move.
@@ -54,9 +57,12 @@ impl Archives {
         if is_damaged {
             archive.restart();
         }
-        let mut advanced = Instant::now();
+        let (mut end, mut requests) = (ArchiveEnd::default(), Requests::default());
         while self.host.has_archive(id) && !self.host.has_fault(id) {
-            let is_urgent = self.is_urgent(&database) || !was_in_use;
+            requests.begin(progress, id, &mut archive);
+            let is_urgent = self.is_urgent(&database)
+                || !was_in_use
+                || archive.is_renewing() && !archive.is_making();
             progress.book().urgent.remove(&id);
             let outcome;
             (archive, outcome) = visit(archive, database.slot(), writes, is_urgent).await?;
@@ -64,9 +70,12 @@ impl Archives {
             let reach = self.note_visit(&database, &archive, is_damaged);
             let mark = self.host.mark(id).map(|mark| (mark.epoch, mark.seq));
             let has_advanced = reach.is_some() && (reach != before || reach == mark);
+            end = end.after(archive.end(), has_advanced && reach == mark, Instant::now());
             if has_advanced {
-                advanced = Instant::now();
                 progress.book().problems.remove(&id);
+            }
+            if !archive.is_renewing() || outcome.is_err() {
+                requests.answer(outcome.as_ref().err());
             }
             let needs_base = archive.damage().is_some() || progress.book().damaged.contains(&id);
             // One that came into use gives its turn back to the closed ones.
@@ -74,6 +83,7 @@ impl Archives {
                 && outcome.is_ok()
                 && (reach == mark || !was_in_use || needs_base)
                 && !archive.is_making()
+                && !archive.is_renewing()
             {
                 match archive.damage() {
                     Some(why) if writes && !is_damaged => self.note_damage(id, why),
@@ -82,8 +92,8 @@ impl Archives {
                 }
                 break;
             }
-            let is_still = advanced.elapsed() > STILL_MAX + 2 * config.pace.every
-                && (reach.is_some() || !writes);
+            let stalled = end.stalled(STILL_MAX + 2 * config.pace.every, Instant::now());
+            let is_still = stalled.is_some() && (reach.is_some() || !writes);
             let problem = outcome
                 .err()
                 .or(is_still.then(|| "its archive is behind, and does not advance".to_owned()));
@@ -94,6 +104,7 @@ impl Archives {
                     sleep(until_phase()).await;
                 }
                 None if writes && archive.tip().is_none() => sleep(URGENT_PAUSE / 10).await,
+                None if archive.is_renewing() => await_base(&mut archive).await,
                 None => self.pause(&database, writes && !archive.is_making()).await,
             }
         }
@@ -128,8 +139,11 @@ impl Archives {
         archive: &Archive,
         is_renewed: bool,
     ) -> Option<(u64, u64)> {
+        self.progress
+            .book()
+            .note_end(database.id, archive.end(), false);
+        self.retain_log(database);
         let end = archive.tip()?.mark;
-        database.followers.keep_for_archive(end.at);
         let (mut book, reach) = (self.progress.book(), (end.epoch.get(), end.at.get()));
         book.reach.insert(database.id, reach);
         if is_renewed {
@@ -139,6 +153,13 @@ impl Archives {
             book.finding = Some((database.id, why, Instant::now()));
         }
         Some(reach)
+    }
+
+    /// Tells the trimmer of a database what its archive needs.
+    pub(super) fn retain_log(&self, database: &Database) {
+        let keep_age = self.host.parts().config.cluster.log_keep_age;
+        let position = self.progress.retains_after(database.id, keep_age);
+        database.followers.keep_for_archive(position);
     }
 
     /// Looks without opening the database, which would write an epoch record.
@@ -161,10 +182,8 @@ impl Archives {
                 .book()
                 .reach
                 .insert(id, (mark.epoch, mark.seq));
-            self.local
-                .get(id)
-                .followers
-                .keep_for_archive(Seq::new(mark.seq));
+            self.progress.book().note_end(id, Some(mark.seq), true);
+            self.retain_log(&self.local.get(id));
         }
         Ok(is_level)
     }
@@ -213,6 +232,15 @@ async fn visit(
                 .await
                 .ok();
         }
+    }
+}
+
+/// Pauses until the next state is to be read, or until the base backup that an operator waits for has ended.
+async fn await_base(archive: &mut Archive) {
+    let until = Instant::now() + until_phase();
+    sleep(URGENT_PAUSE).await;
+    while archive.is_making() && Instant::now() < until {
+        sleep(URGENT_PAUSE).await;
     }
 }
 

@@ -2,6 +2,7 @@
 //! `host`, `local` and `catalog`. Its rule is that only the shard that has a database writes and expires its archive.
 //! `offline` reads the archives without a running node.
 
+mod base_backups;
 mod job;
 pub mod offline;
 mod on_demand;
@@ -23,6 +24,7 @@ use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::local::LocalCopies;
 use crate::model::name::Id;
+use crate::model::term::Term;
 
 pub(crate) struct Archives {
     host: Arc<Host>,
@@ -70,6 +72,14 @@ impl Archives {
         ids.iter().all(|id| self.progress.reach(*id).is_some())
     }
 
+    /// Returns true if this node writes the archives in that term.
+    fn writes(&self, config: &BackupConfig, term: &Term) -> bool {
+        let uploader = config.uploader.as_deref();
+        uploader.map_or(term.leading.is_some(), |only| {
+            only == self.host.parts().node.as_str()
+        })
+    }
+
     /// The archive of a database.
     pub(crate) async fn folder(
         self: &Arc<Self>,
@@ -87,6 +97,7 @@ impl Archives {
     pub(crate) fn forget_archive(&self, id: Id) {
         let mut book = self.progress.book();
         book.reach.remove(&id);
+        book.ends.remove(&id);
         book.unpark(id);
     }
 }

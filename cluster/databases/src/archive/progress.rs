@@ -5,7 +5,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_backup::archive::Archive;
-use tokio::sync::{Notify, watch};
+use tidegate_engine::Seq;
+use tidegate_node::archive_end::ArchiveEnd;
+use tokio::sync::{Notify, oneshot, watch};
 
 use crate::model::name::Id;
 
@@ -22,6 +24,9 @@ pub(crate) struct ArchiveProgress {
     pub(super) hurry: Notify,
 }
 
+/// Takes the outcome of a base backup to the operator who waits for it.
+pub(crate) type Request = oneshot::Sender<Result<(), String>>;
+
 /// Of one term. Its lock is taken last.
 #[derive(Default)]
 pub(crate) struct Book {
@@ -31,6 +36,12 @@ pub(crate) struct Book {
     pub version: u64,
     /// The archived epoch and position of each.
     pub reach: HashMap<Id, (u64, u64)>,
+    /// How each archive advances, which decides how much of the change log is retained for it.
+    pub ends: HashMap<Id, ArchiveEnd>,
+    /// When the archive of each live database last passed restore verification, in milliseconds since 1970.
+    pub proven_ms: HashMap<Id, i64>,
+    /// The requests for base backups that no job has taken yet.
+    pub requests: HashMap<Id, Vec<Request>>,
     /// Those whose archives may be behind; true while one has a job.
     pub behind: HashMap<Id, bool>,
     /// Those of them that have none.
@@ -53,6 +64,12 @@ impl ArchiveProgress {
     pub fn reach(&self, id: Id) -> Option<(u64, u64)> {
         self.book().reach.get(&id).copied()
     }
+
+    /// Returns the position after which the change log of a database is retained for its archive.
+    pub fn retains_after(&self, id: Id, keep_age: Duration) -> Seq {
+        let end = self.book().ends.get(&id).copied().unwrap_or_default();
+        end.retains_after(keep_age, Instant::now())
+    }
 }
 
 impl Book {
@@ -62,6 +79,7 @@ impl Book {
             return;
         }
         self.behind.insert(id, false);
+        self.note_end(id, None, false);
         let is_checking = self
             .queue
             .back()
@@ -71,6 +89,12 @@ impl Book {
         } else {
             self.queue.push_back(id)
         }
+    }
+
+    /// Records where an archive ends, if that was found, and whether it has every commit.
+    pub fn note_end(&mut self, id: Id, position: Option<u64>, is_level: bool) {
+        let end = self.ends.entry(id).or_default();
+        *end = end.after(position, is_level, Instant::now());
     }
 
     /// True if it was waiting for a job.

@@ -1,7 +1,7 @@
 //! Continuous archiving of the named databases and the catalog.
 //!
 //! The primary writes the archives, or `backup.uploader` if that is set. The primary then only reads how far they are:
-//! it keeps its log from there, and no replica trims more than its primary.
+//! it keeps its log from there until an archive is given up, and no replica trims more than its primary.
 //!
 //! A database whose mark is not the archived one gets a `job`, which keeps it open until it is. The archived marks are
 //! read from the destination in each term, so a crash, a failover and a new destination are all the same case.
@@ -13,6 +13,7 @@ use tidegate_node::config::BackupConfig;
 use tokio::task::JoinSet;
 
 use super::Archives;
+use super::base_backups::Requests;
 use super::progress::Book;
 use crate::model::name::Id;
 use crate::model::records::State;
@@ -30,10 +31,7 @@ impl Archives {
         loop {
             let term = self.host.term();
             let leads = term.leading.is_some();
-            let writes = config
-                .uploader
-                .as_ref()
-                .map_or(leads, |only| only == self.host.parts().node.as_str());
+            let writes = self.writes(&config, &term);
             *self.progress.book() = Book {
                 is_kept: leads || writes,
                 ..Book::default()
@@ -127,8 +125,13 @@ impl Archives {
         loop {
             self.note_changes();
             if !self.progress.book().behind.is_empty() {
-                for database in self.local.resident().iter().filter(|it| it.is_in_use()) {
-                    if open.len() < JOBS_MAX && self.progress.book().take(database.id) {
+                for database in self.local.resident() {
+                    // This is not left to the job, which may wait for its turn or for the destination.
+                    self.retain_log(&database);
+                    if database.is_in_use()
+                        && open.len() < JOBS_MAX
+                        && self.progress.book().take(database.id)
+                    {
                         start(&mut open, database.id);
                     }
                 }
@@ -165,6 +168,7 @@ impl Archives {
                 if state != Some(State::Creating) || is_awaited =>
             {
                 if let Err(why) = self.archive(&config, id, writes).await {
+                    Requests::take(progress, id).answer(Some(&why));
                     progress.book().problems.insert(id, why);
                     tokio::time::sleep(RETRY).await;
                 }
@@ -179,10 +183,14 @@ impl Archives {
             let mut book = progress.book();
             book.behind.remove(&id);
             if mark.is_some_and(|mark| {
-                book.reach.get(&id) != Some(&(mark.epoch, mark.seq)) || book.damaged.contains(&id)
+                book.reach.get(&id) != Some(&(mark.epoch, mark.seq))
+                    || book.damaged.contains(&id)
+                    || book.requests.contains_key(&id)
             }) {
                 book.enter(id, false);
             } else {
+                book.note_end(id, None, true);
+                book.requests.remove(&id);
                 book.problems.remove(&id);
                 book.urgent.remove(&id);
             }

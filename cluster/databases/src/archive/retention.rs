@@ -8,6 +8,7 @@ use tidegate_backup::copy::off_thread;
 use tidegate_backup::{Error, named, removal};
 use tidegate_engine::clock;
 use tidegate_node::config::BackupConfig;
+use tidegate_node::status::NodeStatus;
 
 use super::Archives;
 use crate::model::name::Id;
@@ -45,6 +46,7 @@ impl Archives {
                     Ok(is_removed) => removed.extend(is_removed.then_some(id)),
                     Err(error) => self.note_finding(id, &error),
                 }
+                self.note_proven(config, id).await;
                 tokio::time::sleep(began.elapsed() * REST).await;
             }
             tokio::time::sleep(pause).await;
@@ -81,6 +83,31 @@ impl Archives {
         Ok(false)
     }
 
+    /// Reads when an archive last passed restore verification. If that fails, the time that was known stays, and ages.
+    async fn note_proven(self: &Arc<Self>, config: &BackupConfig, id: Id) {
+        let is_live = self.host.view().state(id) == Some(State::Live);
+        if !is_live || !self.host.has_archive(id) {
+            self.progress.book().proven_ms.remove(&id);
+            return;
+        }
+        let read = match self.folder(config, id).await {
+            Ok(folder) => off_thread(move || named::proven_ms(&folder)).await,
+            Err(error) => Err(error),
+        };
+        let mut book = self.progress.book();
+        let known = book.proven_ms.entry(id).or_insert_with(clock::now_ms);
+        *known = read.ok().flatten().unwrap_or(*known);
+    }
+
+    /// Makes the time of restore verification in the node's status that of the least proven archive.
+    pub(crate) fn cover(&self, status: &mut NodeStatus) {
+        if let Some(backup) = &mut status.backup {
+            let book = self.progress.book();
+            let all = book.proven_ms.values().copied().chain([backup.proven_ms]);
+            backup.proven_ms = all.filter(|ms| *ms > 0).min().unwrap_or(0);
+        }
+    }
+
     fn note_finding(&self, id: Id, error: &Error) {
         if matches!(error, Error::Damaged(_) | Error::NotRecoverable(_)) {
             return self.note_damage(
@@ -88,6 +115,8 @@ impl Archives {
                 format!("archive_damaged: {error}; a new base backup is taken automatically"),
             );
         }
+        let database = self.host.view().label(id);
+        tracing::warn!(database, %error, "an archive could not be checked");
         self.progress.book().finding = Some((
             id,
             format!("its archive could not be checked: {error}"),

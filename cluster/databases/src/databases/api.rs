@@ -140,6 +140,12 @@ impl Databases {
         self.replication.findings(number, only)
     }
 
+    /// Returns the tables that a replica has found different in a check of one database, if it has named them.
+    #[doc(hidden)]
+    pub fn differing_tables(&self, number: u64, node: &str) -> Option<Vec<String>> {
+        self.replication.differing_tables(number, node)
+    }
+
     /// Whether the named databases let this node be ready; `None` until they are enabled. It names none of them, because
     /// probes have no token.
     pub fn readiness(&self) -> Option<Result<String, String>> {
@@ -164,6 +170,13 @@ impl Databases {
     /// True once every live database and the catalog are known to have an archive.
     pub fn are_all_archived(&self) -> bool {
         self.archives.are_all_archived()
+    }
+
+    /// Has the archive of a database or of the catalog go on from a new base backup. Returns its report, or `None` if it
+    /// is still under way.
+    #[doc(hidden)]
+    pub async fn take_base_backup(&self, id: Id) -> Result<Option<serde_json::Value>> {
+        self.archives.take_base_backup(id).await
     }
 
     /// Streams a backup of a database or of the catalog.
@@ -253,9 +266,11 @@ impl Databases {
         self.reports.standings(status, only)
     }
 
-    /// Makes the states and lags of the node's status the worst of all databases. Positions and proofs stay `default`'s.
+    /// Makes the states, lags and restore verification of the node's status the worst of all databases.
+    /// Positions and proofs stay `default`'s.
     pub fn cover(&self, status: &mut NodeStatus) {
-        self.reports.cover(status)
+        self.reports.cover(status);
+        self.archives.cover(status);
     }
 
     /// The node's status as if this were its only database. It has nothing of `default`'s rows.

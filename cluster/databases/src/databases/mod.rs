@@ -64,8 +64,8 @@ impl Databases {
             watch::Sender::new(Term::new(None)),
         );
         let progress = Arc::new(ArchiveProgress::default());
-        let read = progress.clone();
-        let archived = Arc::new(move |id| read.reach(id).map_or(0, |(_, position)| position));
+        let (read, keep_age) = (progress.clone(), parts.config.cluster.log_keep_age);
+        let archived = Arc::new(move |id| read.retains_after(id, keep_age).get());
         let host = Host::new(parts, view.subscribe(), term.subscribe());
         let local = LocalCopies::new(&host, archived);
         let catalog = Catalog::new(&host, &local, view);
@@ -97,6 +97,7 @@ impl Databases {
             &host,
             &catalog,
             &replication,
+            &archives,
             &lifecycle,
             &routing,
             &membership,

@@ -7,7 +7,7 @@ use tidegate_control::control::quorum::MemberId;
 
 use super::shard_messages::{Call, ShardOrder};
 use crate::model::error::Result;
-use crate::model::ledger::{Finding, Inspection, Mark, Page, Report};
+use crate::model::ledger::{Found, Inspection, Mark, Page, Report};
 use crate::model::name::{Id, Name};
 use crate::model::records::Row;
 
@@ -98,7 +98,10 @@ pub(crate) enum Question {
     /// For any node: the change feeds of these have subscribers.
     FeedsUsed(Vec<Id>),
     /// How far a replica has come with the [`Inspection`] of this number.
-    Found(u64, Finding),
+    Found(u64, Found),
+    /// For the node that writes the archives: a base backup at this mark or later. Answered with its report, or with
+    /// none if it is still under way.
+    BaseBackup(Id, Option<Mark>),
     /// The revision of the catalog.
     Revision,
     /// Answered with [`Done`].

@@ -7,10 +7,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_node::status::Role;
+use tidegate_node::status::replication_status::told;
+use tidegate_replica::follower::state::Phase;
+use tidegate_replica::proof::{PassReport, Verdict};
 
 use super::Replication;
 use crate::model::error::{Result, not_enabled, not_ready, unknown};
-use crate::model::ledger::{Fault, Finding, Inspection, Ledger, stops};
+use crate::model::ledger::{Fault, Finding, Found, Inspection, Ledger, stops};
 use crate::model::name::{Id, random};
 use crate::peers::messages::{ANSWER_MAX, Question};
 
@@ -18,6 +21,10 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 const TELL_EVERY: Duration = Duration::from_millis(500);
 /// So many faults fit into a message.
 const FAULTS_MAX: usize = 50;
+/// So many bytes of table names fit into a message. The empty name stands for the others.
+const NAMES_BYTES_MAX: usize = 64 << 10;
+/// A pass that was requested has begun after this time, or is requested again.
+const ASK_EVERY: Duration = Duration::from_millis(200);
 /// A check or a repair of one database that has failed so often is given up.
 const FAILURES_MAX: u64 = 5;
 
@@ -80,6 +87,10 @@ impl Replication {
             .findings(number, only, Instant::now())
     }
 
+    pub(crate) fn differing_tables(&self, number: u64, node: &str) -> Option<Vec<String>> {
+        self.host.ledger().inspections.differing(number, node)
+    }
+
     /// On a replica: does it, and keeps the primary at this address informed.
     pub(super) fn take_on(self: &Arc<Self>, asked: Inspection, url: Option<&str>) {
         let (this, url, began) = (self.clone(), url.map(str::to_owned), Instant::now());
@@ -91,7 +102,10 @@ impl Replication {
             return;
         }
         self.host.spawn_until_stop("database inspection", async move {
-            let tell = |finding| this.tell(asked.number, url.as_deref(), finding);
+            let tell = |finding| {
+                let differing = asked.only.and_then(|id| this.differing_since(id, began));
+                this.tell(asked.number, url.as_deref(), Found { finding, differing })
+            };
             let report = async {
                 while tell(this.finding(asked.only, began)).await {
                     tokio::time::sleep(TELL_EVERY).await;
@@ -108,16 +122,16 @@ impl Replication {
     }
 
     /// False if nobody waits for it any more.
-    async fn tell(&self, number: u64, url: Option<&str>, finding: Finding) -> bool {
+    async fn tell(&self, number: u64, url: Option<&str>, found: Found) -> bool {
         if let Some(url) = url {
-            let question = Question::Found(number, finding.clone());
+            let question = Question::Found(number, found.clone());
             self.host
                 .peers()
                 .ask::<bool>(url, question, ANSWER_MAX)
                 .await
                 .ok();
         }
-        self.note_found(number, self.host.parts().node.as_str(), finding)
+        self.note_found(number, self.host.parts().node.as_str(), found)
     }
 
     async fn examine(&self, asked: Inspection, began: Instant) -> Result<Finding> {
@@ -141,6 +155,7 @@ impl Replication {
                 }
                 self.verify(id).await;
             }
+            self.compare_diverged(id, began).await;
             return Ok(self.finding(asked.only, began));
         }
         self.verify_all();
@@ -157,6 +172,53 @@ impl Replication {
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
+    }
+
+    /// Compares a copy that was already known to be diverged, because more of its tables may differ by now.
+    async fn compare_diverged(&self, id: Id, began: Instant) -> Option<()> {
+        let is_due = || {
+            let is_known = self.differing_since(id, began).is_some();
+            let ledger = self.host.ledger();
+            !is_known
+                && ledger.upstream.offers(id)
+                && matches!(ledger.faults.get(&id), Some(Fault::Diverged(_)))
+        };
+        let database = is_due().then(|| self.local.get(id))?;
+        let _stream = database.stream().await.ok()?;
+        let follower = database.follower.borrow().clone()?;
+        let failures = follower.state.borrow().failures;
+        while is_due() && follower.state.has_changed().is_ok() {
+            let now = follower.state.borrow().clone();
+            let last = now.proof.last.filter(|it| is_since(it, began));
+            if now.failures > failures + FAILURES_MAX
+                || last
+                    .as_ref()
+                    .is_some_and(|it| it.verdict != Verdict::Diverged)
+            {
+                break;
+            }
+            if last.is_none() && now.phase == Phase::Following && now.proof.running.is_none() {
+                follower.request_pass("operator");
+            }
+            tokio::time::sleep(ASK_EVERY).await;
+        }
+        Some(())
+    }
+
+    /// Returns the tables that differ, if a pass has found a difference since then.
+    fn differing_since(&self, id: Id, began: Instant) -> Option<Vec<String>> {
+        let report = self.host.ledger().checks.proof(id).diverged;
+        let mut tables = told(&report.filter(|it| is_since(it, began))?).differing;
+        let mut bytes = 0;
+        let excess = tables.iter().position(|name| {
+            bytes += name.len();
+            bytes > NAMES_BYTES_MAX
+        });
+        if let Some(first) = excess {
+            tables.truncate(first);
+            tables.push(String::new());
+        }
+        Some(tables)
     }
 
     /// Returns when the new copy has been compared, or cannot be made. Its fault tells which.
@@ -193,10 +255,14 @@ impl Replication {
     }
 
     /// Records what a replica has found. Returns false if nobody expects it.
-    pub(crate) fn note_found(&self, number: u64, node: &str, finding: Finding) -> bool {
+    pub(crate) fn note_found(&self, number: u64, node: &str, found: Found) -> bool {
         let inspections = &mut self.host.ledger().inspections;
-        inspections.note(number, node, finding, Instant::now())
+        inspections.note_found(number, node, found, Instant::now())
     }
+}
+
+fn is_since(pass: &PassReport, began: Instant) -> bool {
+    pass.ended >= began + pass.took
 }
 
 fn is_equal(ledger: &Ledger, id: Id, began: Instant) -> bool {

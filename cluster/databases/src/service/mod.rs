@@ -1,6 +1,6 @@
 //! [`Service`] answers the calls of other nodes by passing each to its owner. It owns no state. It may call `host`,
-//! `catalog`, `replication`, `lifecycle`, `routing`, `membership`, `moves`, `status` and `orders`. Its rule is that a
-//! question which is meant for another cluster is refused.
+//! `catalog`, `replication`, `archive`, `lifecycle`, `routing`, `membership`, `moves`, `status` and `orders`. Its rule
+//! is that a question which is meant for another cluster is refused.
 
 mod shard_calls;
 
@@ -19,6 +19,7 @@ use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
+use crate::archive::Archives;
 use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::lifecycle::Lifecycle;
@@ -36,6 +37,7 @@ pub(crate) struct Service {
     host: Arc<Host>,
     catalog: Arc<Catalog>,
     replication: Arc<Replication>,
+    archives: Arc<Archives>,
     lifecycle: Arc<Lifecycle>,
     routing: Arc<Routing>,
     membership: Arc<Membership>,
@@ -50,6 +52,7 @@ impl Service {
         host: &Arc<Host>,
         catalog: &Arc<Catalog>,
         replication: &Arc<Replication>,
+        archives: &Arc<Archives>,
         lifecycle: &Arc<Lifecycle>,
         routing: &Arc<Routing>,
         membership: &Arc<Membership>,
@@ -61,6 +64,7 @@ impl Service {
             host: host.clone(),
             catalog: catalog.clone(),
             replication: replication.clone(),
+            archives: archives.clone(),
             lifecycle: lifecycle.clone(),
             routing: routing.clone(),
             membership: membership.clone(),
@@ -173,6 +177,9 @@ impl Service {
             }
             Question::Found(number, finding) => {
                 encode(self.replication.note_found(number, node, finding))
+            }
+            Question::BaseBackup(id, least) => {
+                encode(self.archives.write_base_backup(id, least).await?)
             }
             Question::Revision => {
                 self.host.leading()?;

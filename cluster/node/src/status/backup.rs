@@ -4,6 +4,8 @@ use std::time::Instant;
 
 use serde::Serialize;
 
+use crate::archive_end::ArchiveEnd;
+
 /// What a node says of the archive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BackupStatus {
@@ -20,4 +22,13 @@ pub struct BackupStatus {
     pub proven_ms: i64,
     /// Why it does not go on, or what is wrong with it.
     pub problem: Option<String>,
+}
+
+impl From<&BackupStatus> for ArchiveEnd {
+    fn from(status: &BackupStatus) -> Self {
+        Self {
+            position: status.position,
+            still_since: status.still_since,
+        }
+    }
 }

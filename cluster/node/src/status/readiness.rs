@@ -21,6 +21,7 @@ use tidegate_access::expiry;
 use tidegate_engine::SlotState;
 use tidegate_replica::source::retention;
 
+use crate::archive_end::ArchiveEnd;
 use crate::config::units;
 use crate::seen::{REACHABLE_FOR, leads};
 use crate::status::{NodeStatus, Probe, ReplicaStatus, Role, State, Verdict};
@@ -336,12 +337,10 @@ fn backup(status: &NodeStatus, now: Instant) -> Outcome {
     let Some(backup) = &status.backup else {
         return ok("not in use");
     };
-    let still = backup
-        .still_since
-        .map(|since| now.saturating_duration_since(since));
+    let still = ArchiveEnd::from(backup).stalled(ARCHIVE_STILL_MAX, now);
     match (&backup.problem, still) {
         (Some(problem), _) => Err(problem.clone()),
-        (None, Some(still)) if still > ARCHIVE_STILL_MAX => Err(format!(
+        (None, Some(still)) => Err(format!(
             "the archive ends at {}, and has not advanced for {:.0} s",
             backup.position,
             still.as_secs_f64()

@@ -67,7 +67,7 @@ pub struct Database {
     server: Mutex<Option<ReplicationServer<PeerService>>>,
 }
 
-/// Gives the position up to which a database is archived, so that an opening keeps its log from there.
+/// Gives the position after which an opening retains the log of a database for its archive.
 pub(crate) type ArchivedPosition = Arc<dyn Fn(Id) -> u64 + Send + Sync>;
 
 struct Opener(Weak<Database>, Arc<Tenant>);

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
+use tidegate_node::convergence::KEPT_MAX;
 
 use super::inventory::Fault;
 use crate::model::name::Id;
 
-/// One more ends the oldest.
-const KEPT_MAX: usize = 32;
 /// A replica that has said nothing of a request for so long is not working on it, and is no longer told of it.
 const SILENCE_MAX: Duration = Duration::from_secs(6);
 
@@ -39,6 +38,15 @@ pub struct Finding {
     pub problem: Option<String>,
 }
 
+/// A finding as a replica reports it. Release 0.3.0 sends and reads only the fields of [`Finding`].
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Found {
+    #[serde(flatten)]
+    pub finding: Finding,
+    /// In a check of one database, the tables that were found different after the request.
+    pub differing: Option<Vec<String>>,
+}
+
 /// See the module's head.
 #[derive(Debug, Default)]
 pub struct Inspections(VecDeque<Case>);
@@ -48,6 +56,7 @@ struct Case {
     asked: Inspection,
     began: Instant,
     findings: BTreeMap<String, (Instant, Finding)>,
+    differing: BTreeMap<String, Vec<String>>,
 }
 
 impl Inspections {
@@ -65,6 +74,7 @@ impl Inspections {
             asked,
             began: now,
             findings,
+            differing: BTreeMap::new(),
         });
         true
     }
@@ -90,6 +100,27 @@ impl Inspections {
             .filter(|(_, it)| !it.has_ended)
             .map(|it| *it = (now, finding))
             .is_some()
+    }
+
+    /// Does the same as [`Self::note`], and keeps the tables that differ.
+    pub(crate) fn note_found(
+        &mut self,
+        number: u64,
+        node: &str,
+        found: Found,
+        now: Instant,
+    ) -> bool {
+        let is_expected = self.note(number, node, found.finding, now);
+        let case = self.0.iter_mut().find(|it| it.asked.number == number);
+        if let (true, Some(case), Some(tables)) = (is_expected, case, found.differing) {
+            case.differing.insert(node.to_owned(), tables);
+        }
+        is_expected
+    }
+
+    pub(crate) fn differing(&self, number: u64, node: &str) -> Option<Vec<String>> {
+        let case = self.0.iter().find(|it| it.asked.number == number)?;
+        case.differing.get(node).cloned()
     }
 
     /// By node.

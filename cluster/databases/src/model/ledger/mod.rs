@@ -17,6 +17,7 @@ use tidegate_control::control::quorum::MemberId;
 use super::name::Id;
 
 pub use checks::Checks;
+pub(crate) use inspections::Found;
 pub use inspections::{Finding, Inspection, Inspections};
 pub use inventory::{Entry, Fault, Inventory, Mark, Mirror, Page};
 pub use lags::Lags;

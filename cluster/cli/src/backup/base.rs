@@ -1,0 +1,70 @@
+//! `tidegate backup base`: new base backups for the archives of `default`, of one named database, or of all.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::Args;
+use serde_json::{Value, json};
+use tidegate_databases::{DEFAULT, Name};
+
+use super::{finish, order, shards, tell};
+use crate::address::{Address, CLIENT_DEFAULT, Node};
+use crate::{Exit, Failure, Output};
+
+/// Which archives get a new base backup.
+#[derive(Args)]
+pub(super) struct BaseArgs {
+    #[command(flatten)]
+    address: Address,
+    /// Takes it of this database, on whichever shard. Default: `default` of the node's own shard
+    #[arg(long, value_name = "NAME", value_parser = crate::db::name, help_heading = None)]
+    database: Option<Name>,
+    /// Takes one of `default`, of the catalog and of every live database, on all shards
+    #[arg(long, conflicts_with = "database", help_heading = None)]
+    all: bool,
+}
+
+pub(super) async fn run(args: &BaseArgs, output: Output) -> Result<Exit, Failure> {
+    let mut node = args.address.node(CLIENT_DEFAULT)?;
+    if let Some(name) = &args.database {
+        node = shards::owner(node, Some(name)).await?;
+    }
+    let (exit, report) = match args.database.as_ref().filter(|it| it.as_str() != DEFAULT) {
+        Some(name) => ask(&node, &format!("database={name}"), "database", output).await?,
+        None if args.all => of_all(&node, output).await?,
+        None => order(&node, "base-backup", output).await?,
+    };
+    Ok(finish(exit, &report, output))
+}
+
+async fn of_all(node: &Node, output: Output) -> Result<(Exit, Value), Failure> {
+    let is_running = AtomicBool::new(false);
+    let of_shard = async |node: &Node| {
+        let (exit, report) = ask(node, "all", "databases", output).await?;
+        is_running.fetch_or(exit != Exit::Success, Ordering::Relaxed);
+        Ok(report)
+    };
+    let report = shards::each(node, output, of_shard).await?;
+    Ok(match is_running.into_inner() {
+        true => (Exit::Inconclusive, report),
+        false => (Exit::Success, report),
+    })
+}
+
+/// Releases up to 0.3.0 ignore the `query`. Their answer lacks the `field`.
+async fn ask(
+    node: &Node,
+    query: &str,
+    field: &str,
+    output: Output,
+) -> Result<(Exit, Value), Failure> {
+    let (status, told) = node
+        .order(&format!("base-backup?{query}"), &json!({}))
+        .await?;
+    if matches!(status, 200 | 202) && told[field].is_null() {
+        return Err(Failure::failed(format!(
+            "{} runs a version that takes base backups on request only of `default`: upgrade it",
+            node.base()
+        )));
+    }
+    tell(node, (status, told), output)
+}

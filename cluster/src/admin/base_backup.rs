@@ -1,0 +1,159 @@
+//! `POST /admin/v1/base-backup`: has archives go on from a new base backup, whichever node writes them.
+//!
+//! It concerns `default`, with `?database=NAME` one database of this shard, and with `?all` all of them.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{Extensions, Response, StatusCode, Uri};
+use axum::response::IntoResponse;
+use futures_util::{StreamExt, stream};
+use serde_json::{Value, json};
+use tidegate_databases::{Databases, Id, Name};
+
+use super::{Admin, told};
+use crate::auth::Role;
+use crate::backup::renewal;
+use crate::config::BackupConfig;
+use crate::front::authentication::authorize_in;
+use crate::front::error::WireError;
+use crate::status::State as NodeState;
+
+/// So many named databases are asked for at once, which leaves turns for the log segments of closed ones.
+const AT_ONCE: usize = 2;
+/// `?all` gives up after so many databases have failed.
+const FAILURES_MAX: usize = 5;
+
+type Answer = (StatusCode, Json<Value>);
+
+pub(super) async fn take(
+    State(admin): State<Arc<Admin>>,
+    extensions: Extensions,
+    uri: Uri,
+) -> Response<Body> {
+    let Some(config) = &admin.backup else {
+        let why = "this node has no archive: set backup.to";
+        return told(StatusCode::CONFLICT, why.to_owned());
+    };
+    let query = uri.query().unwrap_or_default();
+    let default = of_default(&admin, config);
+    match (
+        query.split_once('=').unwrap_or((query, "")),
+        extensions.get::<Arc<Databases>>(),
+    ) {
+        (("", ""), _) => default.await.into_response(),
+        (("all", "" | "true"), Some(databases)) => {
+            of_all(databases, default.await).await.into_response()
+        }
+        (("database", name), Some(databases)) => {
+            let answer = match databases.is_default(name) {
+                true => Ok(default.await),
+                false => of_named(databases, name, &extensions).await,
+            };
+            let named = |(code, mut body): Answer| {
+                body["database"] = json!(name);
+                (code, body)
+            };
+            answer.map(named).into_response()
+        }
+        _ => {
+            let why = "this call takes either ?database=NAME or ?all";
+            told(StatusCode::BAD_REQUEST, why.to_owned())
+        }
+    }
+}
+
+async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
+    let status = admin.status.borrow().clone();
+    let head = admin
+        .engine
+        .get()
+        .map(|engine| engine.head().borrow().seq.get());
+    let Some(head) = head.filter(|_| status.state == NodeState::Ready) else {
+        let why = format!(
+            "{} is not ready, or holds no rows: ask another node",
+            status.node
+        );
+        return message(StatusCode::SERVICE_UNAVAILABLE, &why);
+    };
+    let place = (config.to.clone(), config.access.clone());
+    match renewal::force(place, status.cluster_id, head).await {
+        Ok(found) => answer(found.as_ref().map(renewal::report)),
+        Err(error) => message(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
+    }
+}
+
+async fn of_named(
+    databases: &Databases,
+    name: &str,
+    extensions: &Extensions,
+) -> Result<Answer, WireError> {
+    let name = Name::parse(name)?;
+    authorize_in(extensions, name.as_str(), Role::Admin)?;
+    let id = databases.find(&name).await?.id;
+    Ok(answer(databases.take_base_backup(id).await?))
+}
+
+/// Adds the named databases and the catalog to the answer for `default`.
+async fn of_all(databases: &Databases, (mut code, mut body): Answer) -> Result<Answer, WireError> {
+    if !code.is_success() || !databases.is_enabled() {
+        body["databases"] = json!(0);
+        return Ok((code, body));
+    }
+    databases.refresh().await?;
+    // A name is looked up at its turn, because its database may be dropped or replaced before.
+    let live = databases
+        .names()
+        .into_iter()
+        .filter_map(|name| Some(databases.row(&name)?.id));
+    let mut outcomes = stream::iter(live.chain([Id::CATALOG]))
+        .map(|id| async move { (id, databases.take_base_backup(id).await) })
+        .buffer_unordered(AT_ONCE);
+    let (mut done, mut running, mut failures) = (0, 0, Vec::new());
+    while failures.len() < FAILURES_MAX
+        && let Some((id, outcome)) = outcomes.next().await
+    {
+        match outcome {
+            Ok(Some(_)) => done += usize::from(id != Id::CATALOG),
+            Ok(None) => running += 1,
+            Err(error) => failures.push(format!(
+                "database `{}`: {}",
+                databases.label(id),
+                error.message
+            )),
+        }
+    }
+    if !failures.is_empty() {
+        let why = format!(
+            "not every database has a new base backup: {}",
+            failures.join("; ")
+        );
+        return Ok(message(StatusCode::INTERNAL_SERVER_ERROR, &why));
+    }
+    let of_default = body["message"].as_str().unwrap_or_default();
+    let mut text = format!("{of_default}; named databases with a current base backup: {done}");
+    if running > 0 {
+        (code, text) = (
+            StatusCode::ACCEPTED,
+            format!("{text}; still running: {running}"),
+        );
+    }
+    body["message"] = json!(text);
+    body["databases"] = json!(done);
+    Ok((code, body))
+}
+
+/// Without a report, the base backup is still under way.
+fn answer(report: Option<Value>) -> Answer {
+    let text = "the base backup is requested, but not complete yet: see `tidegate backup list`, and the alarm `backup`";
+    report.map_or_else(
+        || message(StatusCode::ACCEPTED, text),
+        |report| (StatusCode::OK, Json(report)),
+    )
+}
+
+fn message(code: StatusCode, text: &str) -> Answer {
+    (code, Json(json!({"message": text})))
+}

@@ -1,0 +1,187 @@
+//! The routes that check and repair `default`. As for named databases, `POST` starts and `GET …/converge?id=` follows.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Instant;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{Response, StatusCode, Uri};
+use axum::response::IntoResponse;
+use axum::routing::post;
+use axum::{Extension, Json, Router};
+use serde_json::{Value, json};
+use tidegate_node::convergence::{KEPT_MAX, Passes, Verdicts};
+use tidegate_replica::follower::FollowerHandle;
+use tidegate_replica::ids::NodeId;
+use tidegate_replica::source::followers::Followers;
+
+use super::{Admin, told};
+use crate::status::{NodeStatus, Role, State as NodeState};
+
+/// The latest checks, the newest first.
+#[derive(Clone, Default)]
+struct Checks(Arc<Mutex<VecDeque<Check>>>);
+
+struct Check {
+    id: u64,
+    passes: Passes,
+    /// What was answered when the check had ended.
+    outcome: Option<Verdicts>,
+}
+
+pub(super) fn router() -> Router<Arc<Admin>> {
+    Router::new()
+        .route("/admin/v1/converge", post(converge).get(follow))
+        .route("/admin/v1/repair", post(repair))
+        .route_layer(Extension(Checks::default()))
+}
+
+/// Answers `GET …/converge?id=` for any database.
+pub(crate) fn verdicts_of(uri: &Uri, find: impl FnOnce(u64) -> Option<Verdicts>) -> Response<Body> {
+    let id = uri
+        .query()
+        .and_then(|it| it.strip_prefix("id=")?.parse().ok());
+    let Some(verdicts) = id.and_then(find) else {
+        let why =
+            "no such check is known to this node: start one with POST, and pass its number as ?id=";
+        return told(StatusCode::NOT_FOUND, why.to_owned());
+    };
+    Json(verdicts).into_response()
+}
+
+/// Starts a convergence pass of every attached replica, or of this one. The answer names
+/// them with the number of passes that had ended before, so that the caller knows a new one.
+async fn converge(State(admin): State<Arc<Admin>>, checks: Extension<Checks>) -> Response<Body> {
+    if let Some(why) = admin.engine.lost_files() {
+        let why = format!("{why}: a comparison with this node would prove nothing");
+        return told(StatusCode::CONFLICT, why);
+    }
+    let asked = |follower: &FollowerHandle| follower.request_pass("operator");
+    checks.begin(Passes::of_check, || {
+        admin.start(asked, |followers| followers.begin_pass(None))
+    })
+}
+
+/// Makes every attached replica that was found different, or this one, take over its source's
+/// side. A new pass follows by itself. The answer is like that of `converge`.
+async fn repair(State(admin): State<Arc<Admin>>, checks: Extension<Checks>) -> Response<Body> {
+    let status = admin.status.borrow().clone();
+    let diverged: Vec<NodeId> = status
+        .replica_list()
+        .into_iter()
+        .filter(|replica| matches!(replica.state, NodeState::Diverged | NodeState::Stalled))
+        .filter_map(|replica| NodeId::new(replica.node).ok())
+        .collect();
+    let asked = |follower: &FollowerHandle| follower.request_repair("operator");
+    let order = |followers: &Followers| {
+        let each = diverged
+            .iter()
+            .flat_map(|node| followers.begin_repair(Some(node)));
+        each.collect()
+    };
+    checks.begin(Passes::of_repair, || admin.start(asked, order))
+}
+
+async fn follow(
+    State(admin): State<Arc<Admin>>,
+    checks: Extension<Checks>,
+    uri: Uri,
+) -> Response<Body> {
+    let status = admin.status.borrow().json();
+    verdicts_of(&uri, |id| checks.judge(id, &status))
+}
+
+impl Checks {
+    /// Runs `start`, and adds an id to its answer if it has started a pass.
+    fn begin(
+        &self,
+        read: fn(&Value, Instant) -> Passes,
+        start: impl FnOnce() -> Value,
+    ) -> Response<Body> {
+        // The id is random so that none from before a restart is known, and short so that it is exact in JSON.
+        let id = match getrandom::u64() {
+            Ok(random) => random >> 16,
+            Err(error) => return told(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+        };
+        let (asked, mut started) = (Instant::now(), start());
+        let passes = read(&started, asked);
+        if passes.is_empty() {
+            return (StatusCode::CONFLICT, Json(started)).into_response();
+        }
+        started["id"] = json!(id);
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.truncate(KEPT_MAX - 1);
+        all.push_front(Check {
+            id,
+            passes,
+            outcome: None,
+        });
+        (StatusCode::ACCEPTED, Json(started)).into_response()
+    }
+
+    fn judge(&self, id: u64, status: &Value) -> Option<Verdicts> {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let check = all.iter_mut().find(|it| it.id == id)?;
+        let outcome = check.outcome.take();
+        let verdicts = outcome.unwrap_or_else(|| check.passes.judge(status, Instant::now()));
+        check.outcome = verdicts.ended.then(|| verdicts.clone());
+        Some(verdicts)
+    }
+}
+
+impl Admin {
+    fn start(
+        &self,
+        of_replica: impl FnOnce(&FollowerHandle) -> bool,
+        of_primary: impl FnOnce(&Followers) -> Vec<NodeId>,
+    ) -> Value {
+        let status = self.status.borrow().clone();
+        let follower = self.follower.borrow().clone();
+        let started: Vec<String> = match (status.role, &follower) {
+            (Role::Replica, Some(follower)) if of_replica(follower) => vec![status.node.clone()],
+            (Role::Replica, _) => Vec::new(),
+            _ => of_primary(&self.followers)
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+        };
+        answer(&status, &started)
+    }
+}
+
+/// A pass under way is none to wait for: it may have compared already what was changed since.
+fn answer(status: &NodeStatus, started: &[String]) -> Value {
+    let mut nodes: Vec<_> = status
+        .replica_list()
+        .into_iter()
+        .map(|replica| {
+            json!({
+                "node": replica.node,
+                "started": started.contains(&replica.node),
+                "passes_before": replica.passes.ended() + u64::from(replica.pass_rows.is_some()),
+            })
+        })
+        .collect();
+    // The status may not show a replica that has just attached.
+    for name in started {
+        if nodes.iter().all(|known| known["node"] != *name) {
+            nodes.push(json!({"node": name, "started": true, "passes_before": 0}));
+        }
+    }
+    json!({"role": status.role, "nodes": nodes})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_that_the_status_lacks_is_waited_for() {
+        let nodes = answer(&NodeStatus::starting("n1", "c"), &["n2".to_owned()])["nodes"].take();
+        assert_eq!(
+            nodes,
+            json!([{"node": "n2", "started": true, "passes_before": 0}])
+        );
+    }
+}
