@@ -123,6 +123,9 @@ impl Drill {
             }
             Procedure::ReplaceMember => self.replace_member().await,
             Procedure::Compact => self.insist(&["compact", &url], &[]).await,
+            Procedure::BaseBackup if self.tenants.is_some() => {
+                self.insist(&["backup", "base", &url, "--all"], &[]).await
+            }
             Procedure::BaseBackup => self.insist(&["backup", "base", &url], &[]).await,
             Procedure::OnDemandBackup => self.insist(&["backup", &url], &[]).await,
             Procedure::Dump => self.dump(&node).await,
