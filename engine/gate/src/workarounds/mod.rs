@@ -7,7 +7,7 @@
 //!
 //! [`Workaround`] lists them. This file calls each at its place in one walk over the statement.
 //!
-//! A view is stored as the client wrote it, but for aliases, so that SQLite can read
+//! A view is stored as the client wrote it, but for aliases and names of WITH tables, so that SQLite can read
 //! it; it is rewritten where it is read. What a trigger does is run by the engine alone: its body is
 //! stored rewritten, with nothing that SQLite would not know, or refused.
 //!
@@ -158,16 +158,18 @@ pub(super) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<()>
     pass.query(select)
 }
 
-/// The same for what is to be stored in the schema. A view gets only aliases, but must be one that
+/// The same for what is to be stored in the schema. A view gets only other names, but must be one that
 /// can be rewritten when it is read.
 pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     match statement {
         Stmt::CreateView {
             select, columns, ..
         } => {
-            let changed = ColumnNames.apply(|| {
+            let mut changed = ColumnNames.apply(|| {
                 Ok(column_names::fix_all(Reader::Select(select))? | column_names::fix(select))
             })?;
+            // The engine plans the stored text to list its columns, and to check an ALTER TABLE.
+            changed |= LentTables.apply(|| nested_names::fix(Reader::Select(select)))?;
             fix_select(&mut select.clone(), facts)?;
             Ok(changed
                 || ViewColumnNames.is_on()

@@ -201,6 +201,17 @@ fn a_name_means_the_innermost_with_table() {
 }
 
 #[test]
+fn a_view_with_nested_with_tables_of_one_name_lists_its_columns() {
+    let read = "SELECT x FROM (SELECT 1) LEFT JOIN (SELECT * FROM c LIMIT 1)";
+    Twins::with(SHOP).same(&format!(
+        "CREATE VIEW v AS WITH c(x) AS (SELECT id FROM t WHERE (WITH c(x) AS (SELECT 1) {read})) {read}
+         SELECT name FROM pragma_table_info('v')
+         ALTER TABLE t DROP b
+         SELECT * FROM v"
+    ));
+}
+
+#[test]
 fn a_row_value_with_a_null_is_converted_by_the_last_select_and_keeps_its_own_collations() {
     let mut twins = Twins::with(SHOP);
     for member in ["k", "+k", "w", "w || ''", "w COLLATE NOCASE"] {
