@@ -1,12 +1,13 @@
 //! Rare spellings, which the engine or the other rewrites would not recognize, become the usual ones.
 //!
 //! `FROM (t)` becomes `FROM t`, `main.t.a` becomes `t.a`, `((a, b))` becomes `(a, b)`, and `(a) MATCH` becomes `a MATCH`.
+//! `SELECT a, b AS a … ORDER BY a` gets `ORDER BY 2`, because a rewrite may give the first column its name as an alias.
 
 use std::collections::BTreeSet;
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, pair};
+use super::forms::{alias_of, bare, pair};
 use super::window_names::is_enclosed_column;
 use crate::error::Result;
 use crate::names;
@@ -56,8 +57,30 @@ fn is_suspect(node: Node<'_>) -> bool {
         }) => is_enclosed_column(lhs),
         Node::Expr(expr) => matches!(expr, Expr::DoublyQualified(..)) || is_enclosed_row(expr),
         Node::Source(source) => matches!(source, SelectTable::Sub(..)),
+        Node::Select(select) => (select.order_by.iter())
+            .any(|term| later_alias(&select.body.select, &term.expr).is_some()),
         _ => false,
     }
+}
+
+/// Returns the number of the result whose alias a term of ORDER BY names, if an earlier column has that name too.
+fn later_alias(core: &OneSelect, term: &Expr) -> Option<usize> {
+    let (OneSelect::Select { columns, .. }, Expr::Id(name)) = (core, bare(term)) else {
+        return None;
+    };
+    let is_it = |other: &Name| names::same(other.as_str(), name.as_str());
+    let at = columns
+        .iter()
+        .position(|it| alias_of(it).is_some_and(is_it))?;
+    let mut is_shared = false;
+    for column in &columns[..at] {
+        let ResultColumn::Expr(value, _) = column else {
+            return None;
+        };
+        is_shared |= alias_of(column).is_none()
+            && matches!(bare(value), Expr::Id(it) | Expr::Qualified(_, it) | Expr::DoublyQualified(_, _, it) if is_it(it));
+    }
+    is_shared.then_some(at + 1)
 }
 
 #[derive(Default)]
@@ -68,6 +91,20 @@ struct Usual {
 }
 
 impl Visitor for Usual {
+    fn select(&mut self, select: &mut Select) -> Result<()> {
+        for term in &mut select.order_by {
+            if let Some(number) = later_alias(&select.body.select, &term.expr) {
+                walk::each_mut(&mut term.expr, Reach::Own, |part: &mut Expr| {
+                    if matches!(part, Expr::Id(_)) {
+                        *part = Expr::Literal(Literal::Numeric(number.to_string()));
+                    }
+                });
+                self.changed = true;
+            }
+        }
+        walk::parts_of_select(select, self)
+    }
+
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.changed |= fix_row(expr);
         if let Expr::Like {

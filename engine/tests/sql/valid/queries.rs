@@ -251,3 +251,13 @@ fn a_random_subquery_beside_a_row_value_with_an_aggregate_is_refused() {
         "SELECT (count(*), 7) = (SELECT w, v FROM u ORDER BY random()) FROM one",
     );
 }
+
+#[test]
+fn order_by_prefers_an_alias_to_an_earlier_column_of_that_name() {
+    Twins::with(SHOP).same(
+        "SELECT k FROM (SELECT (k), -v k FROM u ORDER BY k LIMIT 1)
+         SELECT k FROM (SELECT k COLLATE NOCASE, -v k FROM u ORDER BY (k) COLLATE NOCASE LIMIT 1)
+         SELECT k FROM (SELECT (k), sum(-v) OVER (PARTITION BY k) k FROM u, one ORDER BY k LIMIT 1)
+         SELECT k, max(-v) k FROM u GROUP BY v ORDER BY k LIMIT 1",
+    );
+}
