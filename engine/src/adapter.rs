@@ -10,6 +10,9 @@
 //!
 //! A [`Connection`] has one user at a time (`&mut`), which also keeps the engine's rule that
 //! a connection runs one writing statement at a time.
+//!
+//! Many of its files work around faults of the engine. Each workaround needs a case in
+//! `engine/tests/facts/workarounds`, which shows that the engine still has the fault.
 
 mod added_columns;
 mod altered;
@@ -21,6 +24,7 @@ mod cursor;
 pub(crate) mod data_file;
 mod dependent;
 mod dialect;
+mod edited_schema;
 pub(crate) mod functions;
 mod growth;
 mod header;
@@ -585,8 +589,8 @@ impl Connection {
         contain(|| self.inner.close())
     }
 
-    /// Before ALTER TABLE the cache is emptied: the engine changes its picture of the schema
-    /// in place and panics while a prepared statement still points into it.
+    /// The cache is emptied before ALTER TABLE as a precaution: the engine changes the table in place, and panics if
+    /// anything else holds it (fact 71).
     fn take_statement(&mut self, sql: &str) -> Result<Box<tc::Statement>> {
         if self.broken {
             return Err(Error::Panicked("the connection is retired".into()));
@@ -601,10 +605,12 @@ impl Connection {
                 statement.clear_bindings();
                 Ok(statement)
             }
-            None => contain(|| self.prepare_anew(sql).map(Box::new)).map_err(|error| {
-                self.only_planned = matches!(error, Error::Panicked(_));
-                self.note(error)
-            }),
+            None => contain(|| Ok(self.prepare_anew(sql).map(Box::new)))
+                .and_then(|prepared| prepared)
+                .map_err(|error| {
+                    self.only_planned = matches!(error, Error::Panicked(_));
+                    self.note(error)
+                }),
         }
     }
 

@@ -38,7 +38,8 @@ impl Connection {
             if let Some(place) = schema.table_mut(ROOT, &name) {
                 *place = Arc::new(Table::BTree(Arc::new(table)));
             }
+            Ok(())
         };
-        contain(|| self.inner.with_schema_mut(replace))
+        self.change_schema_for_good(replace)
     }
 }

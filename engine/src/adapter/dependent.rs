@@ -1,12 +1,11 @@
 //! What in a connection's schema depends on corrected functions, or on the weights of collations.
 
-use std::sync::Arc;
-
 use tidegate_sql::forms::KEY_FUNCTION;
 use turso_core::schema::{Index, Schema};
 use turso_parser::ast::Stmt;
 
-use super::{Connection, contain, held, resolution};
+use super::edited_schema::Edit;
+use super::{Connection, held, resolution};
 use crate::error::Result;
 use crate::names;
 use crate::statement_gate::SchemaFacts;
@@ -38,18 +37,10 @@ impl Connection {
         self.indexes_calling(|name| name == KEY_FUNCTION)
     }
 
-    /// Changes what this connection takes an index for, and not its text. Set it back before the transaction ends.
-    pub(crate) fn set_unique(&mut self, name: &str, is_unique: bool) -> Result<()> {
-        self.clear_statements();
-        let set = |schema: &mut Schema| {
-            for index in schema
-                .all_indexes_mut()
-                .filter(|index| names::same(&index.name, name))
-            {
-                Arc::make_mut(index).unique = is_unique;
-            }
-        };
-        contain(|| self.inner.with_schema_mut(set))
+    /// Runs a statement as if an index were not unique.
+    pub(crate) fn execute_without_unique(&mut self, index: &str, sql: &str) -> Result<()> {
+        let edits = vec![Edit::Unique(index.to_owned(), false)];
+        self.run_apart_under(edits, |connection| connection.execute(sql, &[]).map(drop))
     }
 
     /// Vector indexes have no entries, and are left out.

@@ -10,7 +10,7 @@ use turso_core as tc;
 use turso_parser::ast::RefAct;
 
 use super::Connection;
-use super::translate::contain;
+use super::edited_schema::Edit;
 use crate::error::Result;
 use crate::names;
 use crate::supervision;
@@ -20,16 +20,8 @@ const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 /// and end.
 const SWITCH_INSTRUCTIONS: u64 = 8;
 
-type Keys = Vec<Arc<ForeignKey>>;
 /// Gives the form that a key takes for a while, if that is another one.
 type Change = fn(&Schema, &ForeignKey) -> Option<ForeignKey>;
-
-/// A table with a key that takes another form.
-struct Changed {
-    name: String,
-    declared: Keys,
-    changed: Keys,
-}
 
 impl Connection {
     /// True while foreign keys are enforced.
@@ -71,9 +63,8 @@ impl Connection {
                 ..key.clone()
             })
         };
-        let outcome = self.with_changed_keys(lenient, |c| c.ignoring_counted_violations(run));
-        self.cache.clear();
-        outcome
+        let edits = edits(&self.inner.current_schema(), lenient);
+        self.run_apart_under(edits, |c| c.ignoring_counted_violations(run))
     }
 
     /// Switches the checks and actions of foreign keys, also inside a transaction.
@@ -102,7 +93,8 @@ impl Connection {
     /// Runs statements that write rows, with each key in a form that the engine can enforce. ALTER TABLE would
     /// store that form, and COMMIT may hand it to other connections: neither may run here.
     pub fn with_regular_keys<T>(&mut self, run: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        self.with_changed_keys(reordered, run)
+        let edits = edits(&self.inner.current_schema(), reordered);
+        self.run_under(edits, run)
     }
 
     /// The same with each key deferred. Their violations stay in the transaction's count.
@@ -116,53 +108,13 @@ impl Connection {
                 ..key.clone()
             })
         };
-        // No statement may be run with other keys than it was compiled for.
-        self.cache.clear();
-        let outcome = self.with_changed_keys(deferred, run);
-        self.cache.clear();
-        outcome
+        let edits = edits(&self.inner.current_schema(), deferred);
+        self.run_apart_under(edits, run)
     }
 
     /// Sets what [`Connection::has_kept_rows`] answers, until the next statement.
     pub(crate) fn set_kept_rows(&mut self, kept: bool) {
         self.kept_rows = kept;
-    }
-
-    fn with_changed_keys<T>(
-        &mut self,
-        change: Change,
-        run: impl FnOnce(&mut Self) -> Result<T>,
-    ) -> Result<T> {
-        let tables = changed_tables(&self.inner.current_schema(), change);
-        if tables.is_empty() {
-            return run(self);
-        }
-        self.replace_keys(tables.iter().map(|t| (&*t.name, &t.declared, &t.changed)))?;
-        let outcome = run(self);
-        if !self.broken {
-            self.replace_keys(tables.iter().map(|t| (&*t.name, &t.changed, &t.declared)))?;
-        }
-        outcome
-    }
-
-    /// Gives each table the second keys if it still has the first: a rollback may have brought back another
-    /// table of its name.
-    fn replace_keys<'t>(
-        &mut self,
-        tables: impl Iterator<Item = (&'t str, &'t Keys, &'t Keys)>,
-    ) -> Result<()> {
-        let replace = |schema: &mut Schema| {
-            for (name, old, new) in tables {
-                if let Some(Table::BTree(table)) = schema.table_mut(ROOT, name).map(Arc::make_mut)
-                    && (table.foreign_keys.iter().map(Arc::as_ptr)).eq(old.iter().map(Arc::as_ptr))
-                {
-                    Arc::make_mut(table).foreign_keys.clone_from(new);
-                }
-            }
-        };
-        let replaced = contain(|| self.inner.with_schema_mut(replace));
-        self.broken |= replaced.is_err();
-        replaced
     }
 }
 
@@ -204,7 +156,7 @@ impl Drop for OffOnceBegun {
     }
 }
 
-fn changed_tables(schema: &Schema, change: Change) -> Vec<Changed> {
+fn edits(schema: &Schema, change: Change) -> Vec<Edit> {
     let mut found = Vec::new();
     for table in schema.tables(ROOT) {
         let Table::BTree(table) = table.as_ref() else {
@@ -216,10 +168,10 @@ fn changed_tables(schema: &Schema, change: Change) -> Vec<Changed> {
         }
         let changed = |key: &Arc<ForeignKey>| change(schema, key).map_or(key.clone(), Arc::new);
         let keys = declared.iter().map(changed);
-        found.push(Changed {
-            name: table.name.clone(),
-            declared: declared.clone(),
-            changed: keys.collect(),
+        found.push(Edit::Keys {
+            table: table.name.clone(),
+            old: declared.clone(),
+            new: keys.collect(),
         });
     }
     found

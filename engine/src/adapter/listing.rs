@@ -175,8 +175,10 @@ impl Connection {
     /// connections take this one's schema at the commit.
     pub(crate) fn forget_statistics(&mut self) -> Result<()> {
         self.cache.clear();
-        let forget = |schema: &mut tc::schema::Schema| schema.analyze_stats.tables.clear();
-        contain(|| self.inner.with_schema_mut(forget))
+        self.change_schema_for_good(|schema| {
+            schema.analyze_stats.tables.clear();
+            Ok(())
+        })
     }
 
     /// False for a table whose INSERTs leave `sqlite_sequence` alone.

@@ -5,33 +5,25 @@
 
 use std::sync::Arc;
 
-use tc::schema::{BTreeTable, Schema, Table};
 use turso_core as tc;
 
+use super::Connection;
+use super::edited_schema::Edit;
+use crate::error::Result;
 use crate::names::CAPTURE_TABLE;
 
 pub(crate) const INSERT_LOG_ROW: &str = "INSERT INTO turso_cdc\
     (change_id, change_time, change_txn_id, change_type, table_name, id) VALUES (?, ?, ?, ?, ?, ?)";
 
 /// Prepares [`INSERT_LOG_ROW`].
-pub(super) fn prepare(connection: &Arc<tc::Connection>) -> tc::Result<tc::Statement> {
-    let root = tc::NamespaceId::ROOT;
-    let Some(table) = connection
+pub(super) fn prepare(connection: &mut Connection) -> Result<tc::Statement> {
+    let table = connection
+        .inner
         .current_schema()
-        .get_btree_table(root, CAPTURE_TABLE)
-    else {
-        return connection.prepare(INSERT_LOG_ROW);
-    };
-    let mut table = BTreeTable::clone(&table);
-    table.has_autoincrement = false;
-    let mut other = Arc::new(Table::BTree(Arc::new(table)));
-    let mut exchange = |schema: &mut Schema| {
-        if let Some(place) = schema.table_mut(root, CAPTURE_TABLE) {
-            std::mem::swap(place, &mut other);
-        }
-    };
-    connection.with_schema_mut(&mut exchange)?;
-    let statement = connection.prepare(INSERT_LOG_ROW);
-    connection.with_schema_mut(exchange)?;
-    statement
+        .get_btree_table(tc::NamespaceId::ROOT, CAPTURE_TABLE);
+    let edit = table.map(Arc::unwrap_or_clone).map(|mut table| {
+        table.has_autoincrement = false;
+        Edit::table(CAPTURE_TABLE, table)
+    });
+    connection.prepare_under(Vec::from_iter(edit), INSERT_LOG_ROW)
 }

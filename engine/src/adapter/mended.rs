@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
-use tc::schema::{BTreeTable, CheckConstraint, Schema, Table, View};
+use tc::schema::{BTreeTable, CheckConstraint, Schema};
 use tc::types::IOResultOr;
 use tidegate_sql::builtins::{FAIL, IN_ZONE, MAY_BE_MISREAD};
 use turso_core as tc;
 use turso_parser::ast::Expr;
 
+use super::edited_schema::Edit;
 use super::listing::to_core_error;
 use super::replacement::{Args, at, text};
 use super::translate::{from_core, to_aborting_error, to_core, to_function_error};
@@ -21,51 +22,27 @@ use crate::value::Value;
 
 const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 
-/// The forms that the schema does not have at the moment.
-pub(super) struct Mended<'m> {
-    tables: Vec<(String, Arc<Table>)>,
-    views: Vec<(&'m String, Arc<View>)>,
-}
-
-impl<'m> Mended<'m> {
-    pub(super) fn of(tracing: &'m Tracing, schema: &Schema) -> Result<Self> {
-        let (mending, type_checks) = (&tracing.mending, tracing.type_checks()?);
-        let names = BTreeSet::from_iter(mending.tables.keys().chain(type_checks.keys()));
-        let tables = names.into_iter().filter_map(|name| {
-            let guards = mending.tables.get(name).map_or(&[][..], Vec::as_slice);
-            let mut table = guarded(&*schema.get_btree_table(ROOT, name)?, guards);
-            if let Some(checks) = type_checks.get(name) {
-                table.is_strict = false;
-                table
-                    .check_constraints
-                    .splice(..0, checks.iter().map(as_check));
-            }
-            Some((name.clone(), Arc::new(Table::BTree(Arc::new(table)))))
-        });
-        let views = mending.views.iter().filter_map(|name| {
-            let mut view = schema.get_view(ROOT, name)?;
-            let mended = mending.mend_view(&mut Arc::make_mut(&mut view).select_stmt);
-            Some(mended.map(|()| (name, view)))
-        });
-        Ok(Self {
-            tables: tables.collect(),
-            views: views.collect::<Result<_>>()?,
-        })
-    }
-
-    /// A second call undoes the first.
-    pub(super) fn swap(&mut self, schema: &mut Schema) {
-        for (name, table) in &mut self.tables {
-            if let Some(place) = schema.table_mut(ROOT, name) {
-                std::mem::swap(place, table);
-            }
+/// Gives the tables and views their forms.
+pub(super) fn edits(tracing: &Tracing, schema: &Schema) -> Result<Vec<Edit>> {
+    let (mending, type_checks) = (&tracing.mending, tracing.type_checks()?);
+    let names = BTreeSet::from_iter(mending.tables.keys().chain(type_checks.keys()));
+    let tables = names.into_iter().filter_map(|name| {
+        let guards = mending.tables.get(name).map_or(&[][..], Vec::as_slice);
+        let mut table = guarded(&*schema.get_btree_table(ROOT, name)?, guards);
+        if let Some(checks) = type_checks.get(name) {
+            table.is_strict = false;
+            table
+                .check_constraints
+                .splice(..0, checks.iter().map(as_check));
         }
-        for (name, view) in &mut self.views {
-            if let Some(place) = schema.view_mut(ROOT, name) {
-                std::mem::swap(place, view);
-            }
-        }
-    }
+        Some(Edit::table(name, table))
+    });
+    let views = mending.views.iter().filter_map(|name| {
+        let mut view = schema.get_view(ROOT, name)?;
+        let mended = mending.mend_view(&mut Arc::make_mut(&mut view).select_stmt);
+        Some(mended.map(|()| Edit::View(name.clone(), view)))
+    });
+    tables.map(Ok).chain(views).collect()
 }
 
 fn as_check(guard: &Expr) -> CheckConstraint {

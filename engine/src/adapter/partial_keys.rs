@@ -11,47 +11,34 @@ use tc::schema::{EXPR_INDEX_SENTINEL, Index, IndexColumn, Schema};
 use turso_core as tc;
 use turso_parser::ast::Expr;
 
+use super::Connection;
+use super::edited_schema::Edit;
 use super::held::{RARE_FORM, called_by_index};
 use super::program::{Program, access_paths, has_instruction};
+use crate::error::Result;
 
 /// The statement that takes the place of `plain`, if one does.
 pub(super) fn prepare(
-    connection: &Arc<tc::Connection>,
+    connection: &mut Connection,
     sql: &str,
     plain: &tc::Program,
-) -> tc::Result<Option<tc::Statement>> {
+) -> Result<Option<tc::Statement>> {
     if !plain.change_cnt_on || !has_instruction(plain, &["IdxDelete", "Program"]) {
         return Ok(None);
     }
-    let mut pairs = pairs(&connection.current_schema(), &Program::of(plain));
-    if pairs.is_empty() {
+    let edits = edits(&connection.inner.current_schema(), &Program::of(plain));
+    if edits.is_empty() {
         return Ok(None);
     }
-    let mut exchange = |schema: &mut Schema| {
-        for index in schema.all_indexes_mut() {
-            if let Some((present, other)) = pairs.iter_mut().find(|it| it.0.name == index.name)
-                && present
-                    .columns
-                    .iter()
-                    .map(|it| &it.expr)
-                    .eq(index.columns.iter().map(|it| &it.expr))
-            {
-                std::mem::swap(present, other);
-                index.clone_from(present);
-            }
-        }
-    };
-    connection.with_schema_mut(&mut exchange)?;
-    let statement = connection.prepare(sql);
-    connection.with_schema_mut(exchange)?;
+    let statement = connection.run_under(edits, |it| Ok(it.inner.prepare(sql)))?;
     // It fails if the index is the target of an upsert.
     Ok(statement
         .ok()
         .filter(|it| access_paths(it.get_program()) == access_paths(plain)))
 }
 
-/// Each such index that a program changes, with its other form.
-fn pairs(schema: &Schema, program: &Program) -> Vec<(Arc<Index>, Arc<Index>)> {
+/// Gives each such index that a program changes its other form.
+fn edits(schema: &Schema, program: &Program) -> Vec<Edit> {
     let written = BTreeSet::from_iter(program.written.iter().filter(|_| program.deletes_entries));
     let tables = written
         .iter()
@@ -59,7 +46,7 @@ fn pairs(schema: &Schema, program: &Program) -> Vec<(Arc<Index>, Arc<Index>)> {
     tables
         .flat_map(|table| schema.get_indices(tc::NamespaceId::ROOT, table))
         .filter(|index| written.contains(&index.root_page))
-        .filter_map(|index| Some((index.clone(), conditional(index)?)))
+        .filter_map(|index| conditional(index).map(Edit::Index))
         .collect()
 }
 

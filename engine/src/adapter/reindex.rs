@@ -8,28 +8,19 @@ use std::sync::Arc;
 use tc::schema::{Index, Schema};
 use turso_core as tc;
 
+use super::Connection;
+use super::edited_schema::Edit;
+use crate::error::Result;
+
 /// Prepares a REINDEX.
-pub(super) fn prepare(connection: &Arc<tc::Connection>, sql: &str) -> tc::Result<tc::Statement> {
-    connection.maybe_update_schema();
-    let mut others = completed(&connection.current_schema());
-    if others.is_empty() {
-        return connection.prepare(sql);
-    }
-    let mut exchange = |schema: &mut Schema| {
-        for index in schema.all_indexes_mut() {
-            if let Some(other) = others.iter_mut().find(|other| other.name == index.name) {
-                std::mem::swap(index, other);
-            }
-        }
-    };
-    connection.with_schema_mut(&mut exchange)?;
-    let statement = connection.prepare(sql);
-    connection.with_schema_mut(exchange)?;
-    statement
+pub(super) fn prepare(connection: &mut Connection, sql: &str) -> Result<tc::Statement> {
+    connection.inner.maybe_update_schema();
+    let edits = completed(&connection.inner.current_schema());
+    connection.prepare_under(edits, sql)
 }
 
 /// The indexes that lack an expression, with it.
-fn completed(schema: &Schema) -> Vec<Arc<Index>> {
+fn completed(schema: &Schema) -> Vec<Edit> {
     let complete = |index: &Arc<Index>| {
         let table = schema.get_btree_table(tc::NamespaceId::ROOT, &index.table_name)?;
         let (mut index, mut has_changed) = (Index::clone(index), false);
@@ -38,7 +29,7 @@ fn completed(schema: &Schema) -> Vec<Arc<Index>> {
             key.expr = generated.cloned().map(Box::new);
             has_changed |= key.expr.is_some();
         }
-        has_changed.then(|| Arc::new(index))
+        has_changed.then(|| Edit::Index(Arc::new(index)))
     };
     schema.all_indexes().filter_map(complete).collect()
 }

@@ -8,7 +8,7 @@ use turso_core as tc;
 use turso_parser::ast::RefAct;
 
 use super::Connection;
-use super::translate::contain;
+use super::edited_schema::Edit;
 use super::watch::parse_trigger;
 use crate::error::Result;
 use crate::names;
@@ -23,32 +23,7 @@ impl Connection {
         run: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
         let triggers = triggers(&self.inner.current_schema());
-        let added: Vec<String> = triggers.iter().map(|added| added.name.clone()).collect();
-        self.change_triggers(|schema| {
-            for trigger in triggers {
-                let table = trigger.table_name.clone();
-                // Without a trigger its orphans are found, and the statement fails.
-                let _ = schema.add_trigger(ROOT, trigger, &table);
-            }
-        })?;
-        let outcome = run(self);
-        if !self.broken {
-            self.change_triggers(|schema| {
-                for name in &added {
-                    // A rollback may have removed it already.
-                    let _ = schema.remove_trigger(ROOT, name);
-                }
-            })?;
-        }
-        outcome
-    }
-
-    fn change_triggers(&mut self, change: impl FnOnce(&mut Schema)) -> Result<()> {
-        // No statement may be run with other triggers than it was compiled for.
-        self.cache.clear();
-        let changed = contain(|| self.inner.with_schema_mut(change));
-        self.broken |= changed.is_err();
-        changed
+        self.run_apart_under(triggers.into_iter().map(Edit::add_trigger).collect(), run)
     }
 }
 

@@ -4,14 +4,13 @@
 
 use std::collections::BTreeSet;
 
-use tc::schema::{Schema, Trigger};
+use tc::schema::Trigger;
 use turso_core as tc;
 use turso_parser::ast::ResolveType;
 
-use super::mended::Mended;
-use super::translate::contain;
+use super::edited_schema::Edit;
 use super::watch::parse_trigger;
-use super::{Connection, undo};
+use super::{Connection, mended, undo};
 use crate::ddl::fold;
 use crate::error::Result;
 use crate::statement_gate::Tracing;
@@ -50,18 +49,15 @@ impl Connection {
         let stored = tables
             .iter()
             .flat_map(|table| schema.get_triggers_for_table(ROOT, table));
-        let stored = Vec::from_iter(stored.map(|trigger| Trigger::clone(trigger)));
+        let stored = Vec::from_iter(stored.map(|trigger| &**trigger));
         self.marked_under = Some(schema.schema_version);
-        let mut mended = Mended::of(tracing, &schema)?;
+        let mut edits = mended::edits(tracing, &schema)?;
+        let traced = traced(stored, tracing)?;
+        edits.extend(tables.into_iter().map(|it| Edit::Triggers(it, Vec::new())));
+        edits.extend(traced.into_iter().rev().map(Edit::add_trigger));
         // A schema that is shared would be copied.
         drop(schema);
-        let traced = traced(&stored, tracing)?;
-        self.swap_forms(&stored, &traced, &mut mended)?;
-        let statement = self.take_statement(sql);
-        if !self.broken {
-            self.swap_forms(&traced, &stored, &mut mended)?;
-        }
-        let mut statement = statement?;
+        let mut statement = self.run_strictly_under(edits, |it| it.take_statement(sql))?;
         // The caller rolls back, if the tallies show that the clause applies to the error.
         if !tracing.tallies.is_empty()
             && statement.get_program().resolve_type == ResolveType::Rollback
@@ -71,35 +67,14 @@ impl Connection {
         }
         Ok(statement)
     }
-
-    /// The new triggers fire in their order, and before those that stay.
-    fn swap_forms(
-        &mut self,
-        old: &[Trigger],
-        new: &[Trigger],
-        mended: &mut Mended<'_>,
-    ) -> Result<()> {
-        let swap = |schema: &mut Schema| {
-            mended.swap(schema);
-            old.iter()
-                .try_for_each(|t| schema.remove_trigger(ROOT, &t.name))?;
-            new.iter()
-                .rev()
-                .try_for_each(|t| schema.add_trigger(ROOT, t.clone(), &t.table_name))
-        };
-        let swapped = contain(|| self.inner.with_schema_mut(swap)?);
-        self.broken |= swapped.is_err();
-        swapped
-    }
 }
 
 /// What takes the place of the stored triggers, in the order of firing.
-fn traced(stored: &[Trigger], tracing: &Tracing) -> Result<Vec<Trigger>> {
+fn traced(mut stored: Vec<&Trigger>, tracing: &Tracing) -> Result<Vec<Trigger>> {
     let added = tracing.tallies.iter().chain(&tracing.sentries);
     let mut traced = added
         .map(|sql| parse_trigger(sql))
         .collect::<Result<Vec<_>>>()?;
-    let mut stored = Vec::from_iter(stored);
     stored.sort_by_key(|trigger| !tracing.fires_first(&trigger.name));
     let idle = parse_trigger("CREATE TRIGGER idle DELETE ON t BEGIN SELECT 1; END")?.commands;
     for trigger in stored {

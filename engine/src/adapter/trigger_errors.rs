@@ -12,19 +12,21 @@ use turso_parser::ast::ResolveType;
 
 use super::program::calls_programs;
 use super::statements::first_word;
+use super::translate::from_core_error;
 use super::{Connection, added_columns, held, log_rows, partial_keys, reindex};
+use crate::error::Result;
 
 impl Connection {
     /// Prepares a statement that fails when one of its triggers does.
-    pub(super) fn prepare_anew(&mut self, sql: &str) -> tc::Result<tc::Statement> {
+    pub(super) fn prepare_anew(&mut self, sql: &str) -> Result<tc::Statement> {
         let is_reindex = first_word(sql).eq_ignore_ascii_case("REINDEX");
         let statement = match is_reindex {
-            true => reindex::prepare(&self.inner, sql)?,
-            false if sql == log_rows::INSERT_LOG_ROW => log_rows::prepare(&self.inner)?,
-            false => self.inner.prepare(sql)?,
+            true => reindex::prepare(self, sql)?,
+            false if sql == log_rows::INSERT_LOG_ROW => log_rows::prepare(self)?,
+            false => self.inner.prepare(sql).map_err(from_core_error)?,
         };
         let was_any_held = held::was_any_held();
-        let other = partial_keys::prepare(&self.inner, sql, statement.get_program())?;
+        let other = partial_keys::prepare(self, sql, statement.get_program())?;
         // When the schema changes, the engine cannot compile the first two again, and does not if the third has no table.
         if is_reindex || other.is_some() || was_any_held {
             self.marked_under = Some(self.inner.current_schema().schema_version);

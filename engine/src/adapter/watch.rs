@@ -12,7 +12,7 @@ use turso_parser::ast::Stmt;
 
 use super::Connection;
 use super::colliding::{self, Colliding, NOTE};
-use super::translate::contain;
+use super::edited_schema::Edit;
 use crate::ddl::parse_one;
 use crate::error::{Error, Result};
 use crate::names::{self, quote};
@@ -29,16 +29,8 @@ impl Connection {
         run: impl FnOnce(&mut Self) -> Result<T>,
     ) -> (Result<T>, Colliding) {
         colliding::take();
-        let outcome = self.add_triggers(watched).and_then(|names| {
-            let outcome = run(self);
-            let were_there = !self.broken && self.remove_triggers(&names);
-            match outcome {
-                Ok(_) if !were_there => Err(Error::Corrupt(
-                    "the schema was replaced during a statement".into(),
-                )),
-                outcome => outcome,
-            }
-        });
+        let edits = edits(&self.inner.current_schema(), watched);
+        let outcome = edits.and_then(|edits| self.run_strictly_under(edits, run));
         (outcome, colliding::take())
     }
 
@@ -46,52 +38,23 @@ impl Connection {
     pub(crate) fn rowid_name(&self, table: &str) -> Option<String> {
         rowid_name(&self.inner.current_schema(), table)
     }
+}
 
-    /// Gives their names.
-    fn add_triggers(&mut self, watched: &Watched) -> Result<Vec<String>> {
-        let schema = self.inner.current_schema();
-        let mut triggers = Vec::new();
-        for (at, table) in watched.evicting.iter().enumerate() {
-            for body in collisions(&schema, table, at) {
-                triggers.push(trigger(triggers.len(), table, &body)?);
-            }
+fn edits(schema: &Schema, watched: &Watched) -> Result<Vec<Edit>> {
+    let mut triggers = Vec::new();
+    for (at, table) in watched.evicting.iter().enumerate() {
+        for body in collisions(schema, table, at) {
+            triggers.push(trigger(triggers.len(), table, &body)?);
         }
-        for table in &watched.generated {
-            triggers.push(trigger(
-                triggers.len(),
-                table,
-                "WHEN 0 BEGIN SELECT 1; END",
-            )?);
-        }
-        // A schema that is shared would be copied.
-        drop(schema);
-        let names = triggers
-            .iter()
-            .map(|trigger| trigger.name.clone())
-            .collect();
-        let add = |schema: &mut Schema| {
-            triggers.into_iter().try_for_each(|trigger| {
-                let table = trigger.table_name.clone();
-                schema.add_trigger(ROOT, trigger, &table)
-            })
-        };
-        let added = contain(|| self.inner.with_schema_mut(add)?);
-        self.broken |= added.is_err();
-        added.map(|()| names)
     }
-
-    /// False if one was missing, as after a rollback that brought back another schema.
-    fn remove_triggers(&mut self, names: &[String]) -> bool {
-        let remove = |schema: &mut Schema| {
-            let removed = names
-                .iter()
-                .filter(|name| schema.remove_trigger(ROOT, name).is_ok());
-            removed.count() == names.len()
-        };
-        let removed = contain(|| self.inner.with_schema_mut(remove));
-        self.broken |= removed.is_err();
-        removed.unwrap_or(false)
+    for table in &watched.generated {
+        triggers.push(trigger(
+            triggers.len(),
+            table,
+            "WHEN 0 BEGIN SELECT 1; END",
+        )?);
     }
+    Ok(triggers.into_iter().map(Edit::add_trigger).collect())
 }
 
 fn trigger(number: usize, table: &str, body: &str) -> Result<Trigger> {

@@ -19,9 +19,7 @@ pub(super) fn rebuild_locally(
         };
         tracing::warn!("{found}. All rows are kept: see docs/upgrading.md");
         meta::set_colliding(connection, &index.name, true)?;
-        connection.set_unique(&index.name, false)?;
-        connection.execute(&reindex(index), &[])?;
-        connection.set_unique(&index.name, true)
+        connection.execute_without_unique(&index.name, &reindex(index))
     })
 }
 
