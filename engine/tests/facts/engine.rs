@@ -197,7 +197,7 @@ fn raw(bed: &Bed) -> std::sync::Arc<tc::Connection> {
 }
 
 /// Without the pages of the program, which come and go.
-fn resident_kib() -> u64 {
+pub fn resident_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").expect("Linux");
     let line = status
         .lines()

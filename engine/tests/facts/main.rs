@@ -21,3 +21,4 @@ mod promotion;
 mod transactions;
 mod values;
 mod wal;
+mod workarounds;
