@@ -68,6 +68,7 @@ pub(crate) mod trace;
 mod traced;
 mod translate;
 mod trigger_errors;
+mod uncounted;
 mod undo;
 mod watch;
 
@@ -621,7 +622,7 @@ impl Connection {
         mut each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<i64> {
         self.check_own_schema();
-        let _keys = (self.ignores_violations).then(|| keys::OffOnceBegun::new(&self.inner));
+        let _keys = (self.ignores_violations).then(|| uncounted::OffOnceBegun::new(&self.inner));
         // The inner result is the engine's, the outer one the caller's closure's.
         let (mut kept_rows, mut counted) = (false, None);
         let run = || {

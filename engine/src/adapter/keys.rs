@@ -1,7 +1,6 @@
 //! Foreign keys of one connection, changed for the length of a closure.
 //!
-//! Each change is taken back when the closure ends, however it ends. After a panic in the engine the connection
-//! is never used again.
+//! The guard in `edited_schema` takes each change of the schema back, however the closure ends.
 
 use std::sync::Arc;
 
@@ -13,12 +12,8 @@ use super::Connection;
 use super::edited_schema::Edit;
 use crate::error::Result;
 use crate::names;
-use crate::supervision;
 
 const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
-/// The checks are switched off within so many instructions of a statement. It takes more to count a violation
-/// and end.
-const SWITCH_INSTRUCTIONS: u64 = 8;
 
 /// Gives the form that a key takes for a while, if that is another one.
 type Change = fn(&Schema, &ForeignKey) -> Option<ForeignKey>;
@@ -115,44 +110,6 @@ impl Connection {
     /// Sets what [`Connection::has_kept_rows`] answers, until the next statement.
     pub(crate) fn set_kept_rows(&mut self, kept: bool) {
         self.kept_rows = kept;
-    }
-}
-
-/// Switches foreign keys off once a statement has begun, and on again when dropped. The engine compiles the
-/// actions by the setting at the start, and heeds its count of violations by the setting at the end.
-pub(super) struct OffOnceBegun {
-    connection: Arc<tc::Connection>,
-    /// The interval of [`supervision`], which shares the one progress handler; zero for none.
-    supervised: u64,
-}
-
-impl OffOnceBegun {
-    pub(super) fn new(connection: &Arc<tc::Connection>) -> Self {
-        let running = Arc::downgrade(connection);
-        let switch_off = move || {
-            if let Some(running) = running.upgrade().filter(|c| c.foreign_keys_enabled()) {
-                running.set_foreign_keys_enabled(false);
-            }
-            supervision::should_stop()
-        };
-        let supervised = connection.progress_ops();
-        let interval = match supervised {
-            0 => SWITCH_INSTRUCTIONS,
-            interval => interval.min(SWITCH_INSTRUCTIONS),
-        };
-        connection.set_progress_handler(interval, Some(Box::new(switch_off)));
-        Self {
-            connection: connection.clone(),
-            supervised,
-        }
-    }
-}
-
-impl Drop for OffOnceBegun {
-    fn drop(&mut self) {
-        let (connection, handler) = (&self.connection, Box::new(supervision::should_stop));
-        connection.set_progress_handler(self.supervised, Some(handler));
-        connection.set_foreign_keys_enabled(true);
     }
 }
 

@@ -292,7 +292,7 @@ SELECT count(*) FROM t; -- engine: 0
 
 -- ## CountedViolations
 -- The engine's count of violations errs in both directions.
--- in: threads/keys.rs threads/keys/orphans.rs adapter/keys.rs#OffOnceBegun
+-- in: threads/keys.rs threads/keys/orphans.rs adapter/uncounted.rs
 -- fact: a_violation_that_the_statement_removes_is_still_counted
 -- fact: the_children_of_a_replaced_parent_cancel_other_violations
 -- fact: or_fail_keeps_orphans_before_its_error
