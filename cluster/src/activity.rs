@@ -15,6 +15,7 @@ use tidegate_engine::activity::{self, Listed, Scope, Viewer, millis, slow_log};
 use tidegate_engine::log::meta::ClusterId;
 use tidegate_front::authentication::sender;
 use tidegate_front::kill::{KillError, Killed, viewer};
+use tidegate_front::routes::Mount;
 use tidegate_front::{Frontend, error_reply};
 
 /// Sessions in one answer.
@@ -60,10 +61,10 @@ enum KillScope {
 /// The routes.
 pub(crate) fn router(frontend: Arc<Frontend>) -> Router {
     Router::new()
-        .route("/admin/v1/activity", get(sessions))
-        .route("/admin/v1/kill", post(kill))
-        .route("/admin/v1/statements", get(statements))
-        .route("/admin/v1/statements/reset", post(reset))
+        .mount("/admin/v1/activity", get(sessions))
+        .mount("/admin/v1/kill", post(kill))
+        .mount("/admin/v1/statements", get(statements))
+        .mount("/admin/v1/statements/reset", post(reset))
         .with_state(frontend)
 }
 

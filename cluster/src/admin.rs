@@ -18,6 +18,7 @@ use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
@@ -57,16 +58,16 @@ pub fn router(admin: Arc<Admin>) -> Router {
     let compaction = crate::compaction::router(admin.engine.clone());
     Router::new()
         .merge(converge::router())
-        .route("/admin/v1/forget", post(forget))
-        .route("/admin/v1/promote", post(promote))
-        .route("/admin/v1/demote", post(demote))
-        .route("/admin/v1/switchover", post(switchover))
-        .route("/admin/v1/drain", post(drain))
-        .route("/admin/v1/history", get(history_of))
-        .route("/admin/v1/copy", get(copy))
-        .route("/admin/v1/backup", post(backup))
-        .route("/admin/v1/base-backup", post(base_backup::take))
-        .route("/admin/v1/recover", post(recovery::recover))
+        .mount("/admin/v1/forget", post(forget))
+        .mount("/admin/v1/promote", post(promote))
+        .mount("/admin/v1/demote", post(demote))
+        .mount("/admin/v1/switchover", post(switchover))
+        .mount("/admin/v1/drain", post(drain))
+        .mount("/admin/v1/history", get(history_of))
+        .mount("/admin/v1/copy", get(copy))
+        .mount("/admin/v1/backup", post(backup))
+        .mount("/admin/v1/base-backup", post(base_backup::take))
+        .mount("/admin/v1/recover", post(recovery::recover))
         .merge(members::router(admin.control.clone()))
         .with_state(admin)
         .merge(compaction)
@@ -236,7 +237,7 @@ async fn history_of(State(admin): State<Arc<Admin>>) -> Response<Body> {
 async fn copy(State(admin): State<Arc<Admin>>, uri: Uri) -> Response<Body> {
     let status = admin.status.borrow().clone();
     let streamed = match uri.query() {
-        Some("unready") => copy::stream_unready(&admin.engine, status).await,
+        Some("unready" | "unready=true") => copy::stream_unready(&admin.engine, status).await,
         _ => copy::stream(&admin.engine, status).await,
     };
     match streamed {

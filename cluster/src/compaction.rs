@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use tidegate_databases::{Database, Databases, Hold};
 use tidegate_engine::compaction::{Limits, Report, Step};
 use tidegate_engine::{Engine, Error, Role};
+use tidegate_front::routes::Mount;
 
 use crate::mounted::EngineSlot;
 
@@ -33,7 +34,7 @@ static STARTING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 /// The route.
 pub fn router(engine: EngineSlot) -> Router {
     Router::new()
-        .route("/admin/v1/compact", get(follow).post(start))
+        .mount("/admin/v1/compact", get(follow).post(start))
         .with_state(engine)
 }
 

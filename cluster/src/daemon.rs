@@ -605,6 +605,7 @@ impl Node {
         let others = others.merge(managing).merge(sync.clone().router());
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));
+        let others = others.merge(crate::openapi::router());
         let auth = self.guards.desk.map(Authentication::new);
         let with =
             |more: Router| front::router_with(frontend.clone(), auth, others.clone().merge(more));

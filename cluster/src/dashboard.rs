@@ -33,6 +33,7 @@ use axum::response::{IntoResponse, Redirect};
 use axum::routing::{any, get, post};
 use axum::{Json, Router};
 use serde_json::json;
+use tidegate_front::routes::Mount;
 use tidegate_replica::settings::Settings;
 use tonic::service::Routes;
 
@@ -90,12 +91,12 @@ impl Dashboard {
 /// The routes on the client listener.
 pub(crate) fn router(dashboard: Arc<Dashboard>) -> Router {
     Router::new()
-        .route("/ui", get(|| async { Redirect::temporary("ui/") }))
-        .route("/ui/", get(page))
-        .route("/ui/{*file}", get(assets::file))
-        .route("/ui/identity", get(identity))
-        .route("/ui/api/session", post(session))
-        .route("/ui/api/nodes/{node}/{call}", post(call))
+        .mount("/ui", get(|| async { Redirect::temporary("ui/") }))
+        .mount("/ui/", get(page))
+        .mount("/ui/{*file}", get(assets::file))
+        .mount("/ui/identity", get(identity))
+        .mount("/ui/api/session", post(session))
+        .mount("/ui/api/nodes/{node}/{call}", post(call))
         .with_state(dashboard)
         .layer(DefaultBodyLimit::max(CALL_BYTES_MAX))
 }
@@ -106,7 +107,7 @@ pub(crate) fn turned_off() -> Router {
         let why = "the dashboard is turned off on this node (http.dashboard)\n";
         (StatusCode::NOT_FOUND, why)
     });
-    Router::new().route("/ui", off.clone()).route("/ui/", off)
+    Router::new().mount("/ui", off.clone()).mount("/ui/", off)
 }
 
 type Shared = State<Arc<Dashboard>>;

@@ -13,6 +13,7 @@
 //! | [`status`], `monitor`, [`health`], [`metrics`] | status, readiness checks and metrics |
 //! | [`backup`] | backups and point-in-time recovery |
 //! | `dashboard` | the page at `/ui/`, and the relay behind it |
+//! | `openapi` | the OpenAPI document of all routes |
 //! | [`admin`], [`cli`] | the admin API, and the commands that call it |
 
 mod activity;
@@ -25,6 +26,7 @@ mod databases;
 pub mod health;
 pub mod metrics;
 mod monitor;
+mod openapi;
 mod signals;
 pub mod telemetry;
 

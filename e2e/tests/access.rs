@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_e2e::certs::{self, certificates};
 use tidegate_e2e::client::{Client, text};
@@ -100,47 +100,49 @@ fn told_paths() -> Result<BTreeMap<String, String>> {
     Ok(told)
 }
 
-/// Paths that the client listener has, and whether they are read with GET, as its source says.
-fn routes() -> Result<BTreeMap<String, bool>> {
+/// Paths that the client listener has for `default`, and whether they take GET. Another page has those of libSQL's server.
+async fn routes(node: &Node) -> Result<BTreeMap<String, bool>> {
+    let document: Value = serde_json::from_str(&node.client().get("/openapi.json").await?.1)?;
     let mut routes = BTreeMap::new();
-    for (file, from) in [
-        ("cluster/front/src/lib.rs", "let clients = Router::new()"),
-        ("cluster/src/admin.rs", "pub fn router"),
-        ("cluster/src/admin/members.rs", "fn router"),
-        ("cluster/src/databases/admin.rs", "fn router"),
-        ("cluster/src/databases/copies.rs", "fn router"),
-        ("cluster/src/databases/inspecting.rs", "fn router"),
-        ("cluster/src/databases/shards.rs", "fn router"),
-        ("cluster/src/compaction.rs", "pub fn router"),
-        ("cluster/feed/src/route.rs", "pub fn router"),
-        ("cluster/sync/src/routes.rs", "pub fn router"),
-        ("cluster/src/activity.rs", "fn router"),
-        ("cluster/src/health/mod.rs", "pub fn shared_routes"),
-        ("cluster/src/dashboard.rs", "pub(crate) fn router"),
-    ] {
-        let source = std::fs::read_to_string(root().join(file))?;
-        let (_, part) = source.split_once(from).context(file)?;
-        let part = part.split(".with_state").next().context(file)?;
-        for route in part.split(".route(\"").skip(1) {
-            let (path, handler) = route.split_once("\", ").context("a route")?;
-            routes.insert(path.to_owned(), handler.starts_with("get("));
+    for (path, methods) in document["paths"].as_object().context("paths")? {
+        let takes = |method: &str| methods[method]["x-served"][0] == "default";
+        if (takes("get") || takes("post")) && !path.starts_with("/v1/namespaces/") {
+            routes.insert(path.clone(), takes("get"));
         }
     }
     Ok(routes)
 }
 
 #[tokio::test]
+async fn the_openapi_file_is_what_a_node_serves() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut node = Node::start(NodeOptions::primary("n1", &dir.path().join("n1"))?)?;
+    node.wait_ready(READY_LIMIT).await?;
+    let (status, served) = node.client().get("/openapi.json").await?;
+    ensure!(status == 200, "{status}: {served}");
+    let file = root().join("docs/openapi.json");
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        std::fs::write(&file, &served)?;
+    }
+    ensure!(
+        std::fs::read_to_string(file)? == served,
+        "docs/openapi.json is not up to date: run this test with UPDATE_DOCS=1"
+    );
+    Ok(())
+}
+
+#[tokio::test]
 async fn every_path_asks_for_what_the_page_says() -> Result<()> {
-    let (told, routes) = (told_paths()?, routes()?);
-    let names = |paths: BTreeSet<&String>| paths.into_iter().cloned().collect::<Vec<_>>();
-    let (on_page, in_source) = (told.keys().collect(), routes.keys().collect());
-    ensure!(names(on_page) == names(in_source), "{told:?}\n{routes:?}");
     let (_dir, node, _replica, _file, tokens) = pair().await?;
+    let (told, routes) = (told_paths()?, routes(&node).await?);
+    let names = |paths: BTreeSet<&String>| paths.into_iter().cloned().collect::<Vec<_>>();
+    let (on_page, served) = (told.keys().collect(), routes.keys().collect());
+    ensure!(names(on_page) == names(served), "{told:?}\n{routes:?}");
     let mut wrong = Vec::new();
     for (path, need) in &told {
         let is_get = routes.get(path);
         let path = path.replace("{call}", "Hello").replace("{node}", "n1");
-        let path = path.replace("{*file}", "main.js");
+        let path = path.replace("{file}", "main.js");
         // A valid request would be answered for ever.
         let path = path.replace("/changes", "/changes?rows=maybe");
         let ask = async |client: Client| match is_get {

@@ -8,7 +8,6 @@
 //! | `jwt` | JWTs from another issuer, as libSQL's server accepts them |
 //! | `authenticator` | maps a credential to a name and a role |
 //! | `principal` | a client as one node describes it to another |
-//! | `routes` | the role that each HTTP path requires |
 //!
 //! A credential is checked once, by the node that the client connects to. Only the role is forwarded, never the
 //! credential, and statements run with its rights on whichever node runs them.
@@ -17,14 +16,13 @@ mod authenticator;
 pub mod jwt;
 mod principal;
 mod role;
-mod routes;
 mod scope;
 pub mod tokens;
 
+pub use crate::routes::{Need, manages_databases, need};
 pub use authenticator::{AuthStatus, Authenticator, Sources, Unknown, Who};
 pub use principal::Principal;
 pub use role::Role;
-pub use routes::{Need, manages_databases, need};
 pub use scope::Scope;
 
 // Released name.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`tls`], [`sockets`] | TLS between nodes and for clients; accepting connections |
 //! | [`auth`] | tokens, JWTs and roles |
+//! | [`routes`] | the table of HTTP routes |
 //! | [`enforcement`] | whether TLS and tokens are required or only preferred |
 //! | [`reload`], [`files`] | reloading those files in a node, and editing them from a command |
 //! | [`text`], [`owner`] | the encodings of those files, and the owner of new ones |
@@ -19,6 +20,7 @@ pub mod files;
 pub mod log_throttle;
 pub mod owner;
 pub mod reload;
+pub mod routes;
 pub mod sockets;
 pub mod text;
 pub mod tls;

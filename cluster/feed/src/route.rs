@@ -13,6 +13,7 @@ use axum::{Extension, Router};
 use tidegate_front::authentication::Caller;
 use tidegate_front::error::WireError;
 use tidegate_front::listener::Endless;
+use tidegate_front::routes::Mount;
 use tidegate_front::{closed, error_reply};
 use tidegate_node::mounted::InUse;
 use tokio::sync::Semaphore;
@@ -66,7 +67,7 @@ struct Stream {
 pub fn router(parts: Parts) -> Router {
     let hub = Mutex::default();
     Router::new()
-        .route("/v1/changes", get(changes))
+        .mount("/v1/changes", get(changes))
         .with_state(Arc::new(Feed {
             parts,
             named: None,

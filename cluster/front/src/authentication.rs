@@ -10,10 +10,9 @@ use axum::http::{Extensions, HeaderMap, HeaderValue, Response, header};
 use axum::middleware::Next;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use tidegate_access::auth::{
-    Authenticator, Need, Principal, Role, Scope, Unknown, Who, manages_databases, need,
-};
+use tidegate_access::auth::{Authenticator, Need, Principal, Role, Scope, Unknown, Who};
 use tidegate_access::log_throttle::LogThrottle;
+use tidegate_access::routes::{Reach, Route, is_feed, route_of};
 use tidegate_engine::Freshness;
 
 use super::error::WireError;
@@ -47,14 +46,6 @@ static DENIALS: LogThrottle = LogThrottle::new();
 
 /// So much of a path is logged: the client chooses it.
 const PATH_TOLD_MAX: usize = 100;
-
-/// Dashboards and commands poll these, so reading them leaves no audit line.
-const POLLED: [&str; 4] = [
-    "/admin/v1/converge",
-    "/admin/v1/databases/converge",
-    "/admin/v1/statements",
-    "/admin/v1/compact",
-];
 
 /// Authenticates the requests of the client listener.
 #[derive(Clone, Copy)]
@@ -171,18 +162,14 @@ pub async fn ask(
     mut request: Request,
     next: Next,
 ) -> Response<Body> {
-    let asked = need(request.uri().path());
+    let route = route_of(request.uri().path());
     let address = address_of(request.extensions());
-    let who = match auth.admit(asked, &request, address) {
+    let who = match auth.admit(route, &request, address) {
         Ok(who) => who,
         Err(error) => return denied(&error),
     };
-    let is_polling = request.method() == "GET" && POLLED.contains(&request.uri().path());
-    // The shard that answers knows what was asked, and writes the line.
-    let is_order = asked == Need::Role(Role::Admin) && !request.uri().path().starts_with("/shard/")
-        || request.method() != "GET" && manages_databases(request.uri().path());
     let order = match &who {
-        Some((who, _)) if is_order && !is_polling => Some((
+        Some((who, _)) if route.is_audited(request.method()) => Some((
             who.name.clone(),
             request.method().clone(),
             match request.extensions().get() {
@@ -199,9 +186,7 @@ pub async fn ask(
         request.extensions_mut().insert(scope);
         request.extensions_mut().insert(who);
     }
-    // These connections check their token again while they are open.
-    let path = request.uri().path();
-    if asked == Need::Hello || path.ends_with("/v1/changes") || path == "/pull-updates" {
+    if route.rechecks_token || is_feed(request.uri().path()) {
         request.extensions_mut().insert(auth);
     }
     let response = next.run(request).await;
@@ -234,7 +219,7 @@ impl Authentication {
         request: &mut Request,
         address: Option<IpAddr>,
     ) -> Result<Who, WireError> {
-        let who = self.admit(need(request.uri().path()), request, address)?;
+        let who = self.admit(route_of(request.uri().path()), request, address)?;
         let (who, scope) = who.ok_or_else(|| told(&Unknown::Missing))?;
         freshness::require(request.headers_mut(), scope.freshness());
         Ok(who)
@@ -242,7 +227,7 @@ impl Authentication {
 
     fn admit(
         &self,
-        need: Need,
+        route: &Route,
         request: &Request,
         address: Option<IpAddr>,
     ) -> Result<Option<(Who, Scope)>, WireError> {
@@ -250,7 +235,7 @@ impl Authentication {
             return Ok(Some((Who::local(), Scope::ALL)));
         }
         let credential = credential(request.headers());
-        let role = match need {
+        let role = match route.need {
             Need::Nothing => return Ok(None),
             Need::Hello if credential.is_none() => return Ok(None),
             Need::Hello => Role::Read,
@@ -268,7 +253,7 @@ impl Authentication {
         };
         let (who, scope) = who.map_err(|why| self.deny(address, path, &why))?;
         let database =
-            database.filter(|it| it.0 != Selected::DEFAULT.0 || !manages_databases(path));
+            database.filter(|it| it.0 != Selected::DEFAULT.0 || route.reach != Reach::Catalog);
         let who = self.narrow(who, &scope, database, address)?;
         authorize(&who, role, path, address)
             .inspect_err(|_| self.authenticator.note_forbidden())?;

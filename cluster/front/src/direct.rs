@@ -12,6 +12,7 @@ use axum::extract::Request;
 use axum::http::{Method, header};
 use axum::response::Response;
 use tidegate_access::auth::{Principal, Scope, Who};
+use tidegate_access::routes::{Hrana, Reach, route_of};
 
 use super::Frontend;
 use super::authentication::{self, Authentication, Relayed};
@@ -96,9 +97,9 @@ fn dialect(request: &Request) -> Option<Dialect> {
     if request.method() != Method::POST || request.headers().contains_key(header::ORIGIN) {
         return None;
     }
-    match request.uri().path() {
-        "/v2/pipeline" => Some(Dialect::Libsql),
-        "/v3/pipeline" => Some(Dialect::Turso),
+    match route_of(request.uri().path()).reach {
+        Reach::Sql(Hrana::PipelineV2) => Some(Dialect::Libsql),
+        Reach::Sql(Hrana::PipelineV3) => Some(Dialect::Turso),
         _ => None,
     }
 }

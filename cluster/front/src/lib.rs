@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`listener`], [`local`], [`shares`] | accepting connections over TCP, TLS and the Unix socket; connection limits |
 //! | [`guards`], [`authentication`] | a node's TLS and token settings; checks a request's token before it reaches its route |
+//! | `routes` | mounts handlers at the paths of the table of routes |
 //! | [`hrana`], [`direct`] | libSQL's protocol over HTTP and WebSocket, with a fast path for pipelines |
 //! | [`session`] | runs a client's statements locally, or forwards them to the primary |
 //! | [`freshness`] | how a request says how fresh its reads must be |
@@ -37,6 +38,8 @@ pub mod results;
 pub mod retained;
 #[doc(hidden)]
 pub mod retry;
+#[doc(hidden)]
+pub mod routes;
 pub mod seats;
 mod services;
 pub mod session;
@@ -75,6 +78,7 @@ use hrana::stream::{Reply, Stream};
 use hrana::streams::{Found, Streams};
 use position::Position;
 pub use reply::{error_reply, json_reply};
+use routes::Mount;
 
 /// Name of the header with a position.
 pub const POSITION_HEADER: &str = "tidegate-position";
@@ -393,19 +397,19 @@ pub fn router_with(
     others: Router,
 ) -> Router {
     let clients = Router::new()
-        .route("/", get(hrana::websocket::or_greeting))
-        .route("/version", get(version))
-        .route("/health", get(|| async { "ok\n" }))
-        .route("/v1", get(|| async { "" }))
-        .route("/v1/execute", post(hrana::v1::execute))
-        .route("/v1/batch", post(hrana::v1::batch))
-        .route("/v2", get(|| async { "" }))
-        .route("/v2/pipeline", post(hrana::pipeline::v2))
-        .route("/v3", get(|| async { "" }))
-        .route("/v3/pipeline", post(hrana::pipeline::v3))
-        .route("/v3/cursor", post(hrana::cursor::v3))
-        .route("/wal_log.ReplicationLog/{call}", any(no_grpc_log))
-        .route("/proxy.Proxy/{call}", any(no_grpc_log))
+        .mount("/", get(hrana::websocket::or_greeting))
+        .mount("/version", get(version))
+        .mount("/health", get(|| async { "ok\n" }))
+        .mount("/v1", get(|| async { "" }))
+        .mount("/v1/execute", post(hrana::v1::execute))
+        .mount("/v1/batch", post(hrana::v1::batch))
+        .mount("/v2", get(|| async { "" }))
+        .mount("/v2/pipeline", post(hrana::pipeline::v2))
+        .mount("/v3", get(|| async { "" }))
+        .mount("/v3/pipeline", post(hrana::pipeline::v3))
+        .mount("/v3/cursor", post(hrana::cursor::v3))
+        .mount("/wal_log.ReplicationLog/{call}", any(no_grpc_log))
+        .mount("/proxy.Proxy/{call}", any(no_grpc_log))
         .fallback(any(not_found))
         .with_state(frontend.clone());
     guarded(frontend, auth, clients.merge(others))

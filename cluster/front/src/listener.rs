@@ -469,6 +469,7 @@ mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
+    use crate::routes::Mount;
 
     const LIMITS: Limits = Limits {
         connections_max: 8,
@@ -484,7 +485,7 @@ mod tests {
             "late, but whole"
         };
         let tasks = Tasks::new();
-        let router = Router::new().route("/", get(slow));
+        let router = Router::new().mount("/", get(slow));
         tasks.spawn("listener", serve(socket, router, LIMITS, tasks.clone()));
         let mut silent = TcpStream::connect(address).await.unwrap();
         let mut asking = TcpStream::connect(address).await.unwrap();
@@ -505,7 +506,7 @@ mod tests {
     async fn a_request_that_is_refused_unread_leaves_its_connection_usable_or_says_that_it_ends() {
         let socket = bind(([127, 0, 0, 1], 0).into()).unwrap();
         let address = socket.local_addr().unwrap();
-        let router = Router::new().route("/", get(async || "the next one"));
+        let router = Router::new().mount("/", get(async || "the next one"));
         tokio::spawn(serve(socket, router, LIMITS, Tasks::new()));
         // More than hyper reads with the head, and than it skips by itself.
         let late = "x".repeat(60_000) + "GET / HTTP/1.1\r\nconnection: close\r\n\r\n";

@@ -11,6 +11,7 @@ use axum::response::IntoResponse;
 use axum::routing::post;
 use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
+use tidegate_front::routes::Mount;
 use tidegate_node::convergence::{KEPT_MAX, Passes, Verdicts};
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
@@ -32,8 +33,8 @@ struct Check {
 
 pub(super) fn router() -> Router<Arc<Admin>> {
     Router::new()
-        .route("/admin/v1/converge", post(converge).get(follow))
-        .route("/admin/v1/repair", post(repair))
+        .mount("/admin/v1/converge", post(converge).get(follow))
+        .mount("/admin/v1/repair", post(repair))
         .route_layer(Extension(Checks::default()))
 }
 

@@ -7,6 +7,7 @@ use axum::http::{StatusCode, Uri};
 use axum::routing::post;
 use axum::{Json, Router};
 use serde_json::{Value, json};
+use tidegate_front::routes::Mount;
 use tidegate_replica::ids::NodeId;
 
 use crate::control::Control;
@@ -19,7 +20,7 @@ const URL_BYTES_MAX: usize = 300;
 /// `control` is `None` in a static cluster.
 pub(super) fn router<S>(control: Option<Arc<Control>>) -> Router<S> {
     Router::new()
-        .route("/admin/v1/members", post(change))
+        .mount("/admin/v1/members", post(change))
         .with_state(control)
 }
 

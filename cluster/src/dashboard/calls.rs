@@ -1,6 +1,6 @@
 //! What the page may ask of a node, and the node that answers.
 //!
-//! A call is one of a fixed list, and stands for a route of the client listener. It runs through that route with the
+//! A call stands for the route that has its name in the table of routes. It runs through that route with the
 //! name and role of the page's user, so roles and the audit log apply as if the user had sent it there.
 
 use std::sync::OnceLock;
@@ -10,12 +10,13 @@ use axum::Router;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Method, Request, StatusCode};
 use serde_json::json;
+use tidegate_access::routes::{ROUTES, Reach, Route};
 use tidegate_databases::Name;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tower::ServiceExt;
 
 use super::origins::Origins;
-use crate::auth::{Need, Role, Scope, Who, need};
+use crate::auth::{Need, Role, Scope, Who};
 use crate::front::authentication::{Relayed, authorize};
 use crate::status::StatusReceiver;
 
@@ -126,40 +127,31 @@ fn split(call: &str) -> (Option<Name>, &str) {
     named.unwrap_or((None, call))
 }
 
-fn route_of(call: &str) -> Option<(Method, &'static str)> {
-    Some(match call {
-        "report" => (Method::GET, "/report"),
-        "check" => (Method::GET, "/check"),
-        READ => (Method::POST, "/v2/pipeline"),
-        "activity" => (Method::GET, "/admin/v1/activity"),
-        "statements" => (Method::GET, "/admin/v1/statements"),
-        "reset-statements" => (Method::POST, "/admin/v1/statements/reset"),
-        "kill" => (Method::POST, "/admin/v1/kill"),
-        "converge" => (Method::POST, "/admin/v1/converge"),
-        "repair" => (Method::POST, "/admin/v1/repair"),
-        "switchover" => (Method::POST, "/admin/v1/switchover"),
-        "drain" => (Method::POST, "/admin/v1/drain"),
-        _ => return None,
+fn route_of(call: &str) -> Option<(&'static str, &'static Route)> {
+    ROUTES.iter().find_map(|route| {
+        let operation = route.operations.iter().find(|it| it.call == Some(call))?;
+        Some((operation.method, route))
     })
 }
 
 fn request_of(call: Call) -> Result<Request<Body>, Answer> {
     let malformed = |status, why: &str| Answer::failure(status, "TIDEGATE_MALFORMED", why);
     let (database, name) = split(&call.name);
-    let Some((method, path)) = route_of(name) else {
+    let Some((method, route)) = route_of(name) else {
         return Err(malformed(
             StatusCode::NOT_FOUND,
             "The dashboard has no such call.",
         ));
     };
-    let mut who = call.who;
+    let (mut who, path) = (call.who, route.path);
     // A node without tokens checks no role by itself, and the node that relays may have tokens.
-    if let Need::Role(role) = need(path) {
+    if let Need::Role(role) = route.need {
         authorize(&who, role, path, None)
             .map_err(|error| Answer::failure(StatusCode::FORBIDDEN, &error.code, &error.message))?;
     }
     let (mut request, mut prefix) = (Request::builder(), String::new());
-    if let Some(database) = database.filter(|_| !matches!(name, "switchover" | "drain")) {
+    let commands_node = route.reach == Reach::Node && method == Method::POST;
+    if let Some(database) = database.filter(|_| !commands_node) {
         let scope = match who.role {
             Role::Admin => Ok(Scope::ALL),
             _ => database.as_str().parse::<Scope>(),

@@ -11,6 +11,7 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::Database;
 use tidegate_engine::{Stats, clock};
+use tidegate_front::routes::Mount;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::proof::Proof;
 use tidegate_replica::proof::tables::Tables;
@@ -34,8 +35,8 @@ pub(crate) fn routes(
     follower: watch::Receiver<Option<FollowerHandle>>,
 ) -> Router {
     Router::new()
-        .route("/report", get(report))
-        .route("/check", get(check))
+        .mount("/report", get(report))
+        .mount("/check", get(check))
         .with_state(Arc::new(Sources {
             health,
             versions,
@@ -57,7 +58,7 @@ pub(crate) fn database_routes(health: Arc<Health>) -> Router {
         engine["database_bytes"] = status["database"]["bytes"].clone();
         Json(json!({"status": status, "engine": engine, "now_ms": clock::now_ms()}))
     };
-    Router::new().route("/report", get(report))
+    Router::new().mount("/report", get(report))
 }
 
 fn engine_json(stats: &Stats) -> Value {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
+use tidegate_front::routes::Mount;
 
 use crate::auth::Role;
 use crate::front::authentication::{authorize_in, scope};
@@ -63,11 +64,11 @@ fn given<'a, D: Deserializer<'a>, T: Deserialize<'a>>(
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
-        .route("/admin/v1/databases", get(list))
-        .route("/admin/v1/databases/enable", post(enable))
-        .route("/admin/v1/databases/create", post(create))
-        .route("/admin/v1/databases/drop", post(drop))
-        .route("/admin/v1/databases/set", post(set))
+        .mount("/admin/v1/databases", get(list))
+        .mount("/admin/v1/databases/enable", post(enable))
+        .mount("/admin/v1/databases/create", post(create))
+        .mount("/admin/v1/databases/drop", post(drop))
+        .mount("/admin/v1/databases/set", post(set))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(databases)
 }
@@ -104,7 +105,8 @@ async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Ans
     for part in uri.query().unwrap_or_default().split_terminator('&') {
         match part.strip_prefix("name=") {
             Some(name) => only = Some(Name::parse(name)?),
-            None if part == "local" => is_local = true,
+            None if matches!(part, "local" | "local=true") => is_local = true,
+            None if part == "local=false" => is_local = false,
             None => {
                 return Err(WireError::new(
                     "TIDEGATE_MALFORMED",

@@ -10,6 +10,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::Deserialize;
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order, check_import_size};
+use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, parse};
 use crate::auth::Role;
@@ -36,10 +37,10 @@ struct Restore {
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
-        .route("/admin/v1/databases/fork", post(fork))
-        .route("/admin/v1/databases/restore", post(restore))
-        .route("/admin/v1/databases/import", post(import))
-        .route("/admin/v1/databases/copy", get(copy))
+        .mount("/admin/v1/databases/fork", post(fork))
+        .mount("/admin/v1/databases/restore", post(restore))
+        .mount("/admin/v1/databases/import", post(import))
+        .mount("/admin/v1/databases/copy", get(copy))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(databases)
 }

@@ -11,6 +11,7 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::ledger::{Fault, Finding};
 use tidegate_databases::{Database, Databases, Id};
+use tidegate_front::routes::Mount;
 use tidegate_node::convergence::Verdicts;
 
 use crate::admin::converge::verdicts_of;
@@ -23,16 +24,16 @@ type Selected = Option<Extension<Arc<Database>>>;
 /// The routes for all named databases.
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
-        .route("/admin/v1/databases/converge", post(start).get(follow))
-        .route("/admin/v1/databases/repair", post(start))
+        .mount("/admin/v1/databases/converge", post(start).get(follow))
+        .mount("/admin/v1/databases/repair", post(start))
         .with_state(databases)
 }
 
 /// Those for the database in a request's extensions.
 pub(super) fn of_one(databases: Arc<Databases>) -> Router {
     Router::new()
-        .route("/admin/v1/converge", post(start).get(follow))
-        .route("/admin/v1/repair", post(start))
+        .mount("/admin/v1/converge", post(start).get(follow))
+        .mount("/admin/v1/repair", post(start))
         .with_state(databases)
 }
 

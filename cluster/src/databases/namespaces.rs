@@ -11,6 +11,7 @@ use axum::{Extension, Json, Router};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
+use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
 use tidegate_tunnel::{Dispatched, Gateway};
 use time::OffsetDateTime;
@@ -40,10 +41,10 @@ struct Deletion {
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
-        .route("/v1/namespaces/{name}", delete(remove))
-        .route("/v1/namespaces/{name}/create", post(create))
-        .route("/v1/namespaces/{name}/fork/{to}", post(fork))
-        .route("/v1/namespaces/{name}/stats", get(stats))
+        .mount("/v1/namespaces/{name}", delete(remove))
+        .mount("/v1/namespaces/{name}/create", post(create))
+        .mount("/v1/namespaces/{name}/fork/{to}", post(fork))
+        .mount("/v1/namespaces/{name}/stats", get(stats))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(databases)
 }

@@ -11,6 +11,7 @@ use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use axum::{Extension, Router};
 use tidegate_access::log_throttle::LogThrottle;
+use tidegate_access::routes::{Need, Reach, route_of};
 use tidegate_databases::{Databases, Name};
 use tidegate_tunnel::Gateway;
 use tower::ServiceExt;
@@ -18,7 +19,6 @@ use tower::ServiceExt;
 use super::routing::{self, Shared};
 use super::selection;
 use crate::admin::Admin;
-use crate::auth::{Need, need};
 use crate::front::authentication::{Authentication, Selected};
 use crate::front::direct::{self, Pipeline};
 use crate::front::error::WireError;
@@ -173,14 +173,14 @@ impl Resolver {
                     .await)
             }));
         }
-        let path = request.uri().path();
-        match need(path) {
+        let route = route_of(request.uri().path());
+        match route.need {
             // The dashboard passes the name on to the node that it calls.
-            _ if path.starts_with("/ui/api/") => self
+            _ if route.reach == Reach::Call => self
                 .gateway
                 .takes_call(request)
                 .then(|| self.forward(request, place)),
-            _ if path.starts_with("/ui") => {
+            _ if route.reach == Reach::Page => {
                 let error = routing::not_per_database(request);
                 Some(self.refuse(take(request, place), error))
             }

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
+use axum::http::Method;
 use axum::response::Response;
 use axum::{Extension, Router};
 use futures_util::StreamExt;
+use tidegate_access::routes::{Hrana, Part, Reach, route_of};
 use tidegate_databases::{Database, Databases, Hold, Name};
 use tidegate_front::listener::Place;
 use tidegate_front::seats::Seat;
-use tidegate_tunnel::{Dispatched, Gateway, is_sync_route};
+use tidegate_tunnel::{Dispatched, Gateway};
 use tower::ServiceExt;
 
 use crate::admin::{self, Admin};
@@ -73,6 +75,22 @@ pub(super) fn not_per_database(request: &Request) -> WireError {
     )
 }
 
+/// Calls the handler directly, because building a router would cost more than a short statement.
+async fn run_sql(
+    kind: Hrana,
+    frontend: State<Arc<Frontend>>,
+    request: Request,
+) -> Result<Response, WireError> {
+    Ok(match (request.method(), kind) {
+        (&Method::POST, Hrana::Execute) => v1::execute(frontend, request).await,
+        (&Method::POST, Hrana::Batch) => v1::batch(frontend, request).await,
+        (&Method::POST, Hrana::PipelineV2) => pipeline::v2(frontend, request).await,
+        (&Method::POST, Hrana::PipelineV3) => pipeline::v3(frontend, request).await,
+        (&Method::POST, Hrana::Cursor) => cursor::v3(frontend, request).await,
+        _ => return Err(not_per_database(&request)),
+    })
+}
+
 /// Keeps the database open until the body has been sent.
 fn holding(body: Body, hold: Hold) -> Body {
     Body::from_stream(body.into_data_stream().inspect(move |_| {
@@ -88,7 +106,8 @@ impl Shared {
             &name,
             request.extensions().get().map(Place::seat),
         )?;
-        if is_sync_route(request.uri().path()) {
+        let reach = route_of(request.uri().path()).reach;
+        if reach == Reach::Primary {
             return Ok(self.sync.answer(Some(&name), request).await);
         }
         let _pass = match self.gateway.dispatch(Some(&name), &mut request).await? {
@@ -97,26 +116,19 @@ impl Shared {
         };
         let database = self.databases.find(&name).await?;
         request.extensions_mut().insert(database.clone());
-        let frontend = State(database.frontend.clone());
-        let (routes, hold) = match (request.method().as_str(), request.uri().path()) {
-            ("POST", "/v1/execute") => return Ok(v1::execute(frontend, request).await),
-            ("POST", "/v1/batch") => return Ok(v1::batch(frontend, request).await),
-            ("POST", "/v2/pipeline") => return Ok(pipeline::v2(frontend, request).await),
-            ("POST", "/v3/pipeline") => return Ok(pipeline::v3(frontend, request).await),
-            ("POST", "/v3/cursor") => return Ok(cursor::v3(frontend, request).await),
-            (_, "/admin/v1/converge" | "/admin/v1/repair") => {
+        let (routes, hold) = match reach {
+            Reach::Sql(kind) => {
+                return run_sql(kind, State(database.frontend.clone()), request).await;
+            }
+            Reach::Database(Part::Checks) => {
                 (super::inspecting::of_one(self.databases.clone()), None)
             }
-            (_, "/admin/v1/history" | "/admin/v1/copy" | "/admin/v1/compact") => {
+            Reach::Database(Part::Engine) => {
                 (self.admin_of(&database), Some(database.open().await?))
             }
-            (
-                _,
-                "/admin/v1/activity"
-                | "/admin/v1/kill"
-                | "/admin/v1/statements"
-                | "/admin/v1/statements/reset",
-            ) => (crate::activity::router(database.frontend.clone()), None),
+            Reach::Database(Part::Sessions) => {
+                (crate::activity::router(database.frontend.clone()), None)
+            }
             _ => (self.routes.clone(), None),
         };
         let Ok(response) = routes.oneshot(request).await;

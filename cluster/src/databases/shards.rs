@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
+use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
 use crate::front::error::WireError;
@@ -55,11 +56,11 @@ struct Move {
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
-        .route("/admin/v1/shards", get(list))
-        .route("/admin/v1/shards/add", post(add))
-        .route("/admin/v1/shards/remove", post(remove))
-        .route("/admin/v1/shards/drain", post(drain))
-        .route("/admin/v1/databases/move", post(relocate))
+        .mount("/admin/v1/shards", get(list))
+        .mount("/admin/v1/shards/add", post(add))
+        .mount("/admin/v1/shards/remove", post(remove))
+        .mount("/admin/v1/shards/drain", post(drain))
+        .mount("/admin/v1/databases/move", post(relocate))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(databases)
 }

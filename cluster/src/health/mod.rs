@@ -20,6 +20,7 @@ use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tidegate_databases::tally::Figures;
 use tidegate_databases::{Database, Name};
+use tidegate_front::routes::Mount;
 use tokio::sync::Notify;
 
 use crate::auth::Scope;
@@ -300,16 +301,16 @@ pub fn router(health: Arc<Health>) -> Router {
         health,
     };
     Router::new()
-        .route("/livez", get(livez))
-        .route("/readyz", get(readyz))
-        .route("/readyz/{check}", get(readyz_one))
-        .route("/startupz", get(startupz))
-        .route("/primary", get(primary))
-        .route("/replica", get(replica))
-        .route("/lag", get(lag))
-        .route("/convergence", get(convergence))
-        .route("/status", get(status))
-        .route("/metrics", get(metrics))
+        .mount("/livez", get(livez))
+        .mount("/readyz", get(readyz))
+        .mount("/readyz/{check}", get(readyz_one))
+        .mount("/startupz", get(startupz))
+        .mount("/primary", get(primary))
+        .mount("/replica", get(replica))
+        .mount("/lag", get(lag))
+        .mount("/convergence", get(convergence))
+        .mount("/status", get(status))
+        .mount("/metrics", get(metrics))
         .with_state(view)
 }
 
@@ -321,20 +322,20 @@ pub fn shared_routes(health: Arc<Health>) -> Router {
         tells_keys: true,
     };
     Router::new()
-        .route("/readyz", get(readyz))
-        .route("/lag", get(lag))
-        .route("/convergence", get(convergence))
-        .route("/status", get(status))
+        .mount("/readyz", get(readyz))
+        .mount("/lag", get(lag))
+        .mount("/convergence", get(convergence))
+        .mount("/status", get(status))
         .with_state(view)
 }
 
 /// The routes under `/db/NAME/`. They do not open the database.
 pub(crate) fn database_routes(health: Arc<Health>) -> Router {
     Router::new()
-        .route("/lag", get(lag))
-        .route("/convergence", get(convergence))
-        .route("/status", get(status))
-        .route("/metrics", get(metrics))
+        .mount("/lag", get(lag))
+        .mount("/convergence", get(convergence))
+        .mount("/status", get(status))
+        .mount("/metrics", get(metrics))
         .with_state(View {
             health,
             tells_keys: false,

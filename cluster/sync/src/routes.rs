@@ -9,6 +9,7 @@ use axum::routing::any;
 use tidegate_databases::{DEFAULT, Databases, Name};
 use tidegate_front::authentication::{Caller, denied};
 use tidegate_front::error::WireError;
+use tidegate_front::routes::{Mount, route_of};
 use tidegate_node::autosize::Limits;
 use tidegate_node::tasks::Tasks;
 use tidegate_tunnel::{Gateway, is_sync_route};
@@ -54,10 +55,10 @@ impl Routes {
     pub fn router(self) -> Router {
         let answer = any(move |request: Request| async move { self.answer(None, request).await });
         Router::new()
-            .route("/info", answer.clone())
-            .route("/export/{generation}", answer.clone())
-            .route("/sync/{*frames}", answer.clone())
-            .route("/pull-updates", answer)
+            .mount("/info", answer.clone())
+            .mount("/export/{generation}", answer.clone())
+            .mount("/sync/{*frames}", answer.clone())
+            .mount("/pull-updates", answer)
     }
 
     /// For a client that may read this database; `None` stands for `default`.
@@ -72,7 +73,8 @@ impl Routes {
         name: Option<&Name>,
         request: Request,
     ) -> Result<Response, WireError> {
-        let poller = (request.uri().path() == "/pull-updates")
+        let poller = route_of(request.uri().path())
+            .rechecks_token
             .then(|| Caller::of(request.extensions(), request.headers()))
             .transpose()?;
         let here =
@@ -132,9 +134,7 @@ fn check_default(databases: &Databases) -> Result<(), WireError> {
 /// These clients append their routes, with a slash, to a URL that may end with one.
 pub fn trim_slashes(request: &mut Request) {
     let uri = request.uri();
-    let is_theirs = |path| {
-        is_sync_route(path) || matches!(path, "/v2/pipeline" | "/v3/pipeline" | "/v3/cursor")
-    };
+    let is_theirs = |path| is_sync_route(path) || route_of(path).carries_baton();
     if uri.path().starts_with("//")
         && is_theirs(&uri.path()[1..])
         && let Some(trimmed) = uri

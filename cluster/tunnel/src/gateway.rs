@@ -10,6 +10,7 @@ use axum::body::{Bytes, HttpBody};
 use axum::extract::Request;
 use axum::response::Response;
 use tidegate_access::auth::Principal;
+use tidegate_access::routes::{self, Reach, route_of};
 use tidegate_databases::shards::{Location, Pass, Route};
 use tidegate_databases::{Databases, Name};
 use tidegate_front::authentication::{Caller, Selected, principal};
@@ -108,8 +109,7 @@ impl Gateway {
         name: Option<&Name>,
         request: &mut Request,
     ) -> Result<Dispatched, WireError> {
-        // The dashboard's report is about the node that is asked.
-        if !self.concerns(request) || request.uri().path() == "/report" {
+        if !self.concerns(request) || route_of(request.uri().path()).reach == Reach::LocalCopy {
             return Ok(Dispatched::Here(Pass::default()));
         }
         let caller = principal(request.extensions())?;
@@ -129,10 +129,7 @@ impl Gateway {
         request: &mut Request,
     ) -> Result<Dispatched, WireError> {
         let mut parcel = self.pack(caller, name, request).await?;
-        let has_stream = matches!(
-            request.uri().path(),
-            "/v2/pipeline" | "/v3/pipeline" | "/v3/cursor"
-        );
+        let has_stream = route_of(request.uri().path()).carries_baton();
         let holder = has_stream.then(|| Holder::in_body(&parcel.body)).flatten();
         let mut pass = None;
         if holder.is_some_and(|it| it.is(self.databases.parts().node.as_str())) {
@@ -335,5 +332,5 @@ impl Gateway {
 }
 
 fn is_feed(request: &Request) -> bool {
-    request.uri().path().ends_with("/v1/changes")
+    routes::is_feed(request.uri().path())
 }

@@ -9,6 +9,7 @@ use axum::extract::Request;
 use axum::response::Response;
 use http_body_util::BodyExt;
 use tidegate_access::auth::Principal;
+use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::shards::Pass;
 use tidegate_front::authentication::{Authentication, Relayed};
 use tidegate_front::body::held_until_read;
@@ -21,7 +22,7 @@ use crate::gateway::{Gateway, Located};
 use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict};
 use crate::sockets::{Hello, Search};
 use crate::stream::{FRAME_BYTES_MAX, Tunnel};
-use crate::syncing::{Again, is_sync_route};
+use crate::syncing::Again;
 use crate::tunnels::Protocol;
 
 /// At shutdown a subscriber has this long to read the rest of its feed.
@@ -117,11 +118,12 @@ impl Owner {
         let body = timeout(frontend.config.body_timeout, reading)
             .await
             .map_err(|_| cut_off())??;
-        self.check_serves(&target, &uri)?;
+        let reach = reach_of(&uri);
+        self.check_serves(&target, reach)?;
         let place = self.place(&caller)?;
         let pass = self.pass(&target).await?;
         // A dashboard's call takes its own.
-        let pass = (!uri.contains("/ui/api/")).then_some(pass);
+        let pass = (reach != Reach::Call).then_some(pass);
         let mut request = Request::builder()
             .method(method.as_str())
             .uri(uri)
@@ -138,13 +140,9 @@ impl Owner {
     }
 
     /// Without shards, the peer listener leads to no other route than those of embedded replicas.
-    fn check_serves(&self, target: &Target, uri: &str) -> Verdict<()> {
-        let path = uri.split('?').next().unwrap_or_default();
-        let route = path
-            .strip_prefix("/db/")
-            .and_then(|it| it.get(it.find('/')?..));
+    fn check_serves(&self, target: &Target, reach: Reach) -> Verdict<()> {
         match target {
-            Target::Mirror if is_sync_route(route.unwrap_or(path)) => Ok(()),
+            Target::Mirror if reach == Reach::Primary => Ok(()),
             Target::Mirror => Err(malformed("not a request of an embedded replica").into()),
             _ if self.gateway.databases.shard().is_some() => Ok(()),
             _ => Err(self.unavailable("belongs to a cluster without shards")),
@@ -245,4 +243,13 @@ async fn reply(tunnel: &mut Tunnel, response: Response, is_feed: bool) -> io::Re
 
 fn malformed(why: impl ToString) -> WireError {
     WireError::new("TIDEGATE_MALFORMED", why.to_string())
+}
+
+/// The entry node has put `/db/NAME` before the route, if the request selects a database.
+fn reach_of(uri: &str) -> Reach {
+    let path = uri.split('?').next().unwrap_or_default();
+    let route = path
+        .strip_prefix("/db/")
+        .and_then(|it| it.get(it.find('/')?..));
+    route_of(route.unwrap_or(path)).reach
 }

@@ -6,6 +6,7 @@ use axum::Router;
 use axum::extract::Request;
 use axum::http::header;
 use axum::response::Response;
+use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::{DEFAULT, Name};
 use tidegate_front::Frontend;
 use tidegate_front::authentication::{Relayed, Selected, denied};
@@ -16,21 +17,13 @@ use tower::ServiceExt;
 
 use crate::gateway::{Dispatched, Gateway};
 
-/// The routes of `default` that are about its rows. The others concern the node.
-const OF_DEFAULT: [&str; 6] = [
-    "/v1/execute",
-    "/v1/batch",
-    "/v2/pipeline",
-    "/v3/pipeline",
-    "/v3/cursor",
-    "/v1/changes",
-];
-
 impl Gateway {
     /// True if a request that names no database is for [`Self::pipeline`] or [`Self::router`].
     pub fn takes_unnamed(&self, request: &Request) -> bool {
-        let path = request.uri().path();
-        path.starts_with("/shard/") || self.concerns(request) && OF_DEFAULT.contains(&path)
+        match route_of(request.uri().path()).reach {
+            Reach::Sql(_) | Reach::Feed => self.concerns(request),
+            reach => reach == Reach::Shard,
+        }
     }
 
     /// True if a dashboard's request about a named database is for [`Self::router`]: it calls no node of this shard.
@@ -70,7 +63,7 @@ impl Gateway {
     /// To be put behind authentication. `local` gets what is this node's.
     pub fn router(self: Arc<Self>, local: Router) -> Router {
         Router::new().fallback(move |mut request: Request| async move {
-            if request.uri().path().starts_with("/shard/") {
+            if route_of(request.uri().path()).reach == Reach::Shard {
                 return self.answer_for_shard(request).await;
             }
             let selected = request

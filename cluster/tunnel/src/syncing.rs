@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use axum::body::HttpBody;
 use axum::extract::Request;
 use axum::response::Response;
+use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::Name;
 use tidegate_databases::shards::Location;
 use tidegate_front::authentication::principal;
@@ -30,9 +31,7 @@ pub(crate) struct Again(pub String);
 
 /// True for the paths that only embedded replicas ask for.
 pub fn is_sync_route(path: &str) -> bool {
-    matches!(path, "/info" | "/pull-updates")
-        || path.starts_with("/export/")
-        || path.starts_with("/sync/")
+    route_of(path).reach == Reach::Primary
 }
 
 impl Gateway {

@@ -9,6 +9,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use futures_util::future::join_all;
 use tidegate_feed::{Feed, Retention};
+use tidegate_front::routes::Mount;
 use tidegate_node::tasks::Tasks;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -38,7 +39,7 @@ impl Replication {
                             request: request::Parts| {
             feeds.of(&database, &tasks).answer(request)
         };
-        Router::new().route("/v1/changes", get(changes))
+        Router::new().mount("/v1/changes", get(changes))
     }
 
     /// These have subscribers, here or on a peer. Opens none of them.

@@ -84,6 +84,8 @@ impl Service {
             served.unwrap_or_else(|error| Status::unavailable(error.message).into_http())
         };
         let router = others.add_service(server).into_axum_router();
+        // The table of routes does not cover the peer listener, which admits nodes and not tokens.
+        #[allow(clippy::disallowed_methods)]
         router
             .route(
                 &format!("{DATABASES_PATH}{{id}}/{{*call}}"),
