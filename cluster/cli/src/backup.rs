@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tidegate_backup::named;
+use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::catalog::{Row, State};
 use tidegate_databases::{DEFAULT, Id, Name};
 
@@ -295,8 +296,8 @@ async fn write_file(
 /// The live named databases of a node's own shard; `None` if the cluster cannot have any.
 async fn live(node: &Node) -> Result<Option<Vec<Row>>, Failure> {
     let (status, text) = node.get("/admin/v1/databases?local").await?;
-    let mut list: Value = serde_json::from_str(&text).unwrap_or_default();
-    if status == 404 || list["enabled"] == false {
+    let list: Value = serde_json::from_str(&text).unwrap_or_default();
+    if status == 404 {
         return Ok(None);
     }
     if status != 200 || !list.is_object() {
@@ -306,13 +307,11 @@ async fn live(node: &Node) -> Result<Option<Vec<Row>>, Failure> {
             list["message"].as_str().unwrap_or(&text)
         )));
     }
-    let rows: Vec<Row> =
-        serde_json::from_value(list["databases"].take()).map_err(Failure::failed)?;
-    Ok(Some(
-        rows.into_iter()
-            .filter(|row| row.state == State::Live)
-            .collect(),
-    ))
+    let list: DatabaseList = crate::answers::read(&list)?;
+    let rows = list.databases.into_iter().map(|it| it.row);
+    Ok(list
+        .enabled
+        .then(|| rows.filter(|row| row.state == State::Live).collect()))
 }
 
 /// The node, with the database that goes into a file.

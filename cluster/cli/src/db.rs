@@ -9,10 +9,16 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tidegate_databases::Name;
+use tidegate_databases::bodies::{
+    CreateDatabase, DropDatabase, EnableDatabases, ForkDatabase, RestoreDatabase, SetDatabase,
+};
 
 use super::address::{Access, CLIENT_DEFAULT, Node};
 use super::{Exit, Failure, Output};
 use tidegate_node::config::units;
+
+/// Without this name, clap would take a nested `Option` for a flag whose value may be left out.
+type SizeLimit = Option<u64>;
 
 /// What to do.
 #[derive(Subcommand)]
@@ -69,7 +75,7 @@ pub enum DbCommand {
         target: Target,
         /// Largest size of the database, such as 500MB, or `none`
         #[arg(long, value_name = "SIZE", value_parser = size_or_none, group = "setting")]
-        size_limit: Option<Value>,
+        size_limit: Option<SizeLimit>,
         /// Serves embedded replicas of it, whatever sync.enabled says
         #[arg(long, group = "setting")]
         sync: bool,
@@ -111,19 +117,26 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         DbCommand::Fork { from, target, at } => (
             target.via,
             "fork",
-            json!({"name": target.name, "from": from, "at": at}),
+            json!(ForkDatabase {
+                name: target.name,
+                from,
+                at
+            }),
             None,
         ),
         DbCommand::Restore { target, at } => (
             target.via,
             "restore",
-            json!({"name": target.name, "at": at}),
+            json!(RestoreDatabase {
+                name: target.name,
+                at
+            }),
             None,
         ),
         DbCommand::Enable(via) => (
             via,
             "enable",
-            json!({}),
+            json!(EnableDatabases {}),
             Some("Create one with `tidegate db create NAME`.".to_owned()),
         ),
         DbCommand::Create {
@@ -139,7 +152,11 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             (
                 via,
                 "create",
-                json!({"name": name, "size_limit": size_limit, "shard": shard}),
+                json!(CreateDatabase {
+                    name,
+                    size_limit,
+                    shard
+                }),
                 Some(hint),
             )
         }
@@ -147,7 +164,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             let hint = format!(
                 "`tidegate db restore {name}` brings it back, until databases.keep_dropped has passed."
             );
-            (via, "drop", json!({"name": name}), Some(hint))
+            (via, "drop", json!(DropDatabase { name }), Some(hint))
         }
         DbCommand::Set {
             target: Target { name, via },
@@ -157,10 +174,11 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         } => (
             via,
             "set",
-            match size_limit {
-                Some(limit) => json!({"name": name, "size_limit": limit}),
-                None => json!({"name": name, "sync": sync && !no_sync}),
-            },
+            json!(SetDatabase {
+                name,
+                size_limit,
+                sync: (sync || no_sync).then_some(Some(sync))
+            }),
             None,
         ),
     };
@@ -208,9 +226,9 @@ pub(super) fn name(text: &str) -> Result<Name, String> {
     Name::try_from(text.to_owned())
 }
 
-fn size_or_none(text: &str) -> Result<Value, String> {
+fn size_or_none(text: &str) -> Result<SizeLimit, String> {
     match text {
-        "none" => Ok(Value::Null),
-        size => units::bytes(size).map(Value::from),
+        "none" => Ok(None),
+        size => units::bytes(size).map(Some),
     }
 }

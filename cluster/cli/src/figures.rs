@@ -54,12 +54,16 @@ pub(super) fn word(value: &Value) -> String {
     }
 }
 
-pub(super) fn bytes(value: &Value) -> Cell {
-    Cell::new(value.as_u64().map_or_else(|| "–".to_owned(), size))
+pub(super) fn or_dash(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "–".to_owned(), |it| it.to_string())
 }
 
-pub(super) fn rate(value: &Value) -> Cell {
-    Cell::new(match value.as_f64() {
+pub(super) fn bytes(value: Option<u64>) -> Cell {
+    Cell::new(or_dash(value.map(size)))
+}
+
+pub(super) fn rate(value: Option<f64>) -> Cell {
+    Cell::new(match value {
         None => "–".to_owned(),
         Some(rate @ 0.05..9.95) => format!("{rate:.1}"),
         Some(rate) => format!("{rate:.0}"),

@@ -7,6 +7,7 @@
 mod printing;
 
 mod allocator;
+mod answers;
 mod backup;
 mod certs;
 mod changes;

@@ -4,10 +4,16 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
+use tidegate_databases::Name;
+use tidegate_databases::bodies::DatabaseList;
+use tidegate_databases::catalog::State;
+use tidegate_databases::report::Listed;
+use tidegate_databases::shards::map::Standing;
 use tidegate_shell::terminal;
 
 use super::address::Node;
-use super::figures::{items, note, word};
+use super::answers::{self, read};
+use super::figures::{note, or_dash};
 use super::{Exit, Failure, Output};
 
 pub(super) const SEE_LIST: &str = "`tidegate db list` shows the progress.";
@@ -31,72 +37,75 @@ enum Seen {
 /// Waits until a database is live on a shard.
 pub(super) async fn await_move(
     node: &Node,
-    name: &str,
-    to: &str,
+    name: &Name,
+    to: &Name,
     output: Output,
 ) -> Result<Value, Failure> {
     let look = async || {
         let list = node
             .get_json(&format!("/admin/v1/databases?name={name}"))
             .await?;
-        Ok(of_move(&list, name, to))
+        of_move(&list, name, to)
     };
     watch(look, &format!("db move {name}"), output).await
 }
 
-fn of_move(list: &Value, name: &str, to: &str) -> Seen {
-    let rows = items(&list["databases"]);
-    let live = || rows.iter().filter(|it| it["state"] == "live");
-    if let Some(row) = live().find(|it| it["shard"] == to) {
+fn of_move(answer: &Value, name: &Name, to: &Name) -> Result<Seen, Failure> {
+    let list: DatabaseList = read(answer)?;
+    let (rows, is_live) = (&list.databases, |it: &Listed| it.row.state == State::Live);
+    if let Some(at) = rows
+        .iter()
+        .position(|it| is_live(it) && it.shard.as_ref() == Some(to))
+    {
         let message = format!("database `{name}` is on shard {to}");
-        return Seen::Done(json!({"message": message, "database": row}));
+        return Ok(Seen::Done(
+            json!({"message": message, "database": answer["databases"][at]}),
+        ));
     }
-    let stays = live().any(|it| it["travel"]["to"] != to);
-    match (
-        moves(rows).into_iter().next(),
-        items(&list["silent_shards"]),
-    ) {
+    let stays = rows
+        .iter()
+        .any(|it| is_live(it) && it.row.travel.to.as_ref() != Some(to));
+    Ok(match (moves(rows).into_iter().next(), list.silent()) {
         (Some((step, problem)), _) if !stays => Seen::Going(step, problem),
         (_, [silent, ..]) if !stays => Seen::Going(
             format!("{name}: waiting"),
-            Some(format!("shard {} does not answer", word(silent))),
+            Some(format!("shard {silent} does not answer")),
         ),
         _ => Seen::GivenUp(format!(
             "`{name}` is no longer moving to shard {to}: the move was cancelled, or the database was dropped or moved on"
         )),
-    }
+    })
 }
 
 /// Waits until a shard has no named database.
 pub(super) async fn await_drain(node: &Node, name: &str, output: Output) -> Result<Value, Failure> {
     let primary = node.in_shard(name);
     let look = async || {
-        let list = node.get_json("/admin/v1/shards").await?;
-        let mut all = items(&list["shards"]).iter();
-        let Some(shard) = all.find(|it| it["name"] == name && it["standing"] == "draining") else {
+        let list = answers::shards(node).await?;
+        let mut all = list.shards.into_iter();
+        let Some(shard) =
+            all.find(|it| it.name.as_str() == name && it.standing == Standing::Draining)
+        else {
             return Ok(Seen::GivenUp(format!(
                 "shard {name} is no longer being drained"
             )));
         };
-        let (left, leaving) = (
-            &shard["capacity"]["databases"],
-            &shard["capacity"]["leaving"],
-        );
-        Ok(match shard["problem"].as_str() {
-            Some(problem) => Seen::Going("waiting".to_owned(), Some(problem.to_owned())),
-            None if *leaving != 0 => {
-                let own = primary
-                    .get_json("/admin/v1/databases?local")
+        let counts = shard
+            .capacity
+            .filter(|_| shard.problem.is_none())
+            .map(|it| (it.databases, it.leaving));
+        Ok(match counts {
+            None => Seen::Going("waiting".to_owned(), shard.problem),
+            Some((_, leaving @ 1..)) => {
+                let own = answers::databases(&primary, "?local")
                     .await
                     .unwrap_or_default();
-                let shown = moves(items(&own["databases"])).into_iter().next();
+                let shown = moves(&own.databases).into_iter().next();
                 let (step, problem) = shown.unwrap_or(("handing over".to_owned(), None));
                 Seen::Going(format!("{leaving} left; {step}"), problem)
             }
-            None if *left == 0 => {
-                Seen::Done(json!({"message": format!("shard {name} is drained")}))
-            }
-            None => Seen::GivenUp(format!(
+            Some((0, _)) => Seen::Done(json!({"message": format!("shard {name} is drained")})),
+            Some((left, _)) => Seen::GivenUp(format!(
                 "shard {name} has databases that are not moving ({left}): run the command again"
             )),
         })
@@ -105,27 +114,28 @@ pub(super) async fn await_drain(node: &Node, name: &str, output: Output) -> Resu
 }
 
 /// The progress of listed databases: first those that are held up, last those that wait.
-pub(super) fn moves(rows: &[Value]) -> Vec<(String, Option<String>)> {
+pub(super) fn moves(rows: &[Listed]) -> Vec<(String, Option<String>)> {
     let mut all: Vec<_> = rows.iter().filter_map(progress).collect();
     all.sort_by_key(|(step, problem)| (problem.is_none(), step.contains(": waiting")));
     all
 }
 
 /// The step of a listed database's move, and what holds it up.
-fn progress(row: &Value) -> Option<(String, Option<String>)> {
-    let (name, progress) = (word(&row["name"]), &row["progress"]);
-    let (way, usual) = match row["state"].as_str()? {
-        "live" => (format!("to {}", row["travel"]["to"].as_str()?), "waiting"),
-        "incoming" => (format!("to {}", word(&row["shard"])), "opening"),
-        "moved" if progress.is_object() => (format!("from {}", word(&row["shard"])), "handed over"),
+fn progress(listed: &Listed) -> Option<(String, Option<String>)> {
+    let (name, progress) = (&listed.row.name, listed.progress.as_ref());
+    let shard = or_dash(listed.shard.as_ref());
+    let (way, usual) = match listed.row.state {
+        State::Live => (format!("to {}", listed.row.travel.to.as_ref()?), "waiting"),
+        State::Incoming => (format!("to {shard}"), "opening"),
+        State::Moved if progress.is_some() => (format!("from {shard}"), "handed over"),
         _ => return None,
     };
-    let step = progress["step"]
-        .as_str()
+    let step = progress
+        .map(|it| it.step.as_str())
         .filter(|it| !it.is_empty())
         .unwrap_or(usual);
-    let problem = progress["problem"]
-        .as_str()
+    let problem = progress
+        .and_then(|it| it.problem.as_ref())
         .map(|why| format!("{name}: {why}"));
     Some((format!("{name} {way}: {step}"), problem))
 }

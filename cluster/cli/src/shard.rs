@@ -2,12 +2,17 @@
 
 use clap::{Args, Subcommand};
 use comfy_table::{Attribute, Cell, Color};
+use serde::Serialize;
 use serde_json::{Value, json};
 use tidegate_databases::Name;
+use tidegate_databases::bodies::{AddShard, DrainShard, RemoveShard, ShardList};
+use tidegate_databases::shards::ShardReport;
+use tidegate_databases::shards::map::Standing;
 
 use super::address::{Address, CLIENT_DEFAULT, Node};
+use super::answers::read;
 use super::db::{Via, judge, name, tell};
-use super::figures::{bytes, items, note, rate, table, word};
+use super::figures::{bytes, note, or_dash, rate, table};
 use super::{Exit, Failure, Output, moving};
 
 /// What to do.
@@ -77,7 +82,11 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
                 "`tidegate db move NAME --to {}` moves a database there.",
                 target.name
             );
-            let body = json!({"url": peer_url, "replace": replace});
+            let body = |name| AddShard {
+                name,
+                url: peer_url,
+                replace,
+            };
             (target.order("add", body).await?, (!replace).then_some(hint))
         }
         ShardCommand::Remove {
@@ -85,7 +94,7 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
             accept_loss,
         } => (
             target
-                .order("remove", json!({"accept_loss": accept_loss}))
+                .order("remove", |name| RemoveShard { name, accept_loss })
                 .await?,
             None,
         ),
@@ -94,7 +103,9 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
             cancel,
             no_wait,
         } => {
-            let begun = target.order("drain", json!({"cancel": cancel})).await?;
+            let begun = target
+                .order("drain", |name| DrainShard { name, cancel })
+                .await?;
             match cancel || no_wait {
                 true => (begun, no_wait.then(|| moving::SEE_LIST.to_owned())),
                 false => (
@@ -108,8 +119,12 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
 }
 
 impl Target {
-    async fn order(&self, action: &str, mut body: Value) -> Result<Value, Failure> {
-        body["name"] = json!(self.name);
+    async fn order<T: Serialize>(
+        &self,
+        action: &str,
+        body: impl FnOnce(Name) -> T,
+    ) -> Result<Value, Failure> {
+        let body = json!(body(self.name.clone()));
         judge(
             self.via
                 .node()?
@@ -121,15 +136,16 @@ impl Target {
 
 async fn list(node: &Node, at_most: &[Name], output: Output) -> Result<Exit, Failure> {
     let list = node.get_json("/admin/v1/shards").await?;
-    match (output, items(&list["shards"])) {
+    let ShardList { shards, .. } = read(&list)?;
+    match (output, &shards[..]) {
         (Output::Json, _) => println!("{list}"),
         (_, []) => {
             println!("this cluster has no shards: `tidegate shard add NAME PEER_URL` adds one")
         }
         (_, all) => println!("{}", show(all)),
     }
-    let mut names = items(&list["shards"]).iter().map(|it| word(&it["name"]));
-    match names.find(|name| at_most.iter().all(|it| it.as_str() != name)) {
+    let mut names = shards.iter().map(|it| &it.name);
+    match names.find(|name| !at_most.contains(name)) {
         Some(name) if !at_most.is_empty() => Err(Failure::failed(format!(
             "shard {name} is in service: run `tidegate shard drain {name}` and `tidegate shard remove {name}` first"
         ))),
@@ -138,7 +154,7 @@ async fn list(node: &Node, at_most: &[Name], output: Output) -> Result<Exit, Fai
 }
 
 /// A row for each shard, and their problems.
-pub(super) fn show(all: &[Value]) -> String {
+pub(super) fn show(all: &[ShardReport]) -> String {
     let mut table = table(
         &[
             "shard",
@@ -155,32 +171,29 @@ pub(super) fn show(all: &[Value]) -> String {
     );
     let mut notes = String::new();
     for shard in all {
-        let (name, has) = (word(&shard["name"]), &shard["capacity"]);
-        let (state, color) = match shard["standing"].as_str() {
-            _ if has.is_null() => ("silent", Color::Red),
-            _ if shard["problem"].is_string() => ("in doubt", Color::Red),
-            Some("open") => ("open", Color::Green),
-            _ if has["databases"] == 0 && has["leaving"] == 0 => ("drained", Color::Yellow),
+        let (name, has) = (&shard.name, shard.capacity.as_ref());
+        let (state, color) = match has {
+            None => ("silent", Color::Red),
+            _ if shard.problem.is_some() => ("in doubt", Color::Red),
+            _ if shard.standing == Standing::Open => ("open", Color::Green),
+            Some(has) if has.databases == 0 && has.leaving == 0 => ("drained", Color::Yellow),
             _ => ("draining", Color::Yellow),
         };
+        let ready = or_dash(has.map(|it| it.ready_nodes));
         table.add_row([
-            Cell::new(&name),
+            Cell::new(name),
             Cell::new(state).fg(color).add_attribute(Attribute::Bold),
-            Cell::new(word(&has["primary"])),
-            Cell::new(format!(
-                "{}/{}",
-                word(&has["ready_nodes"]),
-                items(&shard["nodes"]).len()
-            )),
-            Cell::new(word(&has["databases"])),
-            bytes(&has["bytes"]),
-            bytes(&has["free_bytes"]),
-            rate(&has["load"]["statements"]),
-            rate(&has["load"]["changes"]),
+            Cell::new(or_dash(has.map(|it| &it.primary))),
+            Cell::new(format!("{ready}/{}", shard.nodes.len())),
+            Cell::new(or_dash(has.map(|it| it.databases))),
+            bytes(has.map(|it| it.bytes)),
+            bytes(has.map(|it| it.free_bytes)),
+            rate(has.map(|it| it.load.statements)),
+            rate(has.map(|it| it.load.changes)),
         ]);
-        if let Some(problem) = shard["problem"].as_str() {
+        if let Some(problem) = &shard.problem {
             notes += &note(&format!("{name}: {problem}"));
-        } else if let Some(count @ 1..) = has["leaving"].as_u64() {
+        } else if let Some(count @ 1..) = has.map(|it| it.leaving) {
             notes += &note(&format!("{name}: {count} leaving; see `tidegate db list`"));
         }
     }

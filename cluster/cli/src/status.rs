@@ -10,6 +10,7 @@ use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use serde_json::Value;
 
 use super::address::{HEALTH_DEFAULT, Node};
+use super::answers::read;
 use super::database::DatabaseAddress;
 use super::db::list;
 use super::figures::{WIDTH, items, note, word};
@@ -163,14 +164,15 @@ fn show(status: &Value) -> String {
     for (check, warning) in status["warnings"].as_object().into_iter().flatten() {
         text += &note(&format!("warning: {check}: {}", word(warning)));
     }
-    if let all @ [_, ..] = items(&status["shards"]) {
+    if !items(&status["shards"]).is_empty() {
         let own = word(&status["databases"]["shard"]["name"]);
         text += &format!(
             "\n\nshards (the nodes above are {own})\n{}",
-            super::shard::show(all)
+            read::<Vec<_>>(&status["shards"])
+                .map_or_else(|it| it.message, |all| super::shard::show(&all))
         );
     }
-    if let all @ [_, ..] = items(&status["busiest"]) {
+    if let Ok(all @ [_, ..]) = read::<Vec<_>>(&status["busiest"]).as_deref() {
         text += &format!("\n\nbusiest databases\n{}", list::show(all, false));
     }
     text

@@ -53,4 +53,4 @@ pub use local::demand::Hold;
 pub use model::name::{DEFAULT, Id, Name};
 pub use model::{ledger, load};
 pub use peers::messages::{Done, Order};
-pub use status::{replica_status as standing, report};
+pub use status::{bodies, replica_status as standing, report};

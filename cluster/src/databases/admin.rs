@@ -9,8 +9,9 @@ use axum::http::{Extensions, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer};
-use serde_json::{Value, json};
+use tidegate_databases::bodies::{
+    CreateDatabase, DatabaseList, DropDatabase, EnableDatabases, SetDatabase,
+};
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
 use tidegate_front::routes::Mount;
@@ -24,43 +25,6 @@ const REFRESH_MAX: Duration = Duration::from_secs(2);
 
 type Shared = State<Arc<Databases>>;
 type Answer<T = Done> = Result<Json<T>, WireError>;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Empty {}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Named {
-    name: Name,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Creation {
-    name: Name,
-    shard: Option<Name>,
-    size_limit: Option<u64>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Setting {
-    name: Name,
-    #[serde(default, deserialize_with = "given")]
-    size_limit: Option<Given<u64>>,
-    #[serde(default, deserialize_with = "given")]
-    sync: Option<Given<bool>>,
-}
-
-/// `null` removes a setting; one that is left out stays.
-struct Given<T>(Option<T>);
-
-fn given<'a, D: Deserializer<'a>, T: Deserialize<'a>>(
-    from: D,
-) -> Result<Option<Given<T>>, D::Error> {
-    Option::deserialize(from).map(|it| Some(Given(it)))
-}
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -99,7 +63,7 @@ pub(super) fn check_holds_data(databases: &Databases) -> Result<(), WireError> {
 }
 
 /// With shards: as their primaries have them, unless `?local` asks for this node's copies. `?name=` selects one name.
-async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer<Value> {
+async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer<DatabaseList> {
     check_holds_data(&databases)?;
     let (mut is_local, mut only) = (false, None);
     for part in uri.query().unwrap_or_default().split_terminator('&') {
@@ -129,21 +93,21 @@ async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Ans
             && it.row.state.has_files()
             && only.as_ref().is_none_or(|only| *only == it.row.name)
     });
-    let is_current = is_current && silent.is_empty();
-    let mut answer = json!({"enabled": is_enabled, "current": is_current, "databases": all});
-    if databases.shard().is_some() {
-        answer["silent_shards"] = json!(silent);
-    }
-    Ok(Json(answer))
+    Ok(Json(DatabaseList {
+        enabled: is_enabled,
+        current: is_current && silent.is_empty(),
+        databases: all,
+        silent_shards: databases.shard().map(|_| silent),
+    }))
 }
 
 async fn enable(State(databases): Shared, body: Bytes) -> Answer {
-    let Empty {} = parse(&body)?;
+    let EnableDatabases {} = parse(&body)?;
     databases.order(Order::Enable).await.map(Json)
 }
 
 async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Creation {
+    let CreateDatabase {
         name,
         size_limit,
         shard,
@@ -166,23 +130,23 @@ async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -
 }
 
 async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Named { name } = parse(&body)?;
+    let DropDatabase { name } = parse(&body)?;
     authorize_in(&extensions, name.as_str(), Role::Schema)?;
     databases.order(Order::Drop(name)).await.map(Json)
 }
 
 async fn set(State(databases): Shared, body: Bytes) -> Answer {
-    let Setting {
+    let SetDatabase {
         name,
         size_limit,
         sync,
     } = parse(&body)?;
-    if matches!(sync, Some(Given(Some(true)))) {
+    if sync == Some(Some(true)) {
         tidegate_sync::check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;
     }
     let order = match (size_limit, sync) {
-        (Some(Given(limit)), None) => Order::Limit(name, limit),
-        (None, Some(Given(sync))) => Order::Sync(name, sync),
+        (Some(limit), None) => Order::Limit(name, limit),
+        (None, Some(sync)) => Order::Sync(name, sync),
         _ => {
             return Err(WireError::new(
                 "TIDEGATE_MALFORMED",

@@ -8,7 +8,7 @@ use axum::http::{Extensions, Uri};
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde::Deserialize;
+use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order, check_import_size};
 use tidegate_front::routes::Mount;
 
@@ -19,21 +19,6 @@ use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer = Result<Json<Done>, WireError>;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Fork {
-    name: Name,
-    from: Name,
-    at: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Restore {
-    name: Name,
-    at: Option<String>,
-}
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -46,7 +31,7 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 }
 
 async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Fork { name, from, at } = parse(&body)?;
+    let ForkDatabase { name, from, at } = parse(&body)?;
     fork_for(&databases, &extensions, from, name, at).await
 }
 
@@ -80,7 +65,7 @@ pub(super) async fn fork_for(
 }
 
 async fn restore(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Restore { name, at } = parse(&body)?;
+    let RestoreDatabase { name, at } = parse(&body)?;
     authorize_in(&extensions, name.as_str(), Role::Admin)?;
     let order = match at {
         Some(at) => Order::Restore(name, at),

@@ -6,10 +6,9 @@ use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, State};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use tidegate_databases::bodies::{AddShard, DrainShard, MoveDatabase, RemoveShard, ShardList};
 use tidegate_databases::shards::ShardOrder;
-use tidegate_databases::{Databases, Done, Name, Order};
+use tidegate_databases::{Databases, Done, Order};
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
@@ -17,42 +16,6 @@ use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer<T = Done> = Result<Json<T>, WireError>;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Addition {
-    name: Name,
-    url: String,
-    #[serde(default)]
-    replace: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Removal {
-    name: Name,
-    #[serde(default)]
-    accept_loss: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Drain {
-    name: Name,
-    #[serde(default)]
-    cancel: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Move {
-    name: Name,
-    to: Option<Name>,
-    #[serde(default)]
-    cancel: bool,
-    #[serde(default)]
-    reclaim: bool,
-}
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -65,14 +28,17 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
         .with_state(databases)
 }
 
-async fn list(State(databases): Shared) -> Answer<Value> {
+async fn list(State(databases): Shared) -> Answer<ShardList> {
     check_holds_data(&databases)?;
     let shards = databases.shards().await;
-    Ok(Json(json!({"shard": databases.shard(), "shards": shards})))
+    Ok(Json(ShardList {
+        shard: databases.shard(),
+        shards,
+    }))
 }
 
 async fn add(State(databases): Shared, body: Bytes) -> Answer {
-    let Addition { name, url, replace } = parse(&body)?;
+    let AddShard { name, url, replace } = parse(&body)?;
     let kind = if replace {
         ShardOrder::Replace
     } else {
@@ -82,7 +48,7 @@ async fn add(State(databases): Shared, body: Bytes) -> Answer {
 }
 
 async fn remove(State(databases): Shared, body: Bytes) -> Answer {
-    let Removal { name, accept_loss } = parse(&body)?;
+    let RemoveShard { name, accept_loss } = parse(&body)?;
     send(
         &databases,
         ShardOrder::Remove {
@@ -94,7 +60,7 @@ async fn remove(State(databases): Shared, body: Bytes) -> Answer {
 }
 
 async fn drain(State(databases): Shared, body: Bytes) -> Answer {
-    let Drain { name, cancel } = parse(&body)?;
+    let DrainShard { name, cancel } = parse(&body)?;
     let kind = if cancel {
         ShardOrder::Reopen
     } else {
@@ -104,7 +70,7 @@ async fn drain(State(databases): Shared, body: Bytes) -> Answer {
 }
 
 async fn relocate(State(databases): Shared, body: Bytes) -> Answer {
-    let Move {
+    let MoveDatabase {
         name,
         to,
         cancel,

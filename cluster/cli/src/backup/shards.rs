@@ -3,37 +3,42 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use tidegate_databases::bodies::ShardList;
+use tidegate_databases::catalog::State;
+use tidegate_databases::report::Listed;
 use tidegate_databases::shards::map::FIRST;
 use tidegate_databases::{DEFAULT, Name};
 use tidegate_shell::Failure;
 
 use crate::Output;
 use crate::address::Node;
-use crate::figures::{items, word};
+use crate::answers::{self, read};
 
 /// A node of each shard, by name: the given one for its own. Empty without shards.
 async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
     let (status, body) = node.get("/admin/v1/shards").await?;
     // Earlier releases lack the route, and a witness refuses the backup too.
-    if !matches!(status, 200 | 400 | 404) {
+    if matches!(status, 400 | 404) {
+        return Ok(BTreeMap::new());
+    }
+    if status != 200 {
         return Err(Failure::failed(format!(
             "the node does not say whether it has shards: {status} {body:.300}"
         )));
     }
-    let list: Value = serde_json::from_str(&body).unwrap_or_default();
-    let names = list["shards"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(|it| it["name"].as_str());
-    let reach = |name: &str| {
-        if list["shard"] == name {
+    let list: ShardList = read(&serde_json::from_str(&body).map_err(Failure::failed)?)?;
+    let reach = |name: &Name| {
+        if list.shard.as_ref() == Some(name) {
             node.clone()
         } else {
-            node.in_shard(name)
+            node.in_shard(name.as_str())
         }
     };
-    Ok(names.map(|name| (name.to_owned(), reach(name))).collect())
+    Ok(list
+        .shards
+        .iter()
+        .map(|it| (it.name.to_string(), reach(&it.name)))
+        .collect())
 }
 
 /// The shard of each database; none for one that is between two.
@@ -42,30 +47,15 @@ async fn homes(
     node: &Node,
     problems: &mut Vec<String>,
 ) -> Result<BTreeMap<String, Option<String>>, Failure> {
-    let list = node.get_json("/admin/v1/databases").await?;
-    problems.extend(
-        items(&list["silent_shards"])
-            .iter()
-            .map(|it| format!("shard {} did not list its databases", word(it))),
-    );
-    let home = |it: &Value| {
-        let name = it["name"]
-            .as_str()
-            .filter(|_| it["state"] == "live" || it["state"] == "incoming")?;
-        Some((
-            name.to_owned(),
-            it["shard"]
-                .as_str()
-                .filter(|_| it["state"] == "live")
-                .map(str::to_owned),
-        ))
+    let list = answers::databases(node, "").await?;
+    let silent = list.silent().iter();
+    problems.extend(silent.map(|shard| format!("shard {shard} did not list its databases")));
+    let home = |Listed { row, shard, .. }| match row.state {
+        State::Live => Some((row.name.to_string(), shard.map(|it| it.to_string()))),
+        State::Incoming => Some((row.name.to_string(), None)),
+        _ => None,
     };
-    Ok(list["databases"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(home)
-        .collect())
+    Ok(list.databases.into_iter().filter_map(home).collect())
 }
 
 /// A node of the shard that has a database, or `default`.

@@ -3,35 +3,39 @@
 use std::collections::{BTreeMap, HashSet};
 
 use serde_json::{Value, json};
+use tidegate_databases::Name;
+use tidegate_databases::bodies::DatabaseList;
+use tidegate_databases::catalog::State;
+use tidegate_databases::report::Listed;
 
 use crate::address::Node;
-use crate::figures::{items, word};
+use crate::answers;
 
-/// The databases of all shards, or of the node's own. Null without an answer.
-pub(super) async fn list(node: &Node, is_local: bool) -> Value {
-    let path = format!(
-        "/admin/v1/databases{}",
-        if is_local { "?local" } else { "" }
-    );
-    node.get_json(&path).await.unwrap_or_default()
+/// The databases of all shards, or of the node's own. Without an answer, the list is empty and not current.
+pub(super) async fn list(node: &Node, is_local: bool) -> DatabaseList {
+    let query = if is_local { "?local" } else { "" };
+    answers::databases(node, query).await.unwrap_or_default()
 }
 
 /// An inconclusive verdict for each database that did not stay on one shard between two lists.
-pub(super) fn missed(before: &Value, after: &Value) -> Vec<Value> {
-    let is_whole = before["current"] == true && after["current"] == true;
-    let (before, after) = (items(&before["databases"]), items(&after["databases"]));
-    let is_live = |row: &&Value| row["state"] == "live";
+pub(super) fn missed(before: &DatabaseList, after: &DatabaseList) -> Vec<Value> {
+    let is_whole = before.current && after.current;
+    let (before, after) = (&before.databases, &after.databases);
+    let is_live = |it: &&Listed| it.row.state == State::Live;
     // Every arrival sets a new anchor.
-    let stay = |row: &Value| json!([row["id"], row["shard"], row["travel"]["anchor"]]).to_string();
+    let stay = |it: &Listed| {
+        let anchor = it.row.travel.anchor.map(|at| (at.shard, at.database));
+        (it.row.id, it.shard.clone(), anchor)
+    };
     let stays: HashSet<_> = before.iter().filter(is_live).map(stay).collect();
     let stayed = after
         .iter()
-        .filter(|row| is_live(row) && stays.contains(&stay(row)));
-    let stayed: HashSet<_> = stayed.map(|row| word(&row["id"])).collect();
-    let is_between = |row: &&Value| row["state"] == "incoming" || row["in_transit"] == true;
-    let has_moved = |row: &&Value| {
-        is_live(row) && row["travel"]["anchor"].is_object()
-            || row["state"] == "moved" && stays.contains(&stay(row))
+        .filter(|it| is_live(it) && stays.contains(&stay(it)));
+    let stayed: HashSet<_> = stayed.map(|it| it.row.id).collect();
+    let is_between = |it: &&Listed| it.row.state == State::Incoming || it.in_transit;
+    let has_moved = |it: &&Listed| {
+        is_live(it) && it.row.travel.anchor.is_some()
+            || it.row.state == State::Moved && stays.contains(&stay(it))
     };
     let moving = before
         .iter()
@@ -39,15 +43,15 @@ pub(super) fn missed(before: &Value, after: &Value) -> Vec<Value> {
         .filter(is_between)
         .chain(after.iter().filter(has_moved));
     let names: BTreeMap<_, _> = moving
-        .filter(|row| !stayed.contains(&word(&row["id"])))
-        .map(|row| (word(&row["name"]), &row["shard"]))
+        .filter(|it| !stayed.contains(&it.row.id))
+        .map(|it| (it.row.name.as_str(), &it.shard))
         .collect();
-    let verdict = |name: &str, shard: &Value, why: &str| json!({"shard": shard, "node": null, "database": name, "verdict": "inconclusive", "detail": why});
+    let verdict = |name: &str, shard: &Option<Name>, why: &str| json!({"shard": shard, "node": null, "database": name, "verdict": "inconclusive", "detail": why});
     let moved = "not checked: it was changing its shard; try again";
     let unknown = "the list of databases is incomplete, so a move may have hidden one";
     names
         .iter()
         .map(|(name, shard)| verdict(name, shard, moved))
-        .chain((!is_whole).then(|| verdict("*", &Value::Null, unknown)))
+        .chain((!is_whole).then(|| verdict("*", &None, unknown)))
         .collect()
 }

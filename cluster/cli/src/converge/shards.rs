@@ -4,11 +4,12 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use tidegate_databases::shards::ShardReport;
 use tidegate_databases::shards::map::FIRST;
 
 use super::{BROKEN_OFF, ConvergeArgs, Found, check, report};
 use crate::address::Node;
-use crate::figures::{items, word};
+use crate::answers;
 use crate::moving::spinner;
 use crate::{Exit, Failure, Output};
 
@@ -20,7 +21,7 @@ pub(super) async fn chosen(
     node: &Node,
     status: &Value,
     args: &ConvergeArgs,
-) -> Result<Option<Vec<Value>>, Failure> {
+) -> Result<Option<Vec<ShardReport>>, Failure> {
     let Some(own) = status["databases"]["shard"]["name"].as_str() else {
         return Ok(None);
     };
@@ -29,11 +30,9 @@ pub(super) async fn chosen(
     if args.local || is_selected || is_of_default && own == FIRST.as_str() {
         return Ok(None);
     }
-    let mut all = items(&node.get_json("/admin/v1/shards").await?["shards"]).to_vec();
+    let mut all = answers::shards(node).await?.shards;
     // A restored copy of a shard must not check or repair the original.
-    let is_member = all
-        .iter()
-        .any(|it| it["cluster_id"] == status["cluster_id"]);
+    let is_member = all.iter().any(|it| it.cluster_id == status["cluster_id"]);
     if !is_member {
         return Err(Failure {
             exit: Exit::Inconclusive,
@@ -42,29 +41,29 @@ pub(super) async fn chosen(
             ),
         });
     }
-    all.retain(|it| !is_of_default || it["name"] == FIRST.as_str());
+    all.retain(|it| !is_of_default || it.name == *FIRST);
     Ok(Some(all))
 }
 
 /// Checks them at once. One that is not checked completely, or is in doubt, gets an inconclusive verdict.
 pub(super) async fn check_each(
     node: &Node,
-    all: &[Value],
+    all: &[ShardReport],
     args: &ConvergeArgs,
     deadline: Instant,
     output: Output,
 ) -> Found {
     let bar = spinner(output).with_message(format!("comparing in {} shards", all.len()));
-    let one = async |shard: &Value| {
-        let primary = node.in_shard(&word(&shard["name"]));
+    let one = async |shard: &ShardReport| {
+        let primary = node.in_shard(shard.name.as_str());
         let label = |mut verdicts: Vec<Value>| {
             for verdict in &mut verdicts {
-                verdict["shard"] = shard["name"].clone();
+                verdict["shard"] = json!(shard.name);
             }
             verdicts
         };
         let checking = async {
-            if shard["capacity"].is_null() {
+            if shard.capacity.is_none() {
                 return Ok(Found::default());
             }
             let status = primary.get_json("/status").await?;
@@ -79,8 +78,9 @@ pub(super) async fn check_each(
             ..Found::default()
         });
         let is_whole = found.expected > 0 && found.verdicts.len() >= found.expected;
-        let why = shard["problem"]
-            .as_str()
+        let why = shard
+            .problem
+            .as_deref()
             .or(Some(found.note.as_str()).filter(|it| !it.is_empty()));
         if let Some(why) = why.or((!is_whole).then_some(BROKEN_OFF)) {
             found.verdicts.push(

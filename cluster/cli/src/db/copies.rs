@@ -8,6 +8,8 @@ use tidegate_databases::{Name, check_import_size};
 use tidegate_shell::Failure;
 use tidegate_shell::address::Node;
 
+use crate::answers;
+
 /// Checks `--at`, which the primary interprets.
 pub(super) fn at(text: &str) -> Result<String, String> {
     At::parse(text).map(|_| text.to_owned())
@@ -17,10 +19,9 @@ pub(super) fn at(text: &str) -> Result<String, String> {
 pub(super) async fn import(node: &Node, name: &Name, file: &Path) -> Result<(u16, Value), Failure> {
     let bytes = read(file).map_err(|why| Failure::usage(format!("{}: {why}", file.display())))?;
     // An answer that comes during the upload may be lost with the connection.
-    if node
-        .get_json(&format!("/admin/v1/databases?local&name={name}"))
-        .await?["enabled"]
-        == false
+    if !answers::databases(node, &format!("?local&name={name}"))
+        .await?
+        .enabled
     {
         return Err(Failure::failed(
             "this cluster has only the database `default`: run `tidegate db enable` first",

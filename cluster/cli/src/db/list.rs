@@ -1,15 +1,20 @@
 //! `tidegate db list`.
 
+use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use clap::{Args, ValueEnum};
 use comfy_table::{Cell, Color};
-use serde_json::Value;
+use serde_json::{Value, json};
+use tidegate_databases::bodies::DatabaseList;
+use tidegate_databases::catalog::State;
+use tidegate_databases::report::Listed;
 use tidegate_node::error::Exit;
 use tidegate_shell::address::{Address, CLIENT_DEFAULT, Node};
 use tidegate_shell::{Failure, Output, terminal};
 
-use crate::figures::{bytes, items, note, rate, table, word};
+use crate::answers::read;
+use crate::figures::{bytes, items, note, or_dash, rate, table, word};
 use crate::moving::moves;
 use tidegate_backup::clock::utc;
 
@@ -42,11 +47,12 @@ enum Sort {
 }
 
 pub(super) async fn run(args: ListArgs, output: Output) -> Result<Exit, Failure> {
-    let list = fetch(&args.address.node(CLIENT_DEFAULT)?, args.local, args.sort).await?;
-    let (all, silent) = (items(&list["databases"]), items(&list["silent_shards"]));
+    let answer = fetch(&args.address.node(CLIENT_DEFAULT)?, args.local, args.sort).await?;
+    let list: DatabaseList = read(&answer)?;
+    let (all, silent) = (&list.databases, list.silent());
     match output {
-        Output::Json => println!("{list}"),
-        _ if list["enabled"] == false => println!(
+        Output::Json => println!("{answer}"),
+        _ if !list.enabled => println!(
             "this cluster has only the database `default`: `tidegate db enable` allows more"
         ),
         _ if all.is_empty() && silent.is_empty() => {
@@ -55,12 +61,9 @@ pub(super) async fn run(args: ListArgs, output: Output) -> Result<Exit, Failure>
         Output::Text => println!("{}", show(all, args.local)),
     }
     for shard in silent {
-        eprintln!(
-            "warning: shard {} does not answer, so its databases are not listed",
-            word(shard)
-        );
+        eprintln!("warning: shard {shard} does not answer, so its databases are not listed");
     }
-    if list["current"] == false && silent.is_empty() {
+    if !list.current && silent.is_empty() {
         eprintln!("warning: the primary did not confirm this list, so it may be out of date");
     }
     Ok(Exit::Success)
@@ -71,7 +74,7 @@ pub(crate) async fn busiest(node: &Node) -> Vec<Value> {
     let list = fetch(node, false, Sort::Load).await.unwrap_or_default();
     let live = items(&list["databases"])
         .iter()
-        .filter(|it| it["state"] == "live");
+        .filter(|it| read::<Listed>(it).is_ok_and(|it| it.row.state == State::Live));
     live.take(BUSIEST).cloned().collect()
 }
 
@@ -80,21 +83,21 @@ async fn fetch(node: &Node, is_local: bool, sort: Sort) -> Result<Value, Failure
     let mut list = node
         .get_json(&format!("/admin/v1/databases{query}"))
         .await?;
-    let number = |value: &Value| value.as_f64().unwrap_or_default();
-    let weight = |it: &Value| match sort {
-        Sort::Name => 0.0,
-        Sort::Size => number(&it["bytes"]),
-        Sort::Load => number(&it["load"]["statements"]) + number(&it["load"]["changes"]),
+    let weight = |it: Listed| match sort {
+        Sort::Name => 0,
+        Sort::Size => it.bytes,
+        // Rates are not negative, so their bits are in the same order.
+        Sort::Load => (it.load.statements + it.load.changes).abs().to_bits(),
     };
     if let Some(Value::Array(all)) = list.get_mut("databases") {
-        all.sort_by(|a, b| weight(b).total_cmp(&weight(a)));
+        all.sort_by_cached_key(|it| Reverse(read(it).map_or(0, weight)));
     }
     Ok(list)
 }
 
 /// The copy that a move leaves behind is shown only if its successor is not.
-pub(crate) fn show(all: &[Value], is_local: bool) -> String {
-    let has_shards = all.iter().any(|it| it["shard"].is_string());
+pub(crate) fn show(all: &[Listed], is_local: bool) -> String {
+    let has_shards = all.iter().any(|it| it.shard.is_some());
     let mut heads = vec!["name", "state", "size", "limit", "stmts/s", "changes/s"];
     if has_shards {
         heads.insert(1, "shard");
@@ -109,45 +112,36 @@ pub(crate) fn show(all: &[Value], is_local: bool) -> String {
     };
     let owned: HashSet<_> = all
         .iter()
-        .filter(|it| it["state"] != "moved")
-        .map(|it| it["id"].as_str())
+        .filter(|it| it.row.state != State::Moved)
+        .map(|it| it.row.id)
         .collect();
     for database in all
         .iter()
-        .filter(|it| it["state"] != "moved" || !owned.contains(&it["id"].as_str()))
+        .filter(|it| it.row.state != State::Moved || !owned.contains(&it.row.id))
     {
-        let name = word(&database["name"]);
-        let time = |field: &str| database[field].as_i64().map_or_else(|| "–".to_owned(), utc);
-        let fault = database["fault"]
-            .as_object()
-            .and_then(|fault| fault.iter().next());
-        let state = match (
-            word(&database["state"]).as_str(),
-            fault,
-            database["travel"]["to"].as_str(),
-        ) {
-            ("dropped", ..) => Cell::new(format!("dropped {}", time("dropped_ms"))),
-            ("live", Some((kind, why)), _) => {
-                notes += &format!("\n{name} is {kind} on {place}: {}", word(why));
-                Cell::new(kind).fg(Color::Red)
-            }
-            ("live", _, Some(to)) => Cell::new(format!("moving to {to}")).fg(Color::Yellow),
-            ("live", ..) if database["open"] == true => Cell::new("open").fg(Color::Green),
-            ("live", ..) => Cell::new("idle"),
-            (other, ..) => Cell::new(other).fg(Color::Yellow),
-        };
+        let Listed {
+            row: entry, load, ..
+        } = database;
+        if let (State::Live, Some(fault)) = (entry.state, &database.fault) {
+            notes += &format!(
+                "\n{} is {} on {place}: {}",
+                entry.name,
+                fault.word(),
+                fault.detail()
+            );
+        }
         let mut row = vec![
-            Cell::new(name),
-            state,
-            bytes(&database["bytes"]),
-            bytes(&database["size_limit"]),
-            rate(&database["load"]["statements"]),
-            rate(&database["load"]["changes"]),
+            Cell::new(&entry.name),
+            state(database),
+            bytes(Some(database.bytes)),
+            bytes(entry.size_limit),
+            rate(Some(load.statements)),
+            rate(Some(load.changes)),
         ];
         if has_shards {
-            row.insert(1, Cell::new(word(&database["shard"])));
+            row.insert(1, Cell::new(or_dash(database.shard.as_ref())));
         } else {
-            row.push(Cell::new(time("created_ms")));
+            row.push(Cell::new(or_dash(entry.created_ms.map(utc))));
         }
         table.add_row(row);
     }
@@ -155,4 +149,16 @@ pub(crate) fn show(all: &[Value], is_local: bool) -> String {
         notes += &note(&problem.map_or(step, |why| format!("held up: {why}")));
     }
     format!("{table}{}", terminal::inert(&notes, &std::io::stdout()))
+}
+
+fn state(database: &Listed) -> Cell {
+    let row = &database.row;
+    match (row.state, &database.fault, &row.travel.to) {
+        (State::Dropped, ..) => Cell::new(format!("dropped {}", or_dash(row.dropped_ms.map(utc)))),
+        (State::Live, Some(fault), _) => Cell::new(fault.word()).fg(Color::Red),
+        (State::Live, _, Some(to)) => Cell::new(format!("moving to {to}")).fg(Color::Yellow),
+        (State::Live, ..) if database.open => Cell::new("open").fg(Color::Green),
+        (State::Live, ..) => Cell::new("idle"),
+        (other, ..) => Cell::new(word(&json!(other))).fg(Color::Yellow),
+    }
 }

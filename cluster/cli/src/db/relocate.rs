@@ -3,6 +3,7 @@
 use clap::{ArgGroup, Args};
 use serde_json::json;
 use tidegate_databases::Name;
+use tidegate_databases::bodies::MoveDatabase;
 
 use super::{Target, name, order, tell};
 use crate::{Exit, Failure, Output, moving};
@@ -31,11 +32,16 @@ pub struct MoveArgs {
 }
 
 pub(super) async fn run(args: MoveArgs, output: Output) -> Result<Exit, Failure> {
-    let (node, name) = (args.target.via.node()?, args.target.name.as_str());
-    let body = json!({"name": name, "to": args.to, "cancel": args.cancel, "reclaim": args.reclaim && args.accept_loss});
+    let (node, name) = (args.target.via.node()?, &args.target.name);
+    let body = json!(MoveDatabase {
+        name: name.clone(),
+        to: args.to.clone(),
+        cancel: args.cancel,
+        reclaim: args.reclaim && args.accept_loss
+    });
     let mut done = order(&node, "move", &body).await?;
     if let Some(to) = args.to.filter(|_| !args.no_wait) {
-        done = moving::await_move(&node, name, to.as_str(), output).await?;
+        done = moving::await_move(&node, name, &to, output).await?;
     }
     Ok(tell(
         &done,

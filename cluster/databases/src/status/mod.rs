@@ -2,6 +2,7 @@
 //! `catalog`, `replication`, `routing`, `membership` and `moves`. Its rule is that a report opens no database, and that
 //! one which needs no token names none.
 
+pub mod bodies;
 pub mod replica_status;
 pub mod report;
 pub(crate) mod shards;

@@ -14,7 +14,7 @@ use crate::peers::listed::{Listed, PAGE_ROWS};
 use crate::peers::shard_messages::{Call, Capacity};
 
 /// A line of `tidegate shard list`.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, serde::Deserialize)]
 pub struct ShardReport {
     /// Its name.
     pub name: Name,
