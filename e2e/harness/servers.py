@@ -97,9 +97,9 @@ class Node(Server):
             *arguments,
         ]
 
-    def call(self, path: str, body: object = None, timeout: float = DEADLINE_SECONDS) -> Reply:
+    def call(self, path: str, body: object = None, timeout: float = DEADLINE_SECONDS, token: str = "") -> Reply:
         """One request to the client port, on a connection of its own."""
-        with Client(self.client_port, timeout) as client:
+        with Client(self.client_port, timeout, token=token) as client:
             return client.call(path, body)
 
     def health(self, path: str) -> str | None:

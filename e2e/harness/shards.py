@@ -17,8 +17,9 @@ from .waiting import wait_for
 class Shards:
     """`nodes["s1"]` are `s1a`, `s1b` and so on."""
 
-    def __init__(self, nodes: dict[str, list[Node]]) -> None:
+    def __init__(self, nodes: dict[str, list[Node]], token: str = "") -> None:
         self.nodes = nodes
+        self.token = token
 
     def primary(self, shard: str) -> Node:
         return wait_for(f"a primary of {shard}", lambda: next(filter(Node.is_primary, self.nodes[shard]), None))
@@ -28,7 +29,7 @@ class Shards:
         return next(node for node in self.nodes[shard] if node is not primary)
 
     def order(self, route: str, **body: object) -> None:
-        reply = self.primary("s1").call(f"/admin/v1/{route}", body)
+        reply = self.primary("s1").call(f"/admin/v1/{route}", body, token=self.token)
         if reply.status != 200:
             raise AssertionError(f"{route} {body}: {reply.body}")
 
@@ -40,7 +41,8 @@ class Shards:
         self.order("databases/move", name=name, to=shard)
 
         def has_arrived() -> bool:
-            listed = self.primary(shard).call(f"/admin/v1/databases?name={name}").body.get("databases", [])
+            reply = self.primary(shard).call(f"/admin/v1/databases?name={name}", token=self.token)
+            listed = reply.body.get("databases", [])
             return any((entry["shard"], entry["state"]) == (shard, "live") for entry in listed)
 
         wait_for(f"{name} to be on {shard}", has_arrived)
@@ -52,8 +54,8 @@ class Shards:
 
 
 @contextmanager
-def shards(*arguments: str, sizes: tuple[int, ...] = (3, 3)) -> Iterator[Shards]:
-    """With so many nodes each."""
+def shards(*arguments: str, sizes: tuple[int, ...] = (3, 3), token: str = "") -> Iterator[Shards]:
+    """With so many nodes each. Nodes that ask for tokens need that of an admin."""
     flags = ("--mode=managed", "--ack=1", "--lease=3s", *arguments)
     nodes = {f"s{n}": [Node(f"s{n}{letter}", *flags) for letter in "abcde"[:size]] for n, size in enumerate(sizes, 1)}
     with ExitStack() as stack:
@@ -61,7 +63,7 @@ def shards(*arguments: str, sizes: tuple[int, ...] = (3, 3)) -> Iterator[Shards]
             for node in members:
                 node.command += [f"--peer={peer.name}={peer.peer_url}" for peer in members]
                 stack.enter_context(node)
-        started = Shards(nodes)
+        started = Shards(nodes, token)
         started.wait_ready()
         started.order("databases/enable")
         for name in list(nodes)[1:]:

@@ -32,10 +32,10 @@ class Member(Node):
         if hasattr(self, "process"):
             super().kill()
 
-    def call(self, path: str, body: object = None, timeout: float = 60) -> Reply:
+    def call(self, path: str, body: object = None, timeout: float = 60, token: str = "") -> Reply:
         """Status 0 if there is no response."""
         try:
-            return super().call(path, body, timeout)
+            return super().call(path, body, timeout, token)
         except (OSError, HTTPException):
             return Reply(0, {})
 
