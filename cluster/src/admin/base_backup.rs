@@ -43,7 +43,7 @@ pub(super) async fn take(
         query.split_once('=').unwrap_or((query, "")),
         extensions.get::<Arc<Databases>>(),
     ) {
-        (("", ""), _) => default.await.into_response(),
+        (("", "") | ("all", "false"), _) => default.await.into_response(),
         (("all", "" | "true"), Some(databases)) => {
             of_all(databases, default.await).await.into_response()
         }

@@ -160,7 +160,7 @@ pub static ROUTES: &[Route] = &[
         post("converge", "Starts a consistency check")
             .gives(Json("CheckStarted")).under(&[202, 409]).called("converge"),
         get("get_check", "Reports what a check or a repair has found")
-            .with(&["check_id"]).gives(Json("Findings")).named_only(),
+            .with(&["check_id"]).gives(Json("Findings")),
     ]).polled(),
     row("/admin/v1/repair", ADMIN, Database(Checks), &[
         post("repair", "Repairs the replicas that differ from the primary")
@@ -212,7 +212,7 @@ pub static ROUTES: &[Route] = &[
     ]),
     row("/admin/v1/base-backup", ADMIN, Node, &[
         post("renew_base_backup", "Continues the archive from a new base backup")
-            .gives(Json("Backup")).under(&[200, 202]),
+            .with(&["database", "all"]).gives(Json("Backup")).under(&[200, 202]),
     ]),
 
     // Named databases.
