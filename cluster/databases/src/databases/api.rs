@@ -16,7 +16,7 @@ use super::Databases;
 use crate::host::parts::Parts;
 use crate::host::tally::Tally;
 use crate::local::database::Database;
-use crate::model::error::Result;
+use crate::model::error::{ForClient, Result};
 use crate::model::ledger::Finding;
 use crate::model::name::{Id, Name};
 use crate::model::records::Row;
@@ -71,7 +71,7 @@ impl Databases {
 
     /// The live database of this name. It is not opened. Check the caller's rights first.
     pub async fn find(&self, name: &Name) -> Result<Arc<Database>> {
-        self.catalog.find(name).await
+        self.catalog.find(name).await.for_client()
     }
 
     /// The row of a live database, as far as this node knows.
@@ -91,7 +91,7 @@ impl Databases {
 
     /// Waits until this node's catalog is as new as the primary's is now.
     pub async fn refresh(&self) -> Result<()> {
-        self.catalog.refresh().await
+        self.catalog.refresh().await.for_client()
     }
 
     /// This node's shard; `None` in a cluster without shards.
@@ -132,7 +132,7 @@ impl Databases {
     /// Has one database or all compared anew: on the primary by every replica, and on a replica by itself. Gives the
     /// number for [`Self::findings`].
     pub fn inspect(self: &Arc<Self>, only: Option<Id>, repairs: bool) -> Result<u64> {
-        self.replication.inspect(only, repairs)
+        self.replication.inspect(only, repairs).for_client()
     }
 
     /// What each replica has found so far. `None` if the request is not known here.
@@ -176,12 +176,12 @@ impl Databases {
     /// is still under way.
     #[doc(hidden)]
     pub async fn take_base_backup(&self, id: Id) -> Result<Option<serde_json::Value>> {
-        self.archives.take_base_backup(id).await
+        self.archives.take_base_backup(id).await.for_client()
     }
 
     /// Streams a backup of a database or of the catalog.
     pub async fn stream_backup(&self, id: Id) -> Result<Response> {
-        self.archives.stream_backup(id).await
+        self.archives.stream_backup(id).await.for_client()
     }
 
     /// Puts a backup of every live database and of the catalog into the node's destination. Says how many are live.
@@ -196,12 +196,12 @@ impl Databases {
 
     /// An error if the primary has named databases, or may have. Call it on a replica that knows of none.
     pub async fn check_none_at_primary(&self) -> Result<()> {
-        self.lifecycle.check_none_at_primary().await
+        self.lifecycle.check_none_at_primary().await.for_client()
     }
 
     /// The way to a shard's primary. Call [`Self::distrust`] if it leads nowhere.
     pub async fn route_to(&self, shard: &Name) -> Result<Route> {
-        self.routing.route_to(shard).await
+        self.routing.route_to(shard).await.for_client()
     }
 
     /// The node at the end of this way does not answer, or does not lead.
@@ -216,18 +216,18 @@ impl Databases {
 
     /// The way to this node's own primary, with or without shards.
     pub fn route_to_primary(&self) -> Result<Route> {
-        self.routing.route_to_primary()
+        self.routing.route_to_primary().for_client()
     }
 
     /// Where a database is; `None` stands for `default`. Waits through the end of a move, and through a failover there.
     /// A request that `continues` a transaction does not wait for a move, which waits for it. Check the caller's rights first.
     pub async fn locate(&self, name: Option<&Name>, continues: bool) -> Result<Location> {
-        self.routing.locate(name, continues).await
+        self.routing.locate(name, continues).await.for_client()
     }
 
     /// The same without asking another shard: `None` if the database is not on this one.
     pub async fn pass(&self, name: Option<&Name>, continues: bool) -> Result<Option<Pass>> {
-        self.routing.pass(name, continues).await
+        self.routing.pass(name, continues).await.for_client()
     }
 
     /// The shard that [`Self::locate`] gave does not have this database.
@@ -280,12 +280,12 @@ impl Databases {
 
     /// Creates a database of the file in `body`. Check the caller's rights first.
     pub async fn import(self: &Arc<Self>, name: Name, body: Body) -> Result<Done> {
-        self.orders.import(name, body).await
+        self.orders.import(name, body).await.for_client()
     }
 
     /// Has the primary carry out an order, and waits until this node's catalog shows it. Check the caller's rights first.
     pub async fn order(self: &Arc<Self>, order: Order) -> Result<Done> {
-        self.orders.order(order).await
+        self.orders.order(order).await.for_client()
     }
 
     /// Adds their calls to those of the peer listener.

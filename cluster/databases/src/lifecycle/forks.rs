@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tidegate_backup::at::{At, described};
+use tidegate_backup::at::{At, Topic, described};
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::plan::{Plan, Target};
@@ -235,13 +235,14 @@ fn remarks(
     head: Option<(u64, u64)>,
     is_default: bool,
 ) -> Result<String, Error> {
-    let (mut all, reached) = (warnings(folder, plan, at)?, plan.reached().position);
+    let (mut known, reached) = (warnings(folder, plan, at)?, plan.reached().position);
+    let mut more = Vec::new();
     let mut text = String::new();
     at.map_or(Ok(()), |at| at.require_no_time(plan))
         .map_err(Error::NotRecoverable)?;
     match at.map_or(Target::End, |at| at.target) {
         Target::Second(_) if head == Some((plan.end().epoch.get(), reached)) => {
-            all.retain(|it| it.contains("time zone"))
+            known.retain(|(topic, _)| *topic == Topic::TimeZone)
         }
         Target::Second(second)
             if plan
@@ -251,22 +252,21 @@ fn remarks(
             text += "; the archive has one state per second, which may precede that second's last commits";
         }
         // Its archive has no notes of gaps.
-        Target::Second(_) if is_default => all.extend(plan.next.map(|next| {
+        Target::Second(_) if is_default => more.extend(plan.next.map(|next| {
             format!(
                 "commits that were archived late, if any, are missing: the next state is {}",
                 described(next)
             )
         })),
         Target::Position(asked) if reached < asked && plan.next.is_some() => {
-            all.push(format!("the archive has no state at position {asked}, so the commits after {reached} are missing"));
+            more.push(format!("the archive has no state at position {asked}, so the commits after {reached} are missing"));
         }
-        Target::End => all
+        Target::End => more
             .push("this is the end of its archive: later commits, if any, are missing".to_owned()),
         _ => {}
     }
-    Ok(all
-        .iter()
-        .fold(text, |text, why| text + "; warning: " + why))
+    let all = known.iter().map(|(_, why)| why).chain(&more);
+    Ok(all.fold(text, |text, why| text + "; warning: " + why))
 }
 
 /// The present second may still get commits.

@@ -10,7 +10,7 @@ use tidegate_backup::copy::off_thread;
 
 use super::Membership;
 use crate::archive::offline::Archived;
-use crate::model::error::{Result, TRY_AGAIN};
+use crate::model::error::Result;
 use crate::model::locks::lock;
 use crate::model::map::Own;
 use crate::model::name::Name;
@@ -167,7 +167,7 @@ impl Membership {
     /// Why this shard serves no named database.
     pub(crate) fn shard_problem(&self) -> Option<String> {
         let error = self.host.view().check_trusted().err()?;
-        let why = error.message.trim_end_matches(TRY_AGAIN);
+        let why = error.message.as_str();
         Some(
             lock(&self.problem)
                 .as_ref()

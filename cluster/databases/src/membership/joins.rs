@@ -5,7 +5,7 @@ use tidegate_engine::log::openings;
 use tidegate_node::blocking::blocking;
 
 use super::Membership;
-use crate::model::error::{Result, TRY_AGAIN, not_empty, not_ready, refused};
+use crate::model::error::{Result, not_empty, not_ready, refused};
 use crate::model::map::{FIRST, Own, SHARDS_MAX, Shard, Standing, Versioned};
 use crate::model::name::Name;
 use crate::model::records::Record;
@@ -277,7 +277,6 @@ fn is_empty(view: &View) -> bool {
 }
 
 pub(super) fn unfinished(what: &str, why: &str) -> tidegate_front::error::WireError {
-    let why = why.trim_end_matches(TRY_AGAIN);
     tidegate_front::error::WireError::new(
         "TIDEGATE_INDETERMINATE",
         format!("{what} yet: {why}. Run the command again"),

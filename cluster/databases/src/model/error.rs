@@ -1,4 +1,7 @@
 //! The errors that several modules give.
+//!
+//! Inside this crate, the message of [`not_ready`] is only the reason, as logs and reports show it. [`ForClient`] adds
+//! the advice where the error leaves for a client.
 
 use std::fmt::Display;
 
@@ -11,13 +14,45 @@ pub(crate) type Result<T, E = WireError> = std::result::Result<T, E>;
 
 /// Between nodes only: the caller should look for the primary again.
 pub(crate) const NOT_LEADING: &str = "NOT_LEADING";
-/// The end of a message of [`not_ready`].
-pub(crate) const TRY_AGAIN: &str = ". Nothing was run; try again";
+pub(crate) const NOT_READY: &str = "TIDEGATE_NOT_READY";
+
+/// An error, or a result, that can be prepared for a client.
+pub(crate) trait ForClient {
+    /// Adds the advice that belongs to the error's code. Call it once, where the error leaves this crate.
+    fn for_client(self) -> Self;
+}
+
+impl ForClient for WireError {
+    fn for_client(mut self) -> Self {
+        self.message += advice(&self.code);
+        self
+    }
+}
+
+impl ForClient for Unavailable {
+    fn for_client(mut self) -> Self {
+        self.message += advice(self.code);
+        self
+    }
+}
+
+impl<T, E: ForClient> ForClient for Result<T, E> {
+    fn for_client(self) -> Self {
+        self.map_err(E::for_client)
+    }
+}
+
+fn advice(code: &str) -> &'static str {
+    match code {
+        NOT_READY => ". Nothing was run; try again",
+        _ => "",
+    }
+}
 
 pub(crate) fn not_ready(why: impl Display) -> Unavailable {
     Unavailable {
-        code: "TIDEGATE_NOT_READY",
-        message: format!("{why}{TRY_AGAIN}"),
+        code: NOT_READY,
+        message: why.to_string(),
     }
 }
 

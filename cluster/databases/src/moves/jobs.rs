@@ -11,7 +11,6 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::Moves;
-use crate::model::error::TRY_AGAIN;
 use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
 use crate::model::term::Term;
@@ -98,7 +97,7 @@ impl Moves {
                 ),
             };
             if let Err(error) = outcome {
-                let why = error.message.trim_end_matches(TRY_AGAIN).to_owned();
+                let why = error.message;
                 if std::mem::replace(&mut told, why.clone()) != why {
                     let database = id.map(|id| self.catalog.label(id));
                     tracing::warn!(

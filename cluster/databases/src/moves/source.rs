@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Moves;
 use crate::local::database::Database;
-use crate::model::error::{Result, TRY_AGAIN, not_ready, refused, unknown};
+use crate::model::error::{Result, not_ready, refused, unknown};
 use crate::model::ledger::Mark;
 use crate::model::locks::lock;
 use crate::model::map::FIRST;
@@ -152,7 +152,7 @@ impl Moves {
         if let Err(error) = &outcome {
             let progress = Progress {
                 step: "waiting to try again".to_owned(),
-                problem: Some(error.message.trim_end_matches(TRY_AGAIN).to_owned()),
+                problem: Some(error.message.clone()),
             };
             lock(&self.progress).insert(id, progress);
             sleep(began.elapsed().min(WAIT_MAX) * REST).await;

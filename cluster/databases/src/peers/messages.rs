@@ -70,6 +70,9 @@ pub(crate) struct Envelope {
     /// The id of the cluster that it is meant for; empty if the caller does not know that.
     pub cluster: String,
     pub question: Question,
+    /// The caller wants only the reason of an error. Releases up to 0.3.0 pass the message on to their client as it is.
+    #[serde(default)]
+    pub adds_advice: bool,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -7,8 +7,6 @@ pub(crate) mod messages;
 pub(crate) mod retry;
 pub(crate) mod shard_messages;
 
-use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -17,28 +15,25 @@ use tidegate_node::status::StatusReceiver;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::databases_client::DatabasesClient;
-use tidegate_replica::dial;
+use tidegate_replica::channels::Channels;
 use tidegate_replica::settings::Settings;
-use tonic::transport::Channel;
+use tidegate_replica::{dial, earlier_releases};
 
 use self::messages::{ANSWER_MAX, Envelope, Question, Reply};
-use crate::model::error::{Result, not_ready, refused};
+use crate::model::error::{NOT_READY, Result, not_ready, refused};
 use crate::model::ledger::Mirror;
 
 /// Connections by peer address.
 pub(crate) struct Peers {
     status: StatusReceiver,
-    settings: Settings,
-    /// With their [generation](Settings::generation).
-    channels: Mutex<HashMap<String, (u64, Channel)>>,
+    channels: Channels,
 }
 
 impl Peers {
     pub fn new(status: StatusReceiver, settings: Settings) -> Self {
         Self {
             status,
-            settings,
-            channels: Mutex::default(),
+            channels: Channels::new(settings),
         }
     }
 
@@ -74,10 +69,15 @@ impl Peers {
         deadline: Duration,
     ) -> Result<Result<T>, String> {
         let node = self.status.borrow().node.clone();
-        let body = serde_json::to_vec(&Envelope { cluster, question })
-            .map_err(|error| error.to_string())?;
+        let body = serde_json::to_vec(&Envelope {
+            cluster,
+            question,
+            adds_advice: true,
+        })
+        .map_err(|error| error.to_string())?;
+        let cached = self.channels.get(url).map_err(|error| error.to_string())?;
         let mut client =
-            DatabasesClient::new(self.channel(url)?).max_decoding_message_size(MESSAGE_BYTES_MAX);
+            DatabasesClient::new(cached.channel()).max_decoding_message_size(MESSAGE_BYTES_MAX);
         let why = match tokio::time::timeout(
             deadline,
             client.ask(dial::request(ControlMessage { body, node })),
@@ -88,8 +88,11 @@ impl Peers {
                 let reply: Reply<T> = serde_json::from_slice(&answer.get_ref().body)
                     .map_err(|error| format!("unexpected response from {url}: {error}"))?;
                 return Ok(reply.map_err(|(code, message, retryable)| WireError {
+                    message: match code.as_str() {
+                        NOT_READY => earlier_releases::without_advice(&message).to_owned(),
+                        _ => message,
+                    },
                     code: code.into(),
-                    message,
                     retryable,
                 }));
             }
@@ -101,8 +104,7 @@ impl Peers {
             Ok(Err(status)) => format!("{url}: {}", status.message()),
             Err(_) => format!("{url} did not answer in time"),
         };
-        // After a partition a new connection is quicker than TCP's next try.
-        self.lock().remove(url);
+        self.channels.forget(url, &cached);
         Err(why)
     }
 
@@ -116,20 +118,5 @@ impl Peers {
             );
         }
         Ok(mirror)
-    }
-
-    fn channel(&self, url: &str) -> Result<Channel, String> {
-        let (generation, mut channels) = (self.settings.generation(), self.lock());
-        if let Some((_, channel)) = channels.get(url).filter(|(of, _)| *of == generation) {
-            return Ok(channel.clone());
-        }
-        let endpoint = dial::endpoint(url, &self.settings).map_err(|error| error.to_string())?;
-        let channel = dial::connect_lazy(&endpoint, &self.settings);
-        channels.insert(url.to_owned(), (generation, channel.clone()));
-        Ok(channel)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, (u64, Channel)>> {
-        self.channels.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

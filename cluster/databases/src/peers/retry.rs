@@ -3,16 +3,21 @@
 use std::time::{Duration, Instant};
 
 use tidegate_front::error::WireError;
+use tidegate_front::retry::{Repeat, Retry, Setback};
 
 use crate::model::error::{NOT_LEADING, Result, not_ready};
 
 /// A client waits so long for a database to open.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
-const PAUSE: Duration = Duration::from_millis(50);
 
-/// Counts from the first failure.
-#[derive(Default)]
-pub(crate) struct Patience(Option<Instant>);
+/// The attempts of one order, which must not be carried out twice.
+pub(crate) struct Patience(Retry);
+
+impl Default for Patience {
+    fn default() -> Self {
+        Self(Retry::new(WAIT_MAX, Repeat::IfNotRun))
+    }
+}
 
 impl Patience {
     /// Pauses before another attempt, or gives the error back. Only for an attempt that has certainly changed nothing.
@@ -20,12 +25,8 @@ impl Patience {
         if error.code == NOT_LEADING {
             error = not_ready(error.message).into();
         }
-        if error.code != "TIDEGATE_NOT_READY"
-            || self.0.get_or_insert_with(Instant::now).elapsed() > WAIT_MAX
-        {
-            return Err(error);
-        }
-        tokio::time::sleep(PAUSE).await;
+        let pause = self.0.after(Setback::of(&error.code), Instant::now());
+        tokio::time::sleep(pause.ok_or(error)?).await;
         Ok(())
     }
 }

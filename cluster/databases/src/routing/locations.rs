@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_front::retry::{Repeat, Retry, Setback};
 use tokio::time::sleep;
 
 use super::Routing;
@@ -22,7 +23,6 @@ const ROUTES_MAX: usize = 100_000;
 /// Shards that are asked in one search.
 const HOPS_MAX: usize = 6;
 const RETRY_MIN: Duration = Duration::from_millis(5);
-const RETRY_MAX: Duration = Duration::from_millis(100);
 
 /// Where a database is.
 pub enum Location {
@@ -77,7 +77,7 @@ impl Routing {
     /// Where a database is; `None` stands for `default`. Waits through the end of a move, and through a failover there.
     /// A request that `continues` a transaction does not wait for a move, which waits for it. Check the caller's rights first.
     pub(crate) async fn locate(&self, name: Option<&Name>, continues: bool) -> Result<Location> {
-        let (mut since, mut pause) = (None, RETRY_MIN);
+        let mut retry = Retry::new(WAIT_MAX, Repeat::Freely);
         loop {
             let error = match self.pass(name, continues).await {
                 Ok(Some(pass)) => return Ok(Location::Here(pass)),
@@ -88,11 +88,11 @@ impl Routing {
                 },
                 Err(error) => return Err(error),
             };
-            if !error.retryable || since.get_or_insert_with(Instant::now).elapsed() > WAIT_MAX {
-                return Err(error);
-            }
-            sleep(pause).await;
-            pause = (pause * 2).min(RETRY_MAX);
+            let setback = match error.retryable {
+                true => Setback::NotRun,
+                false => Setback::Final,
+            };
+            sleep(retry.after(setback, Instant::now()).ok_or(error)?).await;
         }
     }
 

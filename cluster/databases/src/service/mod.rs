@@ -24,7 +24,7 @@ use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::lifecycle::Lifecycle;
 use crate::membership::Membership;
-use crate::model::error::{NOT_LEADING, Result, not_ready, refused, unknown};
+use crate::model::error::{ForClient, NOT_LEADING, Result, not_ready, refused, unknown};
 use crate::model::name::Id;
 use crate::moves::Moves;
 use crate::orders::Orders;
@@ -130,7 +130,9 @@ impl Service {
     async fn answer(
         &self,
         node: &str,
-        Envelope { cluster, question }: Envelope,
+        Envelope {
+            cluster, question, ..
+        }: Envelope,
     ) -> Result<Vec<u8>> {
         let own = self
             .host
@@ -208,9 +210,15 @@ impl databases_server::Databases for Service {
     ) -> Result<tonic::Response<ControlMessage>, Status> {
         let ControlMessage { body, node } = request.get_ref();
         Caller::of(&request).check(node)?;
-        let envelope = serde_json::from_slice(body)
+        let envelope: Envelope = serde_json::from_slice(body)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let adds_advice = envelope.adds_advice;
         let body = self.answer(node, envelope).await.unwrap_or_else(|error| {
+            let error = if adds_advice {
+                error
+            } else {
+                error.for_client()
+            };
             to_json(&Reply::<()>::Err((
                 error.code.into_owned(),
                 error.message,

@@ -7,7 +7,7 @@ use tidegate_node::blocking::blocking;
 use tidegate_node::status::State;
 
 use super::Reports;
-use crate::model::error::{Result, TRY_AGAIN};
+use crate::model::error::Result;
 use crate::model::map::Standing;
 use crate::model::name::{Id, Name};
 use crate::peers::listed::{Listed, PAGE_ROWS};
@@ -75,10 +75,9 @@ impl Reports {
                 cluster_id: shard.cluster.value,
                 standing: shard.standing.value,
                 nodes: shard.nodes.value,
-                problem: answer.as_ref().map_or_else(
-                    |error| Some(error.message.trim_end_matches(TRY_AGAIN).to_owned()),
-                    |it| it.problem.clone(),
-                ),
+                problem: answer
+                    .as_ref()
+                    .map_or_else(|error| Some(error.message.clone()), |it| it.problem.clone()),
                 capacity: answer.ok(),
             });
         reports.collect()

@@ -393,6 +393,8 @@ async fn default_is_the_first_shards_and_a_silent_shard_gives_honest_errors() ->
     fails(said, "TIDEGATE_INDETERMINATE");
     for (status, answer) in uncached? {
         assert_eq!(status, 503, "{answer}");
+        let advice = answer["message"].to_string().matches("try again").count();
+        assert_eq!(advice, 1, "{answer}");
     }
     let rows = eventually(async || number(&shop, COUNT).await).await?;
     assert!((3..=5).contains(&rows), "{rows}");

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use tidegate_backup::at::At;
+use tidegate_backup::at::{At, Topic};
 use tidegate_backup::destination::Destination;
 use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::plan::{Plan, Point, Target};
@@ -111,15 +111,15 @@ pub(crate) fn warnings(
     folder: &Folder,
     plan: &Plan,
     at: Option<&At>,
-) -> Result<Vec<String>, Error> {
+) -> Result<Vec<(Topic, String)>, Error> {
     let mut all: Vec<_> = plan
         .unreadable()
         .iter()
-        .map(|why| format!("a backup was skipped: {why}"))
+        .map(|why| (Topic::Other, format!("a backup was skipped: {why}")))
         .collect();
     if let Some(at) = at {
-        all.extend(at.warnings(plan));
-        all.extend(gaps::warning(folder, plan, at.target)?);
+        all.extend(at.warnings_by_topic(plan));
+        all.extend(gaps::warning(folder, plan, at.target)?.map(|why| (Topic::Other, why)));
     }
     Ok(all)
 }
@@ -198,11 +198,11 @@ impl Archived {
             };
             match Plan::within(&folder, target, epoch) {
                 Ok(plan) => {
-                    for why in warnings(&folder, &plan, at)? {
-                        if why.starts_with("the archive ends at") {
-                            idle.push(name);
-                        } else if !told.contains(&why) || !why.contains("time zone") {
-                            told.push(format!("{label}: {why}"));
+                    for (topic, why) in warnings(&folder, &plan, at)? {
+                        match topic {
+                            Topic::EndOfArchive => idle.push(name),
+                            Topic::TimeZone if told.contains(&why) => {}
+                            _ => told.push(format!("{label}: {why}")),
                         }
                     }
                     planned.push(Planned {

@@ -13,7 +13,7 @@ use tidegate_node::tasks::Tasks;
 
 use super::Database;
 use crate::local::demand::Purpose;
-use crate::model::error::Result;
+use crate::model::error::{ForClient, Result};
 
 /// An idle subscriber looks at the ledger this often. Watching it would wake each for every commit on the node.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -78,7 +78,7 @@ impl Named for Subscribed {
             .host
             .view()
             .refusal(self.0.id)
-            .map_or(Ok(()), |it| Err(it.into()))
+            .map_or(Ok(()), |it| Err(it.for_client().into()))
     }
 
     fn acquire(&self) -> BoxFuture<'_, Result<InUse>> {
@@ -93,11 +93,11 @@ impl Named for Subscribed {
             self.0.moved(epoch, seq).await;
             self.check()?;
             // Without a place: whoever has written to it has opened it already.
-            Ok(Box::new(self.0.open().await?) as InUse)
+            Ok(Box::new(self.0.open().await.for_client()?) as InUse)
         })
     }
 
     fn wait_held(&self, seq: Seq) -> BoxFuture<'_, Result<()>> {
-        Box::pin(self.0.wait_held(seq))
+        Box::pin(async move { self.0.wait_held(seq).await.for_client() })
     }
 }

@@ -35,7 +35,7 @@ use tokio::time::timeout_at;
 use super::demand::{Demand, Hold, Purpose};
 use super::scheduler::Scheduler;
 use crate::host::Host;
-use crate::model::error::{Result, not_ready};
+use crate::model::error::{ForClient, Result, not_ready};
 use crate::model::ledger::Mark;
 use crate::model::locks::lock;
 use crate::model::name::Id;
@@ -174,6 +174,7 @@ impl Database {
         let own = view.rows.get(&self.id).and_then(|row| row.sync);
         view.refusal(self.id)
             .map_or(Ok(own.unwrap_or(self.host.parts().extra.sync_enabled)), Err)
+            .for_client()
     }
 
     /// Opens it for one request of a client. A change of role closes it all the same.
@@ -183,9 +184,9 @@ impl Database {
         let mut changed = self.demand.changed.subscribe();
         loop {
             if let Some(refusal) = self.host.view().refusal(self.id) {
-                return Err(refusal);
+                return Err(refusal.for_client());
             }
-            if self.is_open_since(began, true)? {
+            if self.is_open_since(began, true).for_client()? {
                 return Ok(hold);
             }
             if self.demand.lock().place.is_none() {
@@ -196,7 +197,7 @@ impl Database {
             } else {
                 timeout_at(deadline, changed.changed())
                     .await
-                    .map_err(|_| self.too_slow())?
+                    .map_err(|_| self.too_slow().for_client())?
                     .ok();
             }
         }
@@ -336,7 +337,7 @@ impl OnDemand for Opener {
             let database = self
                 .0
                 .upgrade()
-                .ok_or_else(|| not_ready("the database was closed"))?;
+                .ok_or_else(|| not_ready("the database was closed").for_client())?;
             Ok(Box::new(database.acquire().await?) as InUse)
         })
     }
