@@ -130,6 +130,43 @@ class Pushes(SyncCase):
             replica.write("UPDATE quote SET name = 'Ann' WHERE id = 2", "INSERT INTO quote VALUES (3, 'Ann')").push()
             self.assertEqual(self.sql("SELECT * FROM quote ORDER BY id"), [(2, "Ann"), (3, "Ann")])
 
+    def test_a_child_gets_the_parent_that_took_over_a_unique_value(self):
+        for replica in self.devices():
+            self.sql("CREATE TABLE p (id INTEGER PRIMARY KEY, code UNIQUE)")
+            self.sql("CREATE TABLE c (id INTEGER PRIMARY KEY, code REFERENCES p (code) ON UPDATE CASCADE ON DELETE CASCADE)")
+            for children in ([], ["INSERT INTO c VALUES (7, 'a')"]):
+                self.sql("DELETE FROM c", "DELETE FROM p", "INSERT INTO p VALUES (1, 'a'), (2, 'b')", *children)
+                replica.pull().write("DELETE FROM p WHERE id = 1", "UPDATE p SET code = 'a' WHERE id = 2")
+                replica.write("INSERT INTO p VALUES (3, 'b')", "INSERT INTO c VALUES (1, 'b')").push()
+                self.assertEqual(self.sql("SELECT c.id, p.id FROM c JOIN p USING (code)"), [(1, 3)])
+
+    def test_a_child_that_could_not_move_is_followed_through_later_changes(self):
+        moved = "UPDATE c SET p = 9; DELETE FROM g WHERE id = 3; UPDATE p SET g = 2; DELETE FROM g WHERE id = 2"
+        merged = "UPDATE c SET n = 1 WHERE id = 1; DELETE FROM g WHERE id = 3; UPDATE c SET p = 9; DELETE FROM p"
+        cases = [
+            ("INT PRIMARY KEY", "UPDATE c SET p = 9 WHERE id = 1; UPDATE c SET id = 2 WHERE id = 1; DELETE FROM p"),
+            ("INTEGER PRIMARY KEY", merged),
+            ("UNIQUE", moved),
+            ("UNIQUE", "REPLACE INTO c VALUES (1, 9, 0); DELETE FROM p"),
+        ]
+        for replica in self.devices():
+            for key, script in cases:
+                with self.subTest(script, client=replica.client):
+                    self.sql(*(f"DROP TABLE IF EXISTS {it}" for it in "dcpg"))
+                    replica.pull()
+                    self.sql(
+                        "CREATE TABLE g (id UNIQUE)",
+                        "CREATE TABLE p (id UNIQUE, g REFERENCES g (id) ON DELETE CASCADE)",
+                        f"CREATE TABLE c (id {key}, p REFERENCES p (id) ON DELETE CASCADE, n UNIQUE)",
+                        "CREATE TABLE d (c REFERENCES c (id))",
+                    )
+                    self.sql("INSERT INTO g VALUES (1), (2), (3)", "INSERT INTO p VALUES (1, 1)", "INSERT INTO c VALUES (1, 1, 0)")
+                    replica.pull().write(*script.split("; "))
+                    self.sql("INSERT INTO c VALUES (5, NULL, 1)")
+                    self.assertRaisesRegex(ClientError, "constraint", replica.push)
+                    replica.push()
+                    self.assertEqual(self.sql("SELECT count(*) FROM c WHERE p = 1"), [(1,)])
+
     def test_cycles_survive_beside_changes_that_are_dropped(self):
         for replica in self.devices():
             self.sql(f"INSERT {AUTHOR} ('d', 'Di')")

@@ -56,6 +56,9 @@ pub(super) enum Verb {
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Row(String);
 
+/// The columns and values that find a stored row.
+pub(super) type Target = (Vec<String>, Vec<Value>);
+
 /// The shapes of a push, so that each text is read once.
 #[derive(Default)]
 pub(super) struct Shapes(HashMap<(String, usize), Arc<Shape>>);
@@ -88,7 +91,7 @@ impl Change {
     }
 
     /// Returns the columns and values that find its stored row: the primary key, or else the row id.
-    pub fn target(&self) -> Option<(Vec<String>, Vec<Value>)> {
+    pub fn target(&self) -> Option<Target> {
         match self.shape.verb {
             _ if !self.shape.key.is_empty() => Some((self.shape.key.clone(), self.key())),
             Verb::Update | Verb::Delete if !self.is_barrier() => {

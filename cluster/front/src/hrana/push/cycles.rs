@@ -125,7 +125,10 @@ impl Cycles {
         let waiting =
             Vec::from_iter(waiting.filter_map(|it| Some((it.change.clone(), it.error.clone()?))));
         for (change, error) in waiting {
-            for row in keys.left_by(order.session, &change).await? {
+            for row in keys
+                .left_by(order.session, &change, change.target())
+                .await?
+            {
                 let Some(&at) = order.steps.get(&row).filter(|at| order.held.contains(at)) else {
                     continue;
                 };

@@ -7,7 +7,7 @@ use tidegate_engine::ddl::fold;
 use tidegate_sql::names::{quote, same};
 use tidegate_sql::stored_text::words;
 
-use super::change::{Change, ROW_ID, Row, Shape, list, run};
+use super::change::{Change, ROW_ID, Row, Shape, Target, list, run};
 use crate::error::WireError;
 use crate::session::Session;
 
@@ -98,6 +98,17 @@ impl Keys {
         self.set_by(change).filter_map(parent).collect()
     }
 
+    /// Returns whether a change of a parent gives up the unique value by which a change of a child names it.
+    pub fn is_renamed(&self, child: &Change, parent: &Change) -> bool {
+        let keys = self
+            .set_by(child)
+            .filter(|it| it.parent == parent.shape.table);
+        keys.flat_map(|it| it.from.iter().zip(&it.to))
+            .filter(|(_, to)| !parent.shape.key.contains(to))
+            .filter_map(|(from, to)| child.value(from).zip(parent.value(to)))
+            .any(|(named, new)| named != new)
+    }
+
     /// Returns the stored rows of these tables to which a change would make its row refer.
     pub async fn stored_parents(
         &self,
@@ -126,9 +137,10 @@ impl Keys {
         &self,
         session: &mut Session,
         change: &Change,
+        target: Option<Target>,
     ) -> Result<HashSet<Row>, WireError> {
         let (mut found, new_parents) = (HashSet::new(), self.parents(change));
-        let Some((names, values)) = change.target() else {
+        let Some((names, values)) = target else {
             return Ok(found);
         };
         let mut open = Vec::from_iter(self.set_by(change).map(|key| (key, &names, values.clone())));
@@ -168,6 +180,21 @@ impl Keys {
         let last = insert.columns.len() + 1;
         (!kept.is_empty())
             .then(|| format!("UPDATE {table} SET {all} WHERE rowid = ?{last} AND ({kept})"))
+    }
+
+    /// Returns whether a stored row refers to the row of a change. A row that is missing counts as having children.
+    pub async fn has_children(
+        &self,
+        session: &mut Session,
+        change: &Change,
+    ) -> Result<bool, WireError> {
+        let (table, condition) = (&change.shape.table, change.shape.condition(""));
+        let sql = format!(
+            "SELECT 1 FROM {} WHERE {condition}{}",
+            quote(table),
+            self.and_is_childless(table)
+        );
+        Ok(run(session, &sql, &change.key()).await?.rows.is_empty())
     }
 
     /// Further terms for a condition, which only a row without children meets.

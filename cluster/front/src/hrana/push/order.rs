@@ -200,7 +200,10 @@ impl<'s> Order<'s> {
             outcome,
             self.session.is_autocommit() && self.ahead.is_empty(),
         ) {
-            (Ok(result), false) => Ok(Ok(result.changes)),
+            (Ok(result), false) => {
+                self.moves.follow(change);
+                Ok(Ok(result.changes))
+            }
             (Err(error), false) => errors::judge(change, error, self.refused.as_ref()).map(Err),
             (Ok(_), true) => Err(WireError::new(
                 "TIDEGATE_REFUSED",
@@ -228,8 +231,10 @@ impl<'s> Order<'s> {
         let values = [&insert.values[..], &delete.values[..]].concat();
         let outcome = self.execute(insert, &sql, &values).await?;
         let is_done = outcome != Ok(0);
-        self.dropped
-            .extend(outcome.err().map(|error| (insert.at, error)));
+        if let Err(error) = outcome {
+            self.moves.note(insert, delete.target());
+            self.dropped.insert(insert.at, error);
+        }
         Ok(is_done)
     }
 
@@ -254,7 +259,11 @@ impl<'s> Order<'s> {
                     .is_some_and(|at| *at > delete.at)
         };
         let children_may_move = others_wait || keys.to(table).iter().any(may_move);
-        Ok(sequel.returns || (children_may_move && !keys.to(table).is_empty()))
+        if sequel.returns || !children_may_move || keys.to(table).is_empty() {
+            return Ok(sequel.returns);
+        }
+        // Holding a row without children would only keep its unique values from the changes that follow.
+        Ok(others_wait || keys.has_children(self.session, delete).await?)
     }
 
     async fn update(&mut self, update: &Change, row: Row) -> Result<(), WireError> {
@@ -392,7 +401,7 @@ impl<'s> Order<'s> {
             .await
     }
 
-    /// True if a change refers to a row that the client had deleted before. It must fail, and not vanish in the cascade.
+    /// True if a change refers to a row that the client had deleted or renamed before. It must fail, and not follow that row.
     /// One that cannot wait may refer to a row that will be inserted again.
     async fn has_held_parent(
         &mut self,
@@ -408,9 +417,12 @@ impl<'s> Order<'s> {
             .await?;
         let mut steps = parents.iter().filter_map(|row| self.steps.get(row));
         Ok(steps.any(|at| {
+            let parent = &self.pending[at];
             *at < change.at
-                && self.held.contains(at)
-                && (can_wait || !self.pending[at].is_replacement)
+                && match self.held.contains(at) {
+                    true => can_wait || !parent.is_replacement,
+                    false => keys.is_renamed(change, &parent.change),
+                }
         }))
     }
 
@@ -420,7 +432,7 @@ impl<'s> Order<'s> {
             && !self.keys().await?.to(&delete.shape.table).is_empty()
         {
             for (_, waiting) in self.pending.range(self.moves.noted_until..) {
-                self.moves.note(&waiting.change);
+                self.moves.note(&waiting.change, waiting.change.target());
             }
             self.moves.noted_until = delete.at;
         }
@@ -428,7 +440,7 @@ impl<'s> Order<'s> {
     }
 
     fn drop_change(&mut self, change: &Change, error: WireError) {
-        self.moves.note(change);
+        self.moves.note(change, change.target());
         self.dropped.insert(change.at, error);
     }
 
@@ -461,6 +473,10 @@ impl<'s> Order<'s> {
 
     fn keep(&mut self, pending: Pending) {
         let at = pending.change.at;
+        // The change may have taken up a move since it was noted.
+        if at < self.moves.noted_until && !pending.parts.is_empty() {
+            self.moves.note(&pending.change, pending.change.target());
+        }
         self.steps.extend(pending.change.row().map(|row| (row, at)));
         self.pending.insert(at, pending);
     }
