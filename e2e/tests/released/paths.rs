@@ -70,3 +70,9 @@ async fn a_peer_is_watched_without_a_database() -> anyhow::Result<()> {
     stopping.cancel();
     Ok(watch.await??)
 }
+
+/// A new variant would break a program that matches this enum exhaustively.
+#[test]
+fn the_released_list_of_workarounds_does_not_grow() {
+    assert_eq!(tidegate_engine::statement_gate::Workaround::ALL.len(), 51);
+}

@@ -132,12 +132,12 @@ pub use settings::Settings;
 pub use steps::always_assigns;
 pub use traced::Tracing;
 pub use without_rowid::is_without_rowid;
-pub use workarounds::Workaround;
 pub use workarounds::exact_indexes::ExactIndex;
 pub use workarounds::local_times::query_in_zone;
 pub use workarounds::planner::set_query_rewrites;
 pub use workarounds::row_by_row::KeyedWrite;
 pub use workarounds::upsert_subqueries::inner_queries;
+pub use workarounds::{GateWorkaround, Workaround};
 
 use crate::error::Result;
 use crate::parsing::{parse, parse_after, parse_command};

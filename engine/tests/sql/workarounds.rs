@@ -7,7 +7,7 @@ use std::path::Path;
 use rusqlite::types::ValueRef;
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::statement_gate::{
-    KeyedWrite, Limits, SchemaFacts, Workaround, inspect_with_outline,
+    GateWorkaround, KeyedWrite, Limits, SchemaFacts, inspect_with_outline,
 };
 use tidegate_engine::{Engine, Error, Options, Store, Value};
 
@@ -20,7 +20,7 @@ type Rows = Vec<Vec<Value>>;
 #[test]
 fn the_engine_is_wrong_without_each_workaround_and_right_with_it() {
     let all = || {
-        Workaround::ALL
+        GateWorkaround::ALL
             .iter()
             .filter_map(|it| problem(*it))
             .collect::<Vec<_>>()
@@ -28,10 +28,10 @@ fn the_engine_is_wrong_without_each_workaround_and_right_with_it() {
     let thread = std::thread::Builder::new().stack_size(tidegate_sql::STACK_BYTES);
     let problems = thread.spawn(all).unwrap().join().unwrap();
     assert!(problems.is_empty(), "{}", problems.join("\n"));
-    assert_eq!(CASES.matches("\n-- ## ").count(), Workaround::ALL.len());
+    assert_eq!(CASES.matches("\n-- ## ").count(), GateWorkaround::ALL.len());
 }
 
-fn problem(workaround: Workaround) -> Option<String> {
+fn problem(workaround: GateWorkaround) -> Option<String> {
     let Some((_, rest)) = CASES.split_once(&format!("\n-- ## {workaround:?}\n")) else {
         return Some(format!("{workaround:?} has no case in workarounds.sql"));
     };

@@ -2,7 +2,7 @@
 
 use turso_parser::ast::*;
 
-use super::list::Workaround;
+use super::list::GateWorkaround;
 use super::parsed::select_of;
 use crate::error::Result;
 use crate::syntax::sql_error;
@@ -19,7 +19,7 @@ pub(crate) fn fix(expr: &mut Expr) -> Result<bool> {
     else {
         return Ok(false);
     };
-    if !Workaround::InTables.is_on() {
+    if !GateWorkaround::InTables.is_on() {
         return Ok(false);
     }
     let source = match args.is_empty() {

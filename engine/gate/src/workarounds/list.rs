@@ -1,6 +1,6 @@
 //! The list of the workarounds, and a switch with which tests turn one off.
 //!
-//! To add one, give it a line here, call it through [`Workaround::apply`] in `mod.rs`, and give it a case in
+//! To add one, give it a line here, call it through [`GateWorkaround::apply`] in `mod.rs`, and give it a case in
 //! `engine/tests/sql/workarounds.sql`. If only the walk of `mod.rs` calls it, `suspects.rs` needs a sign for it.
 
 use std::cell::Cell;
@@ -11,11 +11,12 @@ macro_rules! workarounds {
     ($($(#[$doc:meta])+ $name:ident,)+) => {
         /// A rewrite or refusal of statements that the engine gets wrong.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Workaround {
+        #[non_exhaustive]
+        pub enum GateWorkaround {
             $($(#[$doc])+ $name,)+
         }
 
-        impl Workaround {
+        impl GateWorkaround {
             /// All of them, in the order in which they first apply to a part of a statement.
             pub const ALL: &[Self] = &[$(Self::$name),+];
         }
@@ -153,13 +154,13 @@ workarounds! {
 }
 
 thread_local! {
-    static OFF: Cell<Option<Workaround>> = const { Cell::new(None) };
+    static OFF: Cell<Option<GateWorkaround>> = const { Cell::new(None) };
 }
 
-impl Workaround {
+impl GateWorkaround {
     /// For tests: calls `run` with this workaround turned off on the calling thread.
     pub fn without<T>(self, run: impl FnOnce() -> T) -> T {
-        struct Restore(Option<Workaround>);
+        struct Restore(Option<GateWorkaround>);
         impl Drop for Restore {
             fn drop(&mut self) {
                 OFF.set(self.0);

@@ -5,7 +5,7 @@
 //! is rewritten into an equivalent one that the engine evaluates correctly. If there is none, it is refused with the
 //! reason and an alternative.
 //!
-//! [`Workaround`] lists them. This file calls each at its place in one walk over the statement.
+//! [`GateWorkaround`] lists them. This file calls each at its place in one walk over the statement.
 //!
 //! A view is stored as the client wrote it, but for aliases and names of WITH tables, so that SQLite can read
 //! it; it is rewritten where it is read. What a trigger does is run by the engine alone: its body is
@@ -62,6 +62,7 @@ pub(super) mod planner;
 pub(super) mod rare_forms;
 mod rare_values;
 mod read_twice;
+mod released;
 mod renaming;
 mod repeated_aggregates;
 mod returned_subqueries;
@@ -92,12 +93,13 @@ use super::types::ColumnType;
 use super::walk::{self, Visitor};
 use super::weights::{Weigher, weight_of};
 use crate::error::Result;
-use Workaround::*;
+use GateWorkaround::*;
 use parsed::{expr_of, select_of};
 use read_twice::Reader;
 use scope::{InScope, Scope};
 
-pub use list::Workaround;
+pub use list::GateWorkaround;
+pub use released::Workaround;
 pub(super) use suspects::{Suspects, of_select};
 
 /// Refuses a RETURNING clause that would be answered wrongly.

@@ -14,7 +14,7 @@ use super::no_hash_join::{is_correlated, reads_outside};
 use super::parsed::{clause, expr_of, select_of};
 use super::planner::values;
 use super::scope::Scope;
-use super::{Workaround, keys, row_values};
+use super::{GateWorkaround, keys, row_values};
 use crate::error::Result;
 use crate::inspected::{Inspected, Kind};
 use crate::names::quote;
@@ -46,7 +46,7 @@ impl KeyedWrite {
             return None;
         };
         let table =
-            keys::keyed_table(&info.table, facts).filter(|_| Workaround::RowByRow.is_on())?;
+            keys::keyed_table(&info.table, facts).filter(|_| GateWorkaround::RowByRow.is_on())?;
         let mut statement = parse(sql).ok()?;
         crate::parameters::drop_names(&mut statement).ok()?;
         let command = [Command::of(&statement)?];

@@ -13,7 +13,7 @@ use turso_parser::ast::*;
 
 use super::colliding_rows::{Resolution, Update};
 use super::forms::is_volatile;
-use super::list::Workaround;
+use super::list::GateWorkaround;
 use super::parsed::{clause, command_of};
 use super::scope::Scope;
 use super::{keys, row_values};
@@ -40,7 +40,7 @@ pub(crate) struct Ordered {
 impl Ordered {
     /// For a statement that can make these changes. `ignores`: it or one of its triggers says OR IGNORE.
     pub fn of(steps: &BTreeSet<Step<'_>>, ignores: bool, facts: &SchemaFacts) -> Option<Self> {
-        if !facts.has_table_features || !Workaround::TriggerKeyOrder.is_on() {
+        if !facts.has_table_features || !GateWorkaround::TriggerKeyOrder.is_on() {
             return None;
         }
         let mut ordered = Self::default();

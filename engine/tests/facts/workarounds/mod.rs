@@ -10,7 +10,7 @@ mod runners;
 
 use std::process::{Command, Output};
 
-use tidegate_engine::statement_gate::Workaround;
+use tidegate_engine::statement_gate::GateWorkaround;
 
 use case::{Case, Step};
 
@@ -74,7 +74,9 @@ fn problems(case: &Case<'_>) -> Vec<String> {
     for name in &case.gate {
         found.note(
             name,
-            Workaround::ALL.iter().all(|it| format!("{it:?}") != *name),
+            GateWorkaround::ALL
+                .iter()
+                .all(|it| format!("{it:?}") != *name),
         );
     }
     if !case.steps.is_empty() {
