@@ -50,14 +50,21 @@ impl Connection {
             .iter()
             .flat_map(|table| schema.get_triggers_for_table(ROOT, table));
         let stored = Vec::from_iter(stored.map(|trigger| &**trigger));
-        self.marked_under = Some(schema.schema_version);
+        let version = schema.schema_version;
+        self.marked_under = Some(version);
         let mut edits = mended::edits(tracing, &schema)?;
         let traced = traced(stored, tracing)?;
         edits.extend(tables.into_iter().map(|it| Edit::Triggers(it, Vec::new())));
         edits.extend(traced.into_iter().rev().map(Edit::add_trigger));
         // A schema that is shared would be copied.
         drop(schema);
-        let mut statement = self.run_strictly_under(edits, |it| it.take_statement(sql))?;
+        let mut statement = match self.run_strictly_under(edits, |it| it.take_statement(sql)) {
+            // Another connection has committed a schema statement, and the new schema has displaced the edits.
+            Err(_) if !self.broken && self.inner.current_schema().schema_version != version => {
+                return self.take_traced(sql, tracing);
+            }
+            compiled => compiled?,
+        };
         // The caller rolls back, if the tallies show that the clause applies to the error.
         if !tracing.tallies.is_empty()
             && statement.get_program().resolve_type == ResolveType::Rollback
