@@ -32,6 +32,10 @@ pub fn take_from_path(request: &mut Request) -> Result<(), WireError> {
     if route.starts_with("db/") {
         return Err(malformed(format!("the database must come first. {form}")));
     }
+    // Each hop removes one prefix, so another shard would serve a route that this node has not authorised.
+    if route.starts_with("fresh/") {
+        return Err(malformed(format!("a path has only one level. {form}")));
+    }
     let uri = match request.uri().query() {
         Some(query) => ["/", route, "?", query].concat(),
         None => ["/", route].concat(),

@@ -275,6 +275,8 @@ async fn a_level_that_cannot_be_given_is_refused_and_base_url_keeps_one() -> Res
             .await?
             .contains("last slash")
     );
+    let doubled = post(&client, "fresh/any/fresh/any/v2/pipeline", "any").await?;
+    ensure!(doubled.contains("only one level"), "{doubled}");
     let mut wire = pair.mysql("").await?;
     ensure!(
         wire.ask("SET tidegate_freshness = strong")
