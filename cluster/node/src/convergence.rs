@@ -96,16 +96,20 @@ impl Passes {
             self.ends_with_stream && it["state"] == "disconnected" && age > STATUS_AGE_MAX
         };
         // A pass that was broken off ends too, and leaves the verdict of the pass before.
-        let is_old = |it: &Value| {
-            it["proof"]["verdict"] == "equal"
-                && it["proof"]["age_seconds"].as_f64() > Some(age.as_secs_f64())
+        let judge = |it: &&Value| {
+            let is_old = it["proof"]["age_seconds"].as_f64() > Some(age.as_secs_f64());
+            let counts = !is_old || it["proof"]["verdict"] != "equal";
+            let mut verdict = verdict_of(it, has_passed(it) && counts);
+            // An old divergence still holds, but it does not show that the other tables are equal now.
+            if is_old && verdict["verdict"] == "diverged" {
+                verdict["differing"] = Value::Null;
+            }
+            verdict
         };
         Verdicts::new(
             replicas.len() == self.before.len()
                 && replicas.iter().all(|it| has_passed(it) || is_lost(it)),
-            replicas
-                .iter()
-                .map(|it| verdict_of(it, has_passed(it) && !is_old(it))),
+            replicas.iter().map(judge),
         )
     }
 
@@ -138,6 +142,20 @@ fn verdict_of(replica: &Value, ended: bool) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_earlier_divergence_clears_no_other_table() {
+        let started = json!({"nodes": [{"node": "n2", "started": true, "passes_before": 1}]});
+        let asked = Instant::now();
+        for (age, differing) in [(1, json!(["a"])), (9, Value::Null)] {
+            let proof = json!({"verdict": "diverged", "age_seconds": age, "differing": ["a"]});
+            let status = json!({"replicas": [{"node": "n2", "passes": 2, "proof": proof}]});
+            let found =
+                Passes::of_check(&started, asked).judge(&status, asked + Duration::from_secs(5));
+            assert_eq!(found.nodes[0]["verdict"], "diverged");
+            assert_eq!(found.nodes[0]["differing"], differing);
+        }
+    }
 
     #[test]
     fn an_earlier_verdict_is_not_the_answer() {
