@@ -50,6 +50,11 @@ pub fn without_advice(message: &str) -> &str {
     message.trim_end_matches(ADVICE)
 }
 
+/// True if a node has refused a question about named databases because its release does not know it.
+pub fn lacks_question(message: &str) -> bool {
+    message.contains("unknown variant")
+}
+
 /// The method and path that a node does not serve, from the message of its 404.
 pub fn unknown_call(message: &str) -> Option<&str> {
     let (call, _) = message

@@ -11,6 +11,7 @@ use axum::http::{Extensions, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
+use tidegate_databases::catalog::State as Life;
 use tidegate_databases::{Databases, Id, Name};
 
 use super::{Admin, told};
@@ -37,10 +38,13 @@ pub(super) async fn take(
         let why = "this node has no archive: set backup.to";
         return told(StatusCode::CONFLICT, why.to_owned());
     };
-    let query = uri.query().unwrap_or_default();
+    // Programs for release 0.3.0 may send other parameters, which it never read.
+    let selects = |pair: &&str| matches!(pair.split('=').next(), Some("all" | "database"));
+    let pairs = uri.query().unwrap_or_default().split('&');
+    let query = Vec::from_iter(pairs.filter(selects)).join("&");
     let default = of_default(&admin, config);
     match (
-        query.split_once('=').unwrap_or((query, "")),
+        query.split_once('=').unwrap_or((&query, "")),
         extensions.get::<Arc<Databases>>(),
     ) {
         (("", "") | ("all", "false"), _) => default.await.into_response(),
@@ -118,6 +122,10 @@ async fn of_all(databases: &Databases, (mut code, mut body): Answer) -> Result<A
         match outcome {
             Ok(Some(_)) => done += usize::from(id != Id::CATALOG),
             Ok(None) => running += 1,
+            Err(_)
+                if databases
+                    .row_of(id)
+                    .is_some_and(|row| row.state != Life::Live) => {}
             Err(error) => failures.push(format!(
                 "database `{}`: {}",
                 databases.label(id),

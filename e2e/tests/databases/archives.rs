@@ -205,7 +205,7 @@ async fn a_replica_has_base_backups_taken_of_one_database_or_of_all() -> Result<
         "cannot be used with",
     )?;
     ensure!(
-        root.post("/admin/v1/base-backup?all=false", &json!({}))
+        root.post("/admin/v1/base-backup?all=maybe", &json!({}))
             .await?
             .0
             == 400

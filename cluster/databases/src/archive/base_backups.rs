@@ -12,6 +12,7 @@ use tidegate_backup::folder::Folder;
 use tidegate_backup::renewal;
 use tidegate_front::error::WireError;
 use tidegate_node::config::BackupConfig;
+use tidegate_replica::earlier_releases;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -45,8 +46,7 @@ impl Archives {
         let patience = renewal::WAIT_MAX + WAIT_MAX;
         match self.host.peers().call(&url, question, patience).await {
             Ok(answer) => answer,
-            // This is how release 0.3.0 refuses the question.
-            Err(why) if why.contains("unknown variant") => Err(refused(format!(
+            Err(why) if earlier_releases::lacks_question(&why) => Err(refused(format!(
                 "the node at {url} writes the archives, and runs a version that takes base backups on request only of \
                  `default`: upgrade it"
             ))),

@@ -124,7 +124,10 @@ impl Drill {
             Procedure::ReplaceMember => self.replace_member().await,
             Procedure::Compact => self.insist(&["compact", &url], &[]).await,
             Procedure::BaseBackup if self.tenants.is_some() => {
-                self.insist(&["backup", "base", &url, "--all"], &[]).await
+                // Databases keep moving, and the command rightly reports each one that it may have missed.
+                let moved = "run it again: database `";
+                self.insist(&["backup", "base", &url, "--all"], &[moved])
+                    .await
             }
             Procedure::BaseBackup => self.insist(&["backup", "base", &url], &[]).await,
             Procedure::OnDemandBackup => self.insist(&["backup", &url], &[]).await,
