@@ -92,8 +92,9 @@ export function frame(app, section, content) {
 /** Why the selected database cannot be shown. @param {App} app */
 function unusable({ monitor }) {
   const errors = [monitor.error, ...[...monitor.nodes.values()].map((node) => node.error)];
-  const codes = ["TIDEGATE_UNKNOWN_DATABASE", "TIDEGATE_FORBIDDEN", "TIDEGATE_MALFORMED", "TIDEGATE_REFUSED"];
-  const error = errors.find((one) => codes.includes(one?.code ?? "") && one?.message.includes("database"));
+  const codes = DATABASE === null ? [] : ["TIDEGATE_UNKNOWN_DATABASE", "TIDEGATE_MALFORMED", "TIDEGATE_REFUSED"];
+  // A 403 with another code concerns the page's address.
+  const error = errors.find((one) => one?.code === "TIDEGATE_FORBIDDEN" || (one?.status !== 403 && codes.includes(one?.code ?? "")));
   const back = h("a", { href: "./#databases" }, "Select another database");
   return error && callout("bad", "This database cannot be shown", h("p", null, error.message), back);
 }
