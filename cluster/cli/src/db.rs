@@ -117,26 +117,19 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         DbCommand::Fork { from, target, at } => (
             target.via,
             "fork",
-            json!(ForkDatabase {
-                name: target.name,
-                from,
-                at
-            }),
+            json!(ForkDatabase::new(target.name, from, at)),
             None,
         ),
         DbCommand::Restore { target, at } => (
             target.via,
             "restore",
-            json!(RestoreDatabase {
-                name: target.name,
-                at
-            }),
+            json!(RestoreDatabase::new(target.name, at)),
             None,
         ),
         DbCommand::Enable(via) => (
             via,
             "enable",
-            json!(EnableDatabases {}),
+            json!(EnableDatabases::default()),
             Some("Create one with `tidegate db create NAME`.".to_owned()),
         ),
         DbCommand::Create {
@@ -152,11 +145,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             (
                 via,
                 "create",
-                json!(CreateDatabase {
-                    name,
-                    size_limit,
-                    shard
-                }),
+                json!(CreateDatabase::new(name, size_limit, shard)),
                 Some(hint),
             )
         }
@@ -164,7 +153,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             let hint = format!(
                 "`tidegate db restore {name}` brings it back, until databases.keep_dropped has passed."
             );
-            (via, "drop", json!(DropDatabase { name }), Some(hint))
+            (via, "drop", json!(DropDatabase::new(name)), Some(hint))
         }
         DbCommand::Set {
             target: Target { name, via },
@@ -174,11 +163,11 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         } => (
             via,
             "set",
-            json!(SetDatabase {
+            json!(SetDatabase::new(
                 name,
                 size_limit,
-                sync: (sync || no_sync).then_some(Some(sync))
-            }),
+                (sync || no_sync).then_some(Some(sync))
+            )),
             None,
         ),
     };

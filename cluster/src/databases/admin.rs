@@ -93,16 +93,16 @@ async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Ans
             && it.row.state.has_files()
             && only.as_ref().is_none_or(|only| *only == it.row.name)
     });
-    Ok(Json(DatabaseList {
-        enabled: is_enabled,
-        current: is_current && silent.is_empty(),
-        databases: all,
-        silent_shards: databases.shard().map(|_| silent),
-    }))
+    Ok(Json(DatabaseList::new(
+        is_enabled,
+        is_current && silent.is_empty(),
+        all,
+        databases.shard().map(|_| silent),
+    )))
 }
 
 async fn enable(State(databases): Shared, body: Bytes) -> Answer {
-    let EnableDatabases {} = parse(&body)?;
+    let EnableDatabases { .. } = parse(&body)?;
     databases.order(Order::Enable).await.map(Json)
 }
 
@@ -111,6 +111,7 @@ async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -
         name,
         size_limit,
         shard,
+        ..
     } = parse(&body)?;
     let role = if shard.is_some() {
         Role::Admin
@@ -130,7 +131,7 @@ async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -
 }
 
 async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let DropDatabase { name } = parse(&body)?;
+    let DropDatabase { name, .. } = parse(&body)?;
     authorize_in(&extensions, name.as_str(), Role::Schema)?;
     databases.order(Order::Drop(name)).await.map(Json)
 }
@@ -140,6 +141,7 @@ async fn set(State(databases): Shared, body: Bytes) -> Answer {
         name,
         size_limit,
         sync,
+        ..
     } = parse(&body)?;
     if sync == Some(Some(true)) {
         tidegate_sync::check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;

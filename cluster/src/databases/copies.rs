@@ -31,7 +31,7 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 }
 
 async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let ForkDatabase { name, from, at } = parse(&body)?;
+    let ForkDatabase { name, from, at, .. } = parse(&body)?;
     fork_for(&databases, &extensions, from, name, at).await
 }
 
@@ -65,7 +65,7 @@ pub(super) async fn fork_for(
 }
 
 async fn restore(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let RestoreDatabase { name, at } = parse(&body)?;
+    let RestoreDatabase { name, at, .. } = parse(&body)?;
     authorize_in(&extensions, name.as_str(), Role::Admin)?;
     let order = match at {
         Some(at) => Order::Restore(name, at),

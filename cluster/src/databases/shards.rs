@@ -31,14 +31,13 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 async fn list(State(databases): Shared) -> Answer<ShardList> {
     check_holds_data(&databases)?;
     let shards = databases.shards().await;
-    Ok(Json(ShardList {
-        shard: databases.shard(),
-        shards,
-    }))
+    Ok(Json(ShardList::new(databases.shard(), shards)))
 }
 
 async fn add(State(databases): Shared, body: Bytes) -> Answer {
-    let AddShard { name, url, replace } = parse(&body)?;
+    let AddShard {
+        name, url, replace, ..
+    } = parse(&body)?;
     let kind = if replace {
         ShardOrder::Replace
     } else {
@@ -48,7 +47,9 @@ async fn add(State(databases): Shared, body: Bytes) -> Answer {
 }
 
 async fn remove(State(databases): Shared, body: Bytes) -> Answer {
-    let RemoveShard { name, accept_loss } = parse(&body)?;
+    let RemoveShard {
+        name, accept_loss, ..
+    } = parse(&body)?;
     send(
         &databases,
         ShardOrder::Remove {
@@ -60,7 +61,7 @@ async fn remove(State(databases): Shared, body: Bytes) -> Answer {
 }
 
 async fn drain(State(databases): Shared, body: Bytes) -> Answer {
-    let DrainShard { name, cancel } = parse(&body)?;
+    let DrainShard { name, cancel, .. } = parse(&body)?;
     let kind = if cancel {
         ShardOrder::Reopen
     } else {
@@ -75,6 +76,7 @@ async fn relocate(State(databases): Shared, body: Bytes) -> Answer {
         to,
         cancel,
         reclaim,
+        ..
     } = parse(&body)?;
     let order = match (to, cancel, reclaim) {
         (Some(to), false, false) => ShardOrder::Move(name, to),

@@ -11,13 +11,15 @@ use crate::model::name::Name;
 use crate::peers::listed::Listed;
 
 /// The request of `POST databases/enable`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct EnableDatabases {}
 
 /// The request of `POST databases/create`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct CreateDatabase {
     /// The database.
     pub name: Name,
@@ -27,17 +29,37 @@ pub struct CreateDatabase {
     pub shard: Option<Name>,
 }
 
+impl CreateDatabase {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, size_limit: Option<u64>, shard: Option<Name>) -> Self {
+        Self {
+            name,
+            size_limit,
+            shard,
+        }
+    }
+}
+
 /// The request of `POST databases/drop`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct DropDatabase {
     /// The database.
     pub name: Name,
 }
 
+impl DropDatabase {
+    /// Takes the fields in their order.
+    pub fn new(name: Name) -> Self {
+        Self { name }
+    }
+}
+
 /// The request of `POST databases/set`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct SetDatabase {
     /// The database.
     pub name: Name,
@@ -57,9 +79,21 @@ pub struct SetDatabase {
     pub sync: Option<Option<bool>>,
 }
 
+impl SetDatabase {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, size_limit: Option<Option<u64>>, sync: Option<Option<bool>>) -> Self {
+        Self {
+            name,
+            size_limit,
+            sync,
+        }
+    }
+}
+
 /// The request of `POST databases/fork`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct ForkDatabase {
     /// The new database.
     pub name: Name,
@@ -69,9 +103,17 @@ pub struct ForkDatabase {
     pub at: Option<String>,
 }
 
+impl ForkDatabase {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, from: Name, at: Option<String>) -> Self {
+        Self { name, from, at }
+    }
+}
+
 /// The request of `POST databases/restore`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct RestoreDatabase {
     /// The database.
     pub name: Name,
@@ -79,9 +121,17 @@ pub struct RestoreDatabase {
     pub at: Option<String>,
 }
 
+impl RestoreDatabase {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, at: Option<String>) -> Self {
+        Self { name, at }
+    }
+}
+
 /// The request of `POST databases/move`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct MoveDatabase {
     /// The database.
     pub name: Name,
@@ -95,9 +145,22 @@ pub struct MoveDatabase {
     pub reclaim: bool,
 }
 
+impl MoveDatabase {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, to: Option<Name>, cancel: bool, reclaim: bool) -> Self {
+        Self {
+            name,
+            to,
+            cancel,
+            reclaim,
+        }
+    }
+}
+
 /// The request of `POST shards/add`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct AddShard {
     /// The shard.
     pub name: Name,
@@ -108,9 +171,17 @@ pub struct AddShard {
     pub replace: bool,
 }
 
+impl AddShard {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, url: String, replace: bool) -> Self {
+        Self { name, url, replace }
+    }
+}
+
 /// The request of `POST shards/remove`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct RemoveShard {
     /// The shard.
     pub name: Name,
@@ -119,9 +190,17 @@ pub struct RemoveShard {
     pub accept_loss: bool,
 }
 
+impl RemoveShard {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, accept_loss: bool) -> Self {
+        Self { name, accept_loss }
+    }
+}
+
 /// The request of `POST shards/drain`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct DrainShard {
     /// The shard.
     pub name: Name,
@@ -130,8 +209,16 @@ pub struct DrainShard {
     pub cancel: bool,
 }
 
+impl DrainShard {
+    /// Takes the fields in their order.
+    pub fn new(name: Name, cancel: bool) -> Self {
+        Self { name, cancel }
+    }
+}
+
 /// The answer to `GET databases`.
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct DatabaseList {
     /// The cluster can have named databases.
     pub enabled: bool,
@@ -144,8 +231,31 @@ pub struct DatabaseList {
     pub silent_shards: Option<Vec<Name>>,
 }
 
+impl DatabaseList {
+    /// Takes the fields in their order.
+    pub fn new(
+        enabled: bool,
+        current: bool,
+        databases: Vec<Listed>,
+        silent_shards: Option<Vec<Name>>,
+    ) -> Self {
+        Self {
+            enabled,
+            current,
+            databases,
+            silent_shards,
+        }
+    }
+
+    /// The shards that did not answer.
+    pub fn silent(&self) -> &[Name] {
+        self.silent_shards.as_deref().unwrap_or_default()
+    }
+}
+
 /// The answer to `GET shards`.
 #[derive(Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct ShardList {
     /// The shard of the node that answers.
     pub shard: Option<Name>,
@@ -153,10 +263,10 @@ pub struct ShardList {
     pub shards: Vec<ShardReport>,
 }
 
-impl DatabaseList {
-    /// The shards that did not answer.
-    pub fn silent(&self) -> &[Name] {
-        self.silent_shards.as_deref().unwrap_or_default()
+impl ShardList {
+    /// Takes the fields in their order.
+    pub fn new(shard: Option<Name>, shards: Vec<ShardReport>) -> Self {
+        Self { shard, shards }
     }
 }
 
