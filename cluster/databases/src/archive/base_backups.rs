@@ -164,6 +164,6 @@ async fn find(folder: &Folder, mark: Mark, is_new: bool) -> Result<Option<Value>
 fn failed(why: impl std::fmt::Display) -> WireError {
     WireError::new(
         "TIDEGATE_NOT_READY",
-        format!("the base backup is not complete: {why}. Check the alarm `backup`, and try again"),
+        format!("the base backup is not complete: {why}. Check the alarm `backup`"),
     )
 }
