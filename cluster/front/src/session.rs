@@ -351,7 +351,10 @@ impl Session {
         match self.forwarded {
             Forwarded::None if !is_stale => {
                 let outcome = self.local.open()?.describe(sql).await;
-                return outcome.map_err(|error| self.failed_here(error));
+                // A statement that would be forwarded may need a table or column that has not arrived here yet.
+                if outcome.is_ok() || self.place(sql) == Place::Here {
+                    return outcome.map_err(|error| self.failed_here(error));
+                }
             }
             Forwarded::Lost => return Err(lost()),
             Forwarded::None | Forwarded::Open(_) => {}

@@ -371,3 +371,31 @@ async fn a_closed_database_is_read_at_each_level_through_each_node_after_a_failo
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_lagging_replica_refuses_no_description_of_a_write_by_its_own_schema() -> Result<()> {
+    let pair = Distant::start(&[]).await?;
+    let (primary, replica) = (pair.primary.client(), pair.replica.client());
+    let describe = async |sql: &str| {
+        let body = json!({"requests": [{"type": "describe", "sql": sql}, {"type": "close"}]});
+        anyhow::Ok(replica.post("/v2/pipeline", &body).await?.1.to_string())
+    };
+    let write = "UPDATE later SET a = 1";
+    let answer = describe(write).await?;
+    ensure!(answer.contains("no such table"), "{answer}");
+    pair.link.set(Conditions::loud());
+    eventually(async || {
+        ensure!(run(&replica, "BEGIN IMMEDIATE").await.is_err());
+        Ok(())
+    })
+    .await?;
+    run(&primary, "CREATE TABLE later (a)").await?;
+    let answer = describe(write).await?;
+    ensure!(
+        answer.contains("TIDEGATE_") && !answer.contains("no such table"),
+        "{answer}"
+    );
+    let answer = describe("SELECT a FROM later").await?;
+    ensure!(answer.contains("no such table"), "{answer}");
+    Ok(())
+}
