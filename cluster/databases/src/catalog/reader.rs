@@ -112,16 +112,7 @@ impl Catalog {
         let concerns_all = rows
             .iter()
             .any(|(_, it)| matches!(it, Record::Own(_) | Record::Shard(_)));
-        let (term, cluster) = (
-            self.host.term(),
-            self.host
-                .parts()
-                .frontend
-                .status
-                .borrow()
-                .cluster_id
-                .clone(),
-        );
+        let (term, cluster) = (self.host.term(), self.host.cluster_id());
         if anew.is_some() || databases().any(|row| !row.state.has_files()) {
             self.local.suspect_leftovers();
         }

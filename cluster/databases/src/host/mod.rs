@@ -117,6 +117,11 @@ impl Host {
         &self.tally
     }
 
+    /// Returns the id of this node's cluster, which is empty until the node has joined.
+    pub(crate) fn cluster_id(&self) -> String {
+        self.parts.frontend.status.borrow().cluster_id.clone()
+    }
+
     pub(crate) fn files(&self) -> &Files {
         &self.files
     }

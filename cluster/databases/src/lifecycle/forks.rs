@@ -170,14 +170,7 @@ impl Lifecycle {
         wait_until_past(target).await?;
         let is_default = self.catalog.is_default(name.as_str());
         let (folder, size_limit, head) = if is_default {
-            let cluster = self
-                .host
-                .parts()
-                .frontend
-                .status
-                .borrow()
-                .cluster_id
-                .clone();
+            let cluster = self.host.cluster_id();
             if at
                 .as_ref()
                 .and_then(At::cluster)

@@ -128,14 +128,7 @@ impl Membership {
 
     pub(crate) async fn hear_greeting(&self, term: &Term, theirs: Greeting) -> Result<()> {
         if self.catalog.shard().is_none() {
-            let cluster = self
-                .host
-                .parts()
-                .frontend
-                .status
-                .borrow()
-                .cluster_id
-                .clone();
+            let cluster = self.host.cluster_id();
             // The first shard has lost all records of the others.
             return match theirs
                 .shards

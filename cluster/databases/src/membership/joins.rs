@@ -29,14 +29,7 @@ impl Membership {
                 "a shard needs cluster.mode = managed and cluster.ack of 1 or more, which {node} does not have"
             )));
         }
-        let cluster = self
-            .host
-            .parts()
-            .frontend
-            .status
-            .borrow()
-            .cluster_id
-            .clone();
+        let cluster = self.host.cluster_id();
         let engine = self
             .host
             .parts()

@@ -59,14 +59,7 @@ impl Routing {
             self.host.primary_url()?,
             self.catalog.shard().unwrap_or_else(|| FIRST.clone()),
         );
-        let cluster = self
-            .host
-            .parts()
-            .frontend
-            .status
-            .borrow()
-            .cluster_id
-            .clone();
+        let cluster = self.host.cluster_id();
         Ok(Route {
             shard,
             cluster,

@@ -134,14 +134,7 @@ impl Service {
             cluster, question, ..
         }: Envelope,
     ) -> Result<Vec<u8>> {
-        let own = self
-            .host
-            .parts()
-            .frontend
-            .status
-            .borrow()
-            .cluster_id
-            .clone();
+        let own = self.host.cluster_id();
         if cluster != own && !cluster.is_empty() && !own.is_empty() {
             let mut error = refused(format!(
                 "{} belongs to another cluster",
