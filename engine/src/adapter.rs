@@ -70,6 +70,7 @@ mod translate;
 mod trigger_errors;
 mod uncounted;
 mod undo;
+mod verified;
 mod watch;
 
 use std::num::NonZeroUsize;
@@ -84,6 +85,7 @@ use crate::budget::CacheShare;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{Parameters, Tracing};
+use crate::sums::guard::Guard;
 use crate::value::{Value, ValueRef};
 pub(crate) use cursor::{RowCursor, RowFunction};
 pub use interrupt::InterruptHandle;
@@ -110,6 +112,7 @@ use translate::{contain, from_core, not_utf8, to_core};
 pub struct Database {
     inner: Opaque<Arc<tc::Database>>,
     log: Arc<Log>,
+    guard: Opaque<Option<Arc<Guard>>>,
     schemas: Opaque<Arc<SchemaVersions>>,
 }
 
@@ -119,6 +122,7 @@ pub struct Connection {
     cache: Opaque<StatementCache>,
     /// Of a named database: the memory of its page cache.
     pub(crate) cache_share: Option<CacheShare>,
+    guard: Opaque<Option<Arc<Guard>>>,
     remembered: Option<Remembered>,
     schemas: Opaque<Arc<SchemaVersions>>,
     /// The version that `schemas` has of this connection's open transaction.
@@ -211,6 +215,7 @@ impl Database {
         Ok(Self {
             inner: Opaque::new(inner),
             log,
+            guard: Opaque::new(Guard::of(Path::new(path))),
             schemas: Opaque::new(schemas),
         })
     }
@@ -231,6 +236,7 @@ impl Database {
             cache_share: None,
             inner: Opaque::new(inner),
             cache: Opaque::new(StatementCache::default()),
+            guard: self.guard.clone(),
             remembered: None,
             schemas: self.schemas.clone(),
             own_schema: None,
@@ -655,8 +661,10 @@ impl Connection {
             .lent_to(|| Self::with_inner_queries(|| contain(run)));
         json::shrink_cache();
         (self.kept_rows, self.counted) = (kept_rows, counted);
-        self.is_half_written |=
-            matches!(driven, Err(Error::Interrupted)) && undo::lacks_undo(statement);
+        self.is_half_written |= matches!(
+            driven,
+            Err(Error::Interrupted | Error::Corrupt(_) | Error::Io(_))
+        ) && undo::lacks_undo(statement);
         let sql = &statement.get_program().sql;
         self.settle_own_schema(sql, matches!(driven, Ok(Ok(_))));
         match driven {
@@ -682,8 +690,14 @@ impl Connection {
         std::mem::take(&mut self.is_half_written)
     }
 
-    /// Remembers that a panic happened, so that the connection is never used again.
+    /// Remembers that a panic happened, so that the connection is never used again. A malformed page only makes a scrub
+    /// due: a fault of the engine must not take one node after another out of service.
     fn note(&mut self, error: Error) -> Error {
+        if let (Error::Corrupt(_), Some(guard)) = (&error, &*self.guard) {
+            guard
+                .is_suspect
+                .store(true, std::sync::atomic::Ordering::Relaxed);
+        }
         if matches!(error, Error::Panicked(_)) {
             self.broken = true;
             self.cache.clear();

@@ -6,3 +6,5 @@ pub(crate) mod file_check;
 pub mod fingerprint;
 pub(crate) mod index_check;
 pub mod integrity;
+pub(crate) mod live_check;
+pub(crate) mod trees;

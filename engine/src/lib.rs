@@ -19,6 +19,7 @@
 //! | `batch`, `codec` | from the log to a batch, and from a batch to an equal copy |
 //! | `schema`, `ddl`, `defaults`, `renewal` | tables, triggers, and their names and texts as they were declared |
 //! | `checks` | digests for consistency checks, and integrity checks |
+//! | `damage`, `sums` | page checksums, the scrub, and the record of damage |
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
 //! | `mirror` | the schema and the generations of a mirror for embedded replicas |
 //! | `bulk` | schema statements that write more than fits into memory |
@@ -40,6 +41,7 @@ pub mod codec;
 mod collation;
 pub mod compaction;
 mod corrections;
+pub mod damage;
 mod defaults;
 pub mod disk;
 pub mod ending;
@@ -76,6 +78,7 @@ pub mod snapshot;
 pub mod sqlite_file;
 pub mod stats;
 pub mod store;
+mod sums;
 mod supervision;
 pub mod tenant;
 #[doc(hidden)]

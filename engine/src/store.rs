@@ -8,6 +8,8 @@
 //!   tidegate.db-wal   its write-ahead log
 //!   tidegate.db.reserve  disk space for when the volume is full, see `reserve`
 //!   high-water        highest durable position, see `high_water`
+//!   incoming-sums/    page checksums, see `sums`
+//!   tidegate.db-damaged, tidegate.db-edited, damaged/  what was found wrong, and the files that are kept
 //!   control/          in a managed cluster, what this member has promised; the crate `cluster` keeps it
 //!   quarantine/       what only this copy held, see `quarantine`
 //!   unfinished        while a restore or an import fills it; the crate `cluster` keeps it
@@ -28,16 +30,24 @@
 use std::fs::File;
 use std::ops::DerefMut;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use crate::adapter::{CaptureSetting, Connection, Database};
 use crate::budget::{Account, CACHES, CacheShare, PlanShare};
+use crate::checks::live_check;
 use crate::corrections::recheck::{Recheck, last_opening};
 use crate::disk::{create_dir, node_of, sync_dir};
 use crate::error::{Error, Result};
 use crate::gate::ReadGate;
+use crate::log::view::read_head;
+use crate::opaque::Opaque;
+use crate::progress::Progress;
 use crate::schema::{declared, spelling, texts};
+use crate::sums::findings::Kind;
+use crate::sums::guard::Guard;
+use crate::sums::opening::{self, Opened};
 use crate::{corrections, memory, names};
 
 pub use crate::adapter::table_exists;
@@ -87,6 +97,8 @@ pub struct Store {
     gate: Arc<ReadGate>,
     turn: Arc<Mutex<()>>,
     capture: OnceLock<CaptureSetting>,
+    /// Dropped after the database, whose files it seals.
+    sums: Opaque<Opened>,
     /// Dropped last: the lock outlives the database.
     _lock: File,
 }
@@ -117,7 +129,9 @@ impl Store {
                 .and_then(|dir| Some(dir.parent()?.to_owned()));
             parent.map_or(Ok(()), |parent| sync_dir(&parent))?;
         }
-        store.with_right_indexes(connection, &previous)
+        let store = store.with_right_indexes(connection, &previous)?;
+        store.guard().is_starting.store(false, Ordering::Relaxed);
+        Ok(store)
     }
 
     /// Opens a database that was closed in order, to check it. Internal tables that it lacks are not made.
@@ -129,8 +143,15 @@ impl Store {
         let lock = lock_dir(dir)?;
         staging::complete(dir)?;
         staging::remove_incoming(dir)?;
-        let database = spelling::open(&dir.join(DATABASE_FILE))?;
+        let path = dir.join(DATABASE_FILE);
+        // A copy that is being prepared is also written without the engine. It gets its sums when it is installed.
+        let sums = match staging::is_staging(dir) {
+            true => Opened(Guard::without_sums(&path)),
+            false => opening::open(dir, || is_well_formed(&path))?,
+        };
+        let database = spelling::open(&path)?;
         Ok(Self {
+            sums: Opaque::new(sums),
             dir: dir.to_owned(),
             kept: kept_reader::KeptReader::default(),
             database,
@@ -158,6 +179,11 @@ impl Store {
     /// The engine's handle of that file.
     pub(crate) fn database(&self) -> &Database {
         &self.database
+    }
+
+    /// What verifies the reads of that file.
+    pub(crate) fn guard(&self) -> &Guard {
+        &self.sums.0
     }
 
     /// Bytes in the write-ahead log.
@@ -305,6 +331,7 @@ impl Store {
             return Ok(());
         }
         let mut connection = self.internal()?;
+        self.check_log_end(&mut connection)?;
         let settled = connection.checkpoint_truncate();
         connection.close()?;
         match settled {
@@ -312,6 +339,20 @@ impl Store {
             // The next best, for as long as the best does not fit.
             Ok(false) | Err(Error::NoSpace(_)) => Ok(File::open(&log)?.sync_all()?),
             Err(error) => Err(error),
+        }
+    }
+
+    /// A log that ends below the high-water mark is damaged, not torn. This also covers a directory without sums.
+    fn check_log_end(&self, connection: &mut Connection) -> Result<()> {
+        let known = self.guard().damage().borrow().as_ref().map(|it| it.kind);
+        let mark = high_water::HighWater::open(&self.dir).map(|it| it.mark());
+        match (mark, read_head(connection)) {
+            (Ok(mark), Ok(head)) if head < mark && known != Some(Kind::LostCommits) => {
+                self.guard().report_lost_commits(format!(
+                    "the write-ahead log ends at position {head}, but position {mark} was durable"
+                ))
+            }
+            _ => Ok(()),
         }
     }
 
@@ -363,6 +404,15 @@ impl Store {
         })?;
         complete_names(&mut connection).map(|()| connection)
     }
+}
+
+/// Checks a closed file whose sums do not match. A schema that the engine refuses is no damage, and has its own error.
+fn is_well_formed(path: &Path) -> bool {
+    let check = |database: Database| {
+        live_check::check(database.connect()?, &Progress::default(), |_| Ok(()))
+    };
+    let checked = Database::open(path).and_then(check);
+    matches!(checked, Ok(None) | Err(Error::Sql { .. } | Error::Fatal(_)))
 }
 
 /// Reads go on after a restart on a full disk; the names are completed at the next.

@@ -25,8 +25,10 @@ use turso_core as tc;
 
 use super::covering;
 use super::translate::contain;
+use super::verified::{self, Part};
 use crate::error::{Error, Result};
-use crate::reserve::Reserve;
+use crate::reserve::{self, Reserve};
+use crate::sums::guard::Guard;
 
 /// A read that is blocked for longer fails, so that no lock of the engine can make a deadlock of it.
 const BLOCKED_MAX: Duration = Duration::from_secs(30);
@@ -69,11 +71,12 @@ pub(super) struct DataFile {
     own: Mutex<Option<OwnHandle>>,
     hooks: Arc<Hooks>,
     reserve: Arc<Reserve>,
+    guard: Arc<Guard>,
 }
 
 /// The current file, for what the engine's handle cannot do.
 struct OwnHandle {
-    file: std::fs::File,
+    file: Arc<std::fs::File>,
     blocks: Blocks,
 }
 
@@ -100,13 +103,19 @@ pub(crate) struct Replaced(File);
 
 impl Hooks {
     /// Makes a database file replaceable.
-    pub(super) fn around(self: &Arc<Self>, file: File, reserve: Arc<Reserve>) -> File {
+    pub(super) fn around(
+        self: &Arc<Self>,
+        file: File,
+        reserve: Arc<Reserve>,
+        guard: Arc<Guard>,
+    ) -> File {
         let file = Arc::new(DataFile {
             current: RwLock::new(file.clone()),
             _first: file,
             own: Mutex::default(),
             hooks: self.clone(),
             reserve,
+            guard,
         });
         *lock(&self.file) = Arc::downgrade(&file);
         file
@@ -157,13 +166,22 @@ impl Hooks {
     /// Returns the blocks of these parts of the file, each an offset and a length, to the file system.
     pub(crate) fn punch_holes(&self, path: &Path, parts: &[(u64, u64)]) -> Result<()> {
         let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
-        Ok(self.data_file()?.with_own(path, |own| {
+        let file = self.data_file()?;
+        let punch = |own: &mut OwnHandle| {
             for (at, bytes) in parts {
                 fallocate(&own.file, mode, *at, *bytes)?;
                 own.blocks.has_holes = true;
             }
             Ok(())
-        })?)
+        };
+        Ok(file.discard(parts, || file.with_own(path, punch))??)
+    }
+
+    /// A handle of the current file for a scrub. The caller must exclude changes while it asks.
+    pub(crate) fn own_handle(&self, path: &Path) -> Result<Arc<std::fs::File>> {
+        Ok(self
+            .data_file()?
+            .with_own(path, |own| Ok(own.file.clone()))?)
     }
 
     /// Makes other threads wait at their next read of a page.
@@ -273,13 +291,50 @@ impl DataFile {
 
     /// Gives so many bytes from this place on their blocks. The file keeps its length.
     pub(super) fn allocate(&self, path: &Path, at: u64, bytes: u64) -> io::Result<()> {
-        self.with_own(path, |own| {
+        let allocate = |own: &mut OwnHandle| {
             match fallocate(&own.file, FallocateFlags::KEEP_SIZE, at, bytes) {
                 // It is no use asking again for these.
                 Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => own.blocks.end = at + bytes,
                 Err(error) => return Err(error.into()),
             }
             Ok(())
+        };
+        self.guard.touch(|| self.with_own(path, allocate))
+    }
+
+    fn write_pages(
+        &self,
+        mut at: u64,
+        pages: &[Arc<tc::Buffer>],
+        write: impl Fn(&File) -> Begun,
+    ) -> Begun {
+        let _change = self.guard.begin_change();
+        self.guard.disown_stored().map_err(sync_error)?;
+        let written = covering::covered(&self.reserve, pages, || self.with(&write));
+        for page in pages {
+            self.guard.note_page(at, page.as_slice(), written.is_ok());
+            at += page.len() as u64;
+        }
+        written
+    }
+
+    /// Runs a change that cuts off or punches out these parts, once their sums are gone from the disk.
+    fn discard<T>(&self, parts: &[(u64, u64)], change: impl FnOnce() -> T) -> io::Result<T> {
+        self.guard.touch(|| {
+            for (at, bytes) in parts {
+                self.guard.forget(*at..at + bytes);
+            }
+            self.save_sums().map(|()| change())
+        })
+    }
+
+    /// Sums that cannot be saved are given up, so that a checkpoint succeeds wherever it did without them.
+    fn save_sums(&self) -> io::Result<()> {
+        let is_full = |error: &io::Error| reserve::is_full(error.kind());
+        let saved = self.reserve.cover(0, is_full, || self.guard.save());
+        saved.or_else(|error| {
+            tracing::warn!(%error, "page checksums cannot be saved; a scrub computes them again");
+            self.guard.abandon()
         })
     }
 
@@ -292,7 +347,7 @@ impl DataFile {
         let own = match kept.take() {
             Some(own) => own,
             None => OwnHandle {
-                file: std::fs::OpenOptions::new().write(true).open(path)?,
+                file: Arc::new(std::fs::File::options().read(true).write(true).open(path)?),
                 blocks: Blocks::default(),
             },
         };
@@ -307,28 +362,35 @@ impl DataFile {
 impl tc::File for DataFile {
     fn pread(&self, pos: u64, c: tc::Completion) -> Begun {
         self.hooks.admit_read()?;
-        self.with(|file| file.pread(pos, c))
+        let pread = |c| self.with(|file| file.pread(pos, c));
+        verified::read(&self.guard, (Part::Database, pos), c, pread)
     }
 
     fn pwrite(&self, pos: u64, buffer: Arc<tc::Buffer>, c: tc::Completion) -> Begun {
-        let write = || self.with(|file| file.pwrite(pos, buffer.clone(), c.clone()));
-        covering::covered(&self.reserve, std::slice::from_ref(&buffer), write)
+        let write = |file: &File| file.pwrite(pos, buffer.clone(), c.clone());
+        self.write_pages(pos, std::slice::from_ref(&buffer), write)
     }
 
     fn pwritev(&self, pos: u64, buffers: Vec<Arc<tc::Buffer>>, c: tc::Completion) -> Begun {
-        let write = || self.with(|file| file.pwritev(pos, buffers.clone(), c.clone()));
-        covering::covered(&self.reserve, &buffers, write)
+        let write = |file: &File| file.pwritev(pos, buffers.clone(), c.clone());
+        self.write_pages(pos, &buffers, write)
     }
 
     fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> Begun {
-        self.with(|file| file.sync(c, kind))
+        drop(self.with(|file| file.sync(tc::Completion::new_sync(|_| {}), kind))?);
+        self.guard.reseal();
+        self.save_sums().map_err(sync_error)?;
+        c.complete(0);
+        Ok(c)
     }
 
     fn truncate(&self, len: u64, c: tc::Completion) -> Begun {
         if let Some(own) = &mut *lock(&self.own) {
             own.blocks.end = own.blocks.end.min(len);
         }
-        self.with(|file| file.truncate(len, c))
+        let cut = || self.with(|file| file.truncate(len, c));
+        self.discard(&[(len, u64::MAX - len)], cut)
+            .map_err(sync_error)?
     }
 
     fn size(&self) -> tc::Result<u64> {
@@ -342,6 +404,10 @@ impl tc::File for DataFile {
     fn unlock_file(&self) -> tc::Result<()> {
         self.with(|file| file.unlock_file())
     }
+}
+
+pub(super) fn sync_error(error: io::Error) -> tc::LimboError {
+    tc::io_error(error, "sync")
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -22,12 +22,15 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 
 use turso_core as tc;
 
-use super::data_file::Hooks;
+use super::data_file::{Hooks, sync_error};
 use super::held_frames::HeldFrames;
 use super::translate::contain;
+use super::verified::{self, Part};
 use super::{Connection, Database, cache_loan, covering, recording, spared};
 use crate::error::Result;
 use crate::reserve::Reserve;
+use crate::sqlite_file::log::HEADER_BYTES;
+use crate::sums::guard::Guard;
 
 /// A longer log gives its place back.
 const KEPT_BYTES_MAX: u64 = 32 << 20;
@@ -124,11 +127,13 @@ impl Database {
 }
 
 /// The engine's usual I/O, but for a database and its log.
-pub(super) struct Disk(tc::UnixIO, String);
+pub(super) struct Disk(tc::UnixIO, String, Arc<Guard>);
 
 impl Disk {
     pub(super) fn new(database: &str) -> tc::Result<Self> {
-        Ok(Self(tc::UnixIO::new()?, database.to_owned()))
+        let path = Path::new(database);
+        let guard = Guard::of(path).unwrap_or_else(|| Guard::without_sums(path));
+        Ok(Self(tc::UnixIO::new()?, database.to_owned(), guard))
     }
 }
 
@@ -152,7 +157,7 @@ impl tc::IO for Disk {
         let mut file = self.0.open_file(path, flags, direct)?;
         if path == self.1 {
             let log = Log::of(path);
-            file = log.hooks.around(file, log.reserve.clone());
+            file = log.hooks.around(file, log.reserve.clone(), self.2.clone());
         }
         let file = spared::around(file);
         if !path.ends_with("-wal") {
@@ -162,7 +167,16 @@ impl tc::IO for Disk {
         log.bytes.store(file.size()?, Ordering::Release);
         log.is_ours.store(true, Ordering::Release);
         let synced = std::fs::File::open(path).map_err(|error| tc::io_error(error, "open"))?;
-        Ok(Arc::new(LogFile { file, synced, log }))
+        let guard = match database_of(path) == self.1 {
+            true => self.2.clone(),
+            false => Guard::without_sums(Path::new(database_of(path))),
+        };
+        Ok(Arc::new(LogFile {
+            file,
+            synced,
+            log,
+            guard,
+        }))
     }
 
     fn remove_file(&self, path: &str) -> tc::Result<()> {
@@ -189,11 +203,18 @@ struct LogFile {
     /// The same file. Linux tells of a failed write through every descriptor that was open at that time.
     synced: std::fs::File,
     log: Arc<Log>,
+    guard: Arc<Guard>,
 }
 
 impl LogFile {
-    fn note_written(&self, end: u64) {
-        self.log.bytes.fetch_max(end, Ordering::AcqRel);
+    fn note_written(&self, mut at: u64, buffers: &[Arc<tc::Buffer>]) {
+        for buffer in buffers {
+            if at > 0 {
+                self.guard.note_frame(at, buffer.as_slice());
+            }
+            at += buffer.len() as u64;
+        }
+        self.log.bytes.fetch_max(at, Ordering::AcqRel);
     }
 }
 
@@ -210,7 +231,9 @@ impl tc::File for LogFile {
         self.log.hooks.admit_read()?;
         let end = pos + c.as_read().buf().len() as u64;
         self.log.held.write_below(end)?;
-        self.file.pread(pos, c)
+        verified::read(&self.guard, (Part::Log, pos), c, |c| {
+            self.file.pread(pos, c)
+        })
     }
 
     fn pwrite(
@@ -222,10 +245,12 @@ impl tc::File for LogFile {
         self.log.held.write()?;
         let buffers = std::slice::from_ref(&buffer);
         self.log.hooks.note_frames(pos, buffers);
-        let end = pos + buffer.len() as u64;
+        if pos == 0 {
+            self.guard.restart_log().map_err(sync_error)?;
+        }
         let write = || self.file.pwrite(pos, buffer.clone(), c.clone());
         let written = covering::covered_in_log(&self.log.reserve, buffers, write)?;
-        self.note_written(end);
+        self.note_written(pos, buffers);
         Ok(written)
     }
 
@@ -248,14 +273,14 @@ impl tc::File for LogFile {
                 covering::covered_in_log(&self.log.reserve, &buffers, write)?
             }
         };
-        self.note_written(pos + length as u64);
+        self.note_written(pos, &buffers);
         Ok(written)
     }
 
     fn sync(&self, c: tc::Completion, _: tc::io::FileSyncType) -> tc::Result<tc::Completion> {
         self.log.held.write()?;
-        let synced = self.synced.sync_data();
-        synced.map_err(|error| tc::io_error(error, "sync"))?;
+        let synced = self.guard.sync_log(|| self.synced.sync_data());
+        synced.map_err(sync_error)?;
         c.complete(0);
         Ok(c)
     }
@@ -267,6 +292,9 @@ impl tc::File for LogFile {
     fn truncate(&self, len: u64, c: tc::Completion) -> tc::Result<tc::Completion> {
         self.log.held.write_below(len)?;
         self.log.held.forget();
+        if len <= HEADER_BYTES as u64 {
+            self.guard.restart_log().map_err(sync_error)?;
+        }
         let is_kept = len == 0
             && self.log.is_kept.load(Ordering::Acquire)
             && self.file.size()? <= KEPT_BYTES_MAX;

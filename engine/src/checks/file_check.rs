@@ -12,31 +12,18 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use crate::adapter::Connection;
-use crate::checks::index_check::{Fields, Index, Sum};
+use crate::checks::index_check::{Index, Sum};
 use crate::checks::integrity::{self, Integrity};
-use crate::error::{Error, Result};
+use crate::checks::trees::{Read, check_row, not_fitting, read_rest, read_table};
+pub(crate) use crate::checks::trees::{Table, tables};
+use crate::error::Result;
 use crate::progress::{Progress, Step};
-use crate::schema::{Rules, TableShape};
-use crate::sqlite_file::walk::{Seen, each_cell};
-use crate::sqlite_file::{Pages, SCHEMA_ROOT, malformed};
+use crate::sqlite_file::Pages;
+use crate::sqlite_file::walk::Seen;
 use crate::store::{DATABASE_FILE, Store};
-use crate::value::ValueRef;
 
 /// Tables and indexes that are read at a time, at most.
 const THREADS_MAX: usize = 4;
-
-/// A table with its indexes, as the engine uses them.
-pub(crate) struct Table {
-    /// Its name.
-    pub name: String,
-    /// It asks more of its rows than is looked at here.
-    pub has_more_rules: bool,
-    root: u32,
-    rowid_column: Option<usize>,
-    not_null: Vec<usize>,
-    indexes: Vec<Index>,
-}
 
 /// What was read.
 pub(crate) struct Found {
@@ -44,32 +31,6 @@ pub(crate) struct Found {
     pub rows: Vec<u64>,
     /// The first thing that does not fit.
     pub doubt: Option<String>,
-}
-
-/// All tables of a database, the internal ones included.
-pub(crate) fn tables(connection: &mut Connection) -> Result<Vec<Table>> {
-    let sql = "SELECT name, rootpage, sql FROM sqlite_schema WHERE type = 'table' AND rootpage > 0";
-    let mut tables = Vec::new();
-    for row in connection.query_all(sql, &[])? {
-        let (name, sql) = (row[0].as_text(), row[2].as_text().unwrap_or_default());
-        let shape = TableShape {
-            name: name.unwrap_or_default().to_owned(),
-            ..TableShape::parse(sql)?
-        };
-        let rules = Rules::parse(sql)?;
-        let root = row[1]
-            .as_integer()
-            .and_then(|root| u32::try_from(root).ok());
-        tables.push(Table {
-            root: root.ok_or_else(malformed)?,
-            rowid_column: shape.integer_primary_key,
-            not_null: rules.not_null,
-            has_more_rules: rules.are_more,
-            indexes: Index::of(connection, &shape)?,
-            name: shape.name,
-        });
-    }
-    Ok(tables)
 }
 
 /// Checks a closed database that holds these tables.
@@ -127,18 +88,9 @@ pub(crate) fn threads() -> usize {
 
 /// What is read by one thread.
 enum Part<'t> {
-    Schema,
-    FreePages,
+    Rest,
     Table(&'t Table),
     Index(&'t Index),
-}
-
-/// What is in a part.
-#[derive(Default)]
-struct Read {
-    rows: u64,
-    /// Of a table: what should be in each index, if its rows say it. Of an index: what is in it.
-    sums: Vec<Option<Sum>>,
 }
 
 /// Every table before its indexes.
@@ -148,7 +100,7 @@ fn parts(tables: &[Table]) -> Vec<Part<'_>> {
         parts.push(Part::Table(table));
         parts.extend(table.indexes.iter().map(Part::Index));
     }
-    parts.extend([Part::Schema, Part::FreePages]);
+    parts.push(Part::Rest);
     parts
 }
 
@@ -173,73 +125,17 @@ fn read_parts(
 impl Part<'_> {
     fn read(&self, pages: &Pages, seen: &Seen<'_>) -> Result<Read, String> {
         let (name, read) = match self {
-            Self::Schema => {
-                let read = each_cell(pages, seen, (SCHEMA_ROOT, false), |_| Ok(()));
-                ("the schema", read.map(|()| Read::default()))
-            }
-            Self::FreePages => ("free pages", read_free_pages(pages, seen)),
-            Self::Table(table) => (table.name.as_str(), read_table(pages, seen, table)),
+            Self::Rest => (
+                "the schema and the free pages",
+                read_rest(pages, seen).map(|()| Read::default()),
+            ),
+            Self::Table(table) => (
+                table.name.as_str(),
+                read_table(pages, seen, table, |row| check_row(table, row)),
+            ),
             Self::Index(index) => (index.name.as_str(), read_index(pages, seen, index)),
         };
         read.map_err(|error| format!("{name}: {error}"))
-    }
-}
-
-fn read_free_pages(pages: &Pages, seen: &Seen<'_>) -> Result<Read> {
-    let free = pages.free_pages()?;
-    if free.len() != pages.free_count()? as usize {
-        return Err(malformed());
-    }
-    for page in free {
-        seen.claim(page)?;
-    }
-    Ok(Read::default())
-}
-
-fn read_table(pages: &Pages, seen: &Seen<'_>, table: &Table) -> Result<Read> {
-    let mut read = Read {
-        rows: 0,
-        sums: vec![Some(Sum::default()); table.indexes.len()],
-    };
-    let (mut fields, mut hashed) = (Fields::default(), Vec::new());
-    each_cell(pages, seen, (table.root, false), |(rowid, record)| {
-        read.rows += 1;
-        let Some(record) = record else {
-            read.sums.fill(None);
-            return Ok(());
-        };
-        fields.read(record)?;
-        check_row(table, &fields)?;
-        for (index, slot) in table.indexes.iter().zip(&mut read.sums) {
-            let row = (rowid, &fields);
-            if let Some(sum) = slot
-                && !index.add_row(sum, row, table.rowid_column, &mut hashed)
-            {
-                *slot = None;
-            }
-        }
-        Ok(())
-    })?;
-    Ok(read)
-}
-
-/// The engine reads no text that is not UTF-8.
-fn check_row(table: &Table, fields: &Fields) -> Result<()> {
-    let is_text = |value| match value {
-        ValueRef::Text(text) => std::str::from_utf8(text).is_ok(),
-        _ => true,
-    };
-    if !fields.values().all(is_text) {
-        return Err(Error::Corrupt("text that is not UTF-8".to_owned()));
-    }
-    let columns = table
-        .not_null
-        .iter()
-        .filter(|c| Some(**c) != table.rowid_column);
-    let mut values = columns.map(|column| fields.get(*column));
-    match values.any(|value| matches!(value, Some(ValueRef::Null))) {
-        true => Err(Error::Corrupt("NULL in a NOT NULL column".to_owned())),
-        false => Ok(()),
     }
 }
 
@@ -264,10 +160,6 @@ fn ask_engine(dir: &Path, indexes: &[(&Index, Sum)]) -> Result<Option<String>> {
     drop(connection);
     store.close()?;
     Ok(doubt)
-}
-
-fn not_fitting(index: &Index) -> String {
-    format!("index {} does not match its table", index.name)
 }
 
 /// Does some of the jobs at the same time. Results are in the order of the jobs.

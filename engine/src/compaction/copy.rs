@@ -12,6 +12,7 @@ use crate::progress::Progress;
 use crate::sqlite_file::tree::{self, Page, Row};
 use crate::sqlite_file::walk::{Seen, each_cell};
 use crate::sqlite_file::{Header, Pages, Record, SCHEMA_ROOT, malformed, schema_row};
+use crate::sums::table::Table;
 
 /// The column of the schema table that holds a tree's root.
 const ROOT_COLUMN: usize = 3;
@@ -79,6 +80,11 @@ impl Compacted {
         })
     }
 
+    /// Completes the file, durably, and gives its sums.
+    pub fn finish(self, image: Image) -> Result<Table> {
+        self.target.finish(image.pages)
+    }
+
     /// Reads the copy back, and fails unless its schema and every tree equal those of `live`.
     pub fn compare(&mut self, live: &mut impl Source, image: &mut Image) -> Result<()> {
         let (theirs, ours) = (
@@ -132,11 +138,6 @@ impl Image {
         let free = self.pages.free_pages()?;
         free.into_iter().try_for_each(|page| seen.claim(page))?;
         seen.is_whole().then_some(()).ok_or_else(malformed)
-    }
-
-    /// Completes the file, durably. No pass may follow unless [`Compacted::update`] begins it.
-    pub fn write(self) -> Result<()> {
-        self.pages.write_in_place()
     }
 }
 

@@ -337,10 +337,7 @@ impl Run<'_> {
             .gate()
             .drain(share.min(shared.options.checkpoint_drain_max));
         let drained = drained.ok_or(Error::Busy)?;
-        let finish = || {
-            self.copy = None;
-            image.write()
-        };
+        let finish = || self.copy.take().ok_or(Error::Closed)?.finish(image);
         let (locks, copy) = (
             (pause, &drained, &self.tracker),
             self.staging.database_path(),

@@ -12,6 +12,7 @@ use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::gate::Drained;
 use crate::names;
+use crate::sums::table::{self, SUMS_DIR, Table};
 use crate::threads::jobs::{Asker, WriterJob};
 use crate::threads::shared::{Role, Shared};
 
@@ -64,25 +65,32 @@ pub(super) fn swap(
     shared: &Shared,
     (_pause, _drained, tracker): (&Pause<'_>, &Drained<'_>, &Tracker),
     copy: &Path,
-    finish: impl FnOnce() -> Result<()>,
+    finish: impl FnOnce() -> Result<Table>,
     on_point: OnPoint<'_>,
 ) -> Result<Option<Replaced>> {
     let (mut connection, path) = (shared.store.internal()?, shared.store.database_path());
     let blocked = shared.store.database().hooks().block_reads();
     empty_log(shared, &mut connection, tracker)?;
     on_point();
-    finish()?;
+    let sums = finish()?;
     let old = std::fs::metadata(&path)?;
     std::fs::set_permissions(copy, old.permissions())?;
     // Only root may, and only root can have another owner's database.
     disk::keep_owner(&std::fs::File::open(copy)?, &old).ok();
     let next = Replacement::open(copy)?;
     on_point();
+    // A crash must never leave one file beside the sums of the other.
+    let (dir, guard) = (shared.store.dir(), shared.store.guard());
+    let change = guard.begin_change();
+    table::remove(dir)?;
     shared.files.replace_database(copy)?;
     on_point();
     // A write to the old file would now be lost, so a failure stops the node. The next start opens either file.
-    let replaced = disk::sync_dir(shared.store.dir()).and_then(|()| {
+    let replaced = disk::sync_dir(dir).and_then(|()| {
         let replaced = blocked.replace(next)?;
+        let moved = std::fs::rename(copy.with_file_name(SUMS_DIR), dir.join(SUMS_DIR));
+        guard.adopt(moved.map(|()| sums).unwrap_or_default());
+        drop(change);
         connection.reload_schema()?;
         shared.facts.refresh(&mut connection)?;
         Ok(replaced)

@@ -9,6 +9,8 @@ use crate::error::Result;
 use crate::sqlite_file::pages::{self, put_u32};
 use crate::sqlite_file::tree::{LEAF, Row};
 use crate::sqlite_file::{HEADER_BYTES, Header, Pages, SCHEMA_ROOT, be_u32, malformed, rewrite};
+use crate::sums::opening::open_table;
+use crate::sums::table::{Table, sum_of};
 
 /// Consecutive pages are written together, up to this size.
 const RUN_BYTES_MAX: usize = 1 << 20;
@@ -22,6 +24,7 @@ const COUNTED_AT: usize = 92;
 /// See the module's head.
 pub(super) struct Target {
     file: File,
+    sums: Table,
     header: Header,
     page_count: u32,
     /// Pages whose contents are out of date.
@@ -40,6 +43,7 @@ impl Target {
         options.read(true).write(true).create_new(true).mode(0o600);
         Ok(Self {
             file: options.open(path)?,
+            sums: open_table(&path.with_file_name(""))?,
             header,
             page_count: SCHEMA_ROOT,
             free: BTreeSet::new(),
@@ -90,6 +94,7 @@ impl Target {
             self.run.0 = number;
         }
         self.run.1.extend_from_slice(page);
+        self.sums.set(number.into(), sum_of(number.into(), page));
         Ok(())
     }
 
@@ -99,6 +104,7 @@ impl Target {
         self.flush()?;
         (self.file).set_len(u64::from(self.page_count) * self.page_bytes())?;
         self.file.sync_data()?;
+        self.sums.flush()?;
         let mut page = self.blank();
         page[..HEADER_BYTES].copy_from_slice(&first[..HEADER_BYTES]);
         page[HEADER_BYTES] = LEAF;
@@ -114,6 +120,16 @@ impl Target {
         rewrite::replace(&mut pages, SCHEMA_ROOT, schema)?;
         self.free.iter().try_for_each(|page| pages.free(*page))?;
         Ok(pages)
+    }
+
+    /// Writes what [`Self::complete`] left in memory, durably, and closes the file. Gives the sums of its pages.
+    pub fn finish(mut self, pages: Pages) -> Result<Table> {
+        for (number, page) in pages.changed() {
+            let number = u64::from(*number);
+            self.sums.set(number, sum_of(number, page));
+        }
+        self.sums.sync()?;
+        pages.write_in_place().map(|()| self.sums)
     }
 
     fn flush(&mut self) -> Result<()> {

@@ -25,6 +25,7 @@ use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::sqlite_file::{Pages, Record, SCHEMA_ROOT, rewrite, schema_row, tree};
+use crate::sums::guard::Guard;
 use plan::Stored;
 
 mod plan;
@@ -163,6 +164,13 @@ fn stored(rows: &[tree::Row]) -> Result<Vec<Stored>> {
 
 /// Writes the schema table as [`plan`] wants it.
 fn repair(path: &Path) -> Result<()> {
+    // Both files are read and written without the engine, and so without their sums.
+    if let Some(guard) = Guard::of(path) {
+        if let Some(damage) = &*guard.damage().borrow() {
+            return Err(Error::Corrupt(damage.to_string()));
+        }
+        guard.abandon().and_then(|()| guard.restart_log())?;
+    }
     let mut pages = Pages::open(path)?;
     let rows = tree::rows(&pages, SCHEMA_ROOT)?;
     let stored = stored(&rows)?;

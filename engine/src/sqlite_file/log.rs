@@ -18,8 +18,8 @@ use super::be_u32;
 use crate::disk;
 use crate::error::{Error, Result};
 
-const HEADER_BYTES: usize = 32;
-const FRAME_HEADER_BYTES: usize = 24;
+pub(crate) const HEADER_BYTES: usize = 32;
+pub(crate) const FRAME_HEADER_BYTES: usize = 24;
 /// The last bit says in which order the checksum reads the bytes of a number.
 const MAGIC: u32 = 0x377f_0682;
 const VERSION: u32 = 3_007_000;
@@ -39,12 +39,17 @@ pub(crate) struct Log {
 impl Log {
     /// Reads a log; `None` where there is none or nothing in it is committed.
     pub fn read(path: &Path) -> Result<Option<Self>> {
+        Self::read_each(path, |_, _| {})
+    }
+
+    /// Does the same, and shows each valid frame to `each`, with its place.
+    pub fn read_each(path: &Path, each: impl FnMut(u64, &[u8])) -> Result<Option<Self>> {
         let file = match File::open(path) {
             Ok(file) => file,
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(error.into()),
         };
-        let mut reader = BufReader::with_capacity(1 << 20, file.try_clone()?);
+        let mut reader = BufReader::with_capacity(64 << 10, file.try_clone()?);
         let mut header = [0; HEADER_BYTES];
         if !fill(&mut reader, &mut header)? {
             return Ok(None);
@@ -59,7 +64,7 @@ impl Log {
             pages: BTreeMap::new(),
             page_count: 0,
         };
-        log.read_frames(&mut reader, &header[16..24], &mut sum)?;
+        log.read_frames(&mut reader, &header[16..24], &mut sum, each)?;
         Ok((log.page_count > 0).then_some(log))
     }
 
@@ -68,6 +73,7 @@ impl Log {
         reader: &mut impl Read,
         salts: &[u8],
         sum: &mut Checksum,
+        mut each: impl FnMut(u64, &[u8]),
     ) -> Result<()> {
         let mut frame = vec![0; FRAME_HEADER_BYTES + self.page_bytes as usize];
         let mut at = HEADER_BYTES as u64;
@@ -78,6 +84,7 @@ impl Log {
             if &frame[8..16] != salts || !sum.is(&frame[16..24])? {
                 break;
             }
+            each(at, &frame);
             open.push((be_u32(&frame, 0)?, at + FRAME_HEADER_BYTES as u64));
             at += frame.len() as u64;
             let page_count = be_u32(&frame, 4)?;

@@ -19,9 +19,18 @@ pub(crate) const FREE_COUNT_AT: usize = 36;
 /// SQLite locks the bytes of this page, and so nothing is ever stored in it.
 pub(crate) const LOCK_BYTES_AT: u64 = 1 << 30;
 
+type ReadPage = dyn Fn(u32) -> Result<Vec<u8>> + Send + Sync;
+
+/// Where the pages come from.
+enum Source {
+    File(File),
+    /// A read transaction of an open database.
+    View(Box<ReadPage>),
+}
+
 /// See the module's head.
 pub(crate) struct Pages {
-    file: File,
+    source: Source,
     log_path: Option<PathBuf>,
     log: Option<Log>,
     page_bytes: usize,
@@ -59,10 +68,24 @@ impl Pages {
 
     /// The pages of a file alone.
     pub fn of_file(file: File, header: &Header) -> Result<Self> {
+        let bytes = file.metadata()?.len();
+        Self::of(Source::File(file), bytes, header)
+    }
+
+    /// The pages of an open database of this size, as `read` gives them. They cannot be written.
+    pub fn of_view(
+        bytes: u64,
+        read: impl Fn(u32) -> Result<Vec<u8>> + Send + Sync + 'static,
+    ) -> Result<Self> {
+        let header = Header::parse(&read(1)?)?;
+        Self::of(Source::View(Box::new(read)), bytes, &header)
+    }
+
+    fn of(source: Source, bytes: u64, header: &Header) -> Result<Self> {
         let page_bytes = header.page_bytes as usize;
-        let page_count = file.metadata()?.len() / u64::from(header.page_bytes);
+        let page_count = bytes / u64::from(header.page_bytes);
         Ok(Self {
-            file,
+            source,
             log_path: None,
             log: None,
             page_bytes,
@@ -106,6 +129,9 @@ impl Pages {
         if number == 0 || number > self.page_count {
             return Err(malformed());
         }
+        if let Source::View(read) = &self.source {
+            return read(number);
+        }
         let mut page = vec![0; self.page_bytes];
         let logged = self.log.as_ref().and_then(|log| {
             let place = log.pages.get(&number)?;
@@ -113,7 +139,7 @@ impl Pages {
         });
         let (file, place) = match logged {
             Some(logged) => logged,
-            None => (&self.file, self.place(number)),
+            None => (self.file()?, self.place(number)),
         };
         file.read_exact_at(&mut page, place)
             .map_err(|_| malformed())?;
@@ -188,11 +214,11 @@ impl Pages {
         let mut page = vec![0; self.page_bytes];
         for (number, place) in &log.pages {
             log.file.read_exact_at(&mut page, *place)?;
-            self.file.write_all_at(&page, self.place(*number))?;
+            self.file()?.write_all_at(&page, self.place(*number))?;
         }
         let bytes = u64::from(log.page_count) * self.page_bytes as u64;
-        self.file.set_len(bytes)?;
-        self.file.sync_all()?;
+        self.file()?.set_len(bytes)?;
+        self.file()?.sync_all()?;
         if let Some(path) = &self.log_path {
             let log = OpenOptions::new().write(true).open(path)?;
             log.set_len(0)?;
@@ -212,9 +238,9 @@ impl Pages {
     /// Writes all changes into the file itself and syncs it. For a file that a crash makes garbage anyway.
     pub fn write_in_place(self) -> Result<()> {
         for (number, page) in &self.changed {
-            self.file.write_all_at(page, self.place(*number))?;
+            self.file()?.write_all_at(page, self.place(*number))?;
         }
-        Ok(self.file.sync_all()?)
+        Ok(self.file()?.sync_all()?)
     }
 
     /// Zeroes the free pages and the unused bytes of all others, in the file itself, and syncs it. For a file that a crash
@@ -230,10 +256,24 @@ impl Pages {
                 false => free.scrub(number, &mut clean),
             }
             if clean != page {
-                self.file.write_all_at(&clean, self.place(number))?;
+                self.file()?.write_all_at(&clean, self.place(number))?;
             }
         }
-        Ok(self.file.sync_all()?)
+        Ok(self.file()?.sync_all()?)
+    }
+
+    /// The pages that were changed in memory.
+    pub fn changed(&self) -> &BTreeMap<u32, Vec<u8>> {
+        &self.changed
+    }
+
+    fn file(&self) -> Result<&File> {
+        match &self.source {
+            Source::File(file) => Ok(file),
+            Source::View(_) => Err(Error::Io(
+                "the pages of an open database are only read".into(),
+            )),
+        }
     }
 
     fn place(&self, number: u32) -> u64 {

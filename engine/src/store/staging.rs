@@ -9,22 +9,27 @@
 //! incoming-<nonce>/tidegate.db      being prepared; whatever is here is garbage after a crash
 //!         │  everything is synced, then one rename decides:
 //! installing/tidegate.db            the new database. From here on a crash is rolled forward:
-//!         │  1  remove tidegate.db-wal and other companions of the old file
-//!         │  2  remove high-water: it speaks of the old file
-//!         │  3  rename installing/tidegate.db to tidegate.db
-//!         ▼  4  remove installing/
+//!         │  1  keep the old file if it is damaged, and remove its sums
+//!         │  2  remove tidegate.db-wal and other companions of the old file
+//!         │  3  remove high-water: it speaks of the old file
+//!         │  4  rename installing/tidegate.db to tidegate.db
+//!         │  5  move its sums beside it
+//!         ▼  6  remove installing/
 //! tidegate.db
 //! ```
 //!
 //! The directory is synced after each step. Steps are repeatable, and run again from the
-//! first one at the next start ([`complete`]). Step 1 can never meet the log of the *new*
-//! file, because nobody opens a database before step 4 is done.
+//! first one at the next start ([`complete`]). Step 2 can never meet the log of the *new*
+//! file, because nobody opens a database before step 6 is done.
 
 use std::path::{Path, PathBuf};
 
 use crate::disk::{self, DATABASE_FILE};
 use crate::error::{Error, Result};
 use crate::store::high_water::HIGH_WATER_FILE;
+use crate::sums::findings::{self, Record};
+use crate::sums::opening;
+use crate::sums::table::{self, SUMS_DIR};
 
 const INCOMING_PREFIX: &str = "incoming-";
 const INSTALLING_DIR: &str = "installing";
@@ -78,6 +83,7 @@ impl Staging {
     fn decide(&self) -> Result<()> {
         require_no_log(&self.database_path())?;
         std::fs::File::open(self.database_path())?.sync_all()?;
+        opening::write_sums(&self.dir)?;
         disk::sync_dir(&self.dir)?;
         std::fs::rename(&self.dir, self.data_dir.join(INSTALLING_DIR))?;
         disk::sync_dir(&self.data_dir)
@@ -100,13 +106,24 @@ pub fn complete(data_dir: &Path) -> Result<()> {
 /// Removes databases that were never made ready. Half a snapshot is never a database. The
 /// caller holds the directory's lock.
 pub fn remove_incoming(data_dir: &Path) -> Result<()> {
-    remove_matching(data_dir, |name| name.starts_with(INCOMING_PREFIX))
+    remove_matching(data_dir, |name| {
+        name.starts_with(INCOMING_PREFIX) && name != SUMS_DIR
+    })
 }
 
-const STEPS: [fn(&Path) -> Result<()>; 4] = [
+/// True for the directory of a [`Staging`].
+pub(super) fn is_staging(dir: &Path) -> bool {
+    let name = dir.file_name().and_then(|name| name.to_str());
+    let nonce = name.and_then(|name| name.strip_prefix(INCOMING_PREFIX));
+    nonce.is_some_and(|it| it.len() == 16 && u64::from_str_radix(it, 16).is_ok())
+}
+
+const STEPS: [fn(&Path) -> Result<()>; 6] = [
+    retire_database,
     remove_companions,
     remove_high_water,
     move_database,
+    move_sums,
     remove_installing,
 ];
 
@@ -117,6 +134,25 @@ fn complete_steps(data_dir: &Path, count: usize) -> Result<()> {
     for step in &STEPS[..count] {
         step(data_dir)?;
         disk::sync_dir(data_dir)?;
+    }
+    Ok(())
+}
+
+fn retire_database(data_dir: &Path) -> Result<()> {
+    if data_dir.join(INSTALLING_DIR).join(DATABASE_FILE).exists() {
+        findings::keep_replaced(data_dir)?;
+        Record::remove_all(data_dir)?;
+        table::remove(data_dir)?;
+    }
+    Ok(())
+}
+
+fn move_sums(data_dir: &Path) -> Result<()> {
+    let from = data_dir.join(INSTALLING_DIR).join(SUMS_DIR);
+    if from.exists() {
+        table::remove(data_dir)?;
+        std::fs::rename(from, data_dir.join(SUMS_DIR))?;
+        opening::reseal(data_dir)?;
     }
     Ok(())
 }
@@ -230,7 +266,7 @@ mod tests {
         assert!(dir.path().join(HIGH_WATER_FILE).exists());
         let left = std::fs::read_dir(dir.path()).expect("a listing");
         let mut names = left.map(|e| e.expect("an entry").file_name());
-        assert!(!names.any(|n| n.to_string_lossy().starts_with(INCOMING_PREFIX)));
+        assert!(!names.any(|n| is_staging(Path::new(&n))));
     }
 
     #[test]

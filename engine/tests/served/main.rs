@@ -3,6 +3,7 @@
 mod acks;
 mod basics;
 mod checkpoints;
+mod damage;
 mod exclusion;
 mod foreign_keys;
 mod groups;

@@ -1,0 +1,295 @@
+//! Compares a closed database with its sums, before the engine reads any of it.
+//!
+//! A file whose seal matches was written by nobody else, and only its first page is read. Of any other file every page is
+//! verified. Nothing here may run while the engine has the file open, because closing a handle ends the process's locks.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::findings::{Damage, Kind, LOG_FILE, Record};
+use super::frames::Frames;
+use super::guard::Guard;
+use super::header::{Header, LogMark, SMALL_BYTES, Seal};
+use super::table::{self, NO_SUM, Table};
+use crate::disk::DATABASE_FILE;
+use crate::error::{Error, Result};
+use crate::sqlite_file::log::Log;
+use crate::{clock, sqlite_file};
+
+/// Pages are read in runs of this size.
+pub(crate) const RUN_BYTES: u64 = 256 << 10;
+/// A well-formed file in which so many pages differ is another version of the database, not a victim of its disk.
+const EDITED_PAGES_MIN: u64 = 3;
+/// These first bytes of a file say how its pages are laid out. No commit changes them.
+const LAYOUT_BYTES: usize = 24;
+
+pub(crate) static ARE_SUMS_ON: AtomicBool = AtomicBool::new(true);
+
+/// The guard of an open store. Dropping it seals the files.
+pub(crate) struct Opened(pub Arc<Guard>);
+
+/// The pages that fail their sums.
+#[derive(Default)]
+struct Wrong {
+    first: Option<u64>,
+    count: u64,
+}
+
+struct Opening<'d> {
+    dir: &'d Path,
+    guard: Guard,
+    /// The header as it was found.
+    left: Header,
+    is_sealed: bool,
+}
+
+impl Drop for Opened {
+    fn drop(&mut self) {
+        self.0.close();
+    }
+}
+
+/// Examines a data directory, whose lock the caller holds. Damage is recorded, and is an error only if the engine must not
+/// open the file. `is_well_formed` is asked about a file that another program may have edited.
+pub(crate) fn open(dir: &Path, is_well_formed: impl FnOnce() -> bool) -> Result<Opened> {
+    let found = Seal::of(dir);
+    // A connection that outlives its store keeps the engine's files open, and the next store gets the same ones.
+    let is_same = |it: &Arc<Guard>| Some(it.header().seal.inode) == found.map(|file| file.inode);
+    if let Some(guard) = Guard::of(&dir.join(DATABASE_FILE)).filter(is_same) {
+        return Ok(Opened(guard));
+    }
+    if found.is_none() && !dir.join(DATABASE_FILE).try_exists()? {
+        table::remove(dir)?;
+        Record::remove_all(dir)?;
+        return Ok(Opened(of_new_file(dir, 0)?.register()));
+    }
+    let mut opening = Opening::begin(dir)?;
+    let wrong = opening.examine(false)?;
+    if opening.looks_edited(&wrong) && is_well_formed() {
+        let detail = format!("another program has changed {DATABASE_FILE}");
+        tracing::warn!(dir = %dir.display(), pages = wrong.count, "{detail}");
+        Record::Edited.write(dir, &Damage::new(Kind::Edited, detail, true))?;
+        table::remove(dir)?;
+        opening = Opening::begin(dir)?;
+        opening.examine(true)?;
+    } else {
+        opening.report(&wrong)?;
+    }
+    opening.finish()
+}
+
+/// Gives a closed database that was just written and checked its sums. It must have no write-ahead log.
+pub fn write_sums(dir: &Path) -> Result<()> {
+    table::remove(dir)?;
+    if ARE_SUMS_ON.load(Ordering::Relaxed) {
+        let guard = of_new_file(dir, page_bytes_of(dir))?;
+        scan(&guard, dir, guard.reach(), &BTreeSet::new())?;
+        guard.close();
+    }
+    Ok(())
+}
+
+/// Renews the seal of a closed database that this node has only renamed.
+pub(crate) fn reseal(dir: &Path) -> Result<()> {
+    if let Some((header, seal)) = Header::of(dir).zip(Seal::of(dir)) {
+        Guard::new(dir, Table::open(dir)?, Header { seal, ..header }).close();
+    }
+    Ok(())
+}
+
+/// Opens the sums, or removes them if they are off or cannot be opened: a node must start on a full disk.
+pub(crate) fn open_table(dir: &Path) -> io::Result<Table> {
+    if ARE_SUMS_ON.load(Ordering::Relaxed) {
+        match Table::open(dir) {
+            Ok(table) => return Ok(table),
+            Err(error) if is_shortage(&error) => return Err(error),
+            Err(error) => tracing::warn!(%error, "page checksums cannot be kept for now"),
+        }
+    }
+    table::remove(dir).map(|()| Table::default())
+}
+
+/// True for an error that says nothing about the disk.
+fn is_shortage(error: &io::Error) -> bool {
+    use rustix::io::Errno;
+    matches!(
+        Errno::from_io_error(error),
+        Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM)
+    )
+}
+
+fn of_new_file(dir: &Path, page_bytes: u64) -> Result<Guard> {
+    let table = open_table(dir)?;
+    let header = Header {
+        page_bytes,
+        is_complete: table.file().is_some(),
+        scrubbed_ms: clock::now_ms(),
+        indexes_checked_ms: clock::now_ms(),
+        ..Header::default()
+    };
+    Ok(Guard::new(dir, table, header))
+}
+
+/// This is zero for a file without a header.
+fn page_bytes_of(dir: &Path) -> u64 {
+    let file = File::open(dir.join(DATABASE_FILE)).ok();
+    let header = file.and_then(|file| sqlite_file::Header::read(&file).ok()?);
+    header.map_or(0, |header| header.page_bytes.into())
+}
+
+/// Verifies the pages up to `last`, and gives a sum to each that has none and is not in the log.
+fn scan(guard: &Guard, dir: &Path, last: u64, logged: &BTreeSet<u32>) -> io::Result<Wrong> {
+    let (file, size) = (File::open(dir.join(DATABASE_FILE))?, guard.page_bytes());
+    let (mut wrong, mut first) = (Wrong::default(), 1);
+    let mut run = Vec::with_capacity(RUN_BYTES.min(last * size) as usize);
+    while first <= last {
+        let end = (first + RUN_BYTES / size).min(last + 1);
+        run.clear();
+        (&file).take((end - first) * size).read_to_end(&mut run)?;
+        let mut compared = guard.compare(first..end, &run);
+        (compared.unknown).retain(|(page, _)| !logged.contains(&(*page as u32)));
+        guard.set_sums(compared.unknown);
+        wrong.first = wrong.first.or(compared.wrong.first().copied());
+        wrong.count += compared.wrong.len() as u64;
+        first = end;
+    }
+    Ok(wrong)
+}
+
+impl<'d> Opening<'d> {
+    fn begin(dir: &'d Path) -> Result<Self> {
+        let (table, seal) = (open_table(dir)?, Seal::of(dir).unwrap_or_default());
+        let sums = table.file();
+        let left = sums.as_deref().and_then(Header::read).unwrap_or_default();
+        let mut header = Header { seal, ..left };
+        if header.page_bytes == 0 {
+            header.page_bytes = page_bytes_of(dir);
+        }
+        Ok(Self {
+            dir,
+            is_sealed: sums.is_some_and(|sums| left.vouches_for(seal, &sums)),
+            guard: Guard::new(dir, table, header),
+            left,
+        })
+    }
+
+    /// Reads the log and as much of the file as is in doubt. A read that fails twice is damage.
+    fn examine(&self, is_whole: bool) -> Result<Wrong> {
+        // A file that may not be opened is not damaged.
+        let handles = (File::open(self.dir.join(DATABASE_FILE))?, self.open_log()?);
+        drop(handles);
+        let examined = self.read(is_whole).or_else(|_| self.read(is_whole));
+        examined.inspect_err(|error| {
+            let detail = format!("the files of the database cannot be read: {error}");
+            self.guard.report(Kind::Unreadable, detail);
+        })
+    }
+
+    fn open_log(&self) -> io::Result<Option<File>> {
+        match File::options().write(true).open(self.dir.join(LOG_FILE)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            opened => opened.map(Some),
+        }
+    }
+
+    fn read(&self, is_whole: bool) -> Result<Wrong> {
+        let (log, guard) = (self.read_log()?, &self.guard);
+        let logged = guard.logged_pages();
+        let has_sums = guard.table.lock().reach() > 0;
+        guard.set_sums(logged.iter().map(|page| (u64::from(*page), NO_SUM)));
+        // A large file without sums gains them from a scrub, while it serves.
+        let is_small = guard.header().seal.bytes <= SMALL_BYTES;
+        let is_whole = is_whole || if has_sums { !self.is_sealed } else { is_small };
+        let last = guard.reach().min(if is_whole { u64::MAX } else { 1 });
+        if last * guard.page_bytes() > 8 * SMALL_BYTES {
+            tracing::info!(dir = %self.dir.display(), "verifying every page, because the file was copied, changed or not closed");
+        }
+        let mut wrong = scan(guard, self.dir, last, &logged)?;
+        if has_sums && !self.has_layout_of(log.as_ref())? {
+            (wrong.first, wrong.count) = (Some(1), wrong.count + 1);
+        }
+        guard.set_complete(is_whole || (has_sums && self.left.is_complete));
+        Ok(wrong)
+    }
+
+    fn read_log(&self) -> Result<Option<Log>> {
+        let mut frames = Frames::default();
+        let log = Log::read_each(&self.dir.join(LOG_FILE), |at, it| frames.note(at, it))?;
+        let (found, spent) = (frames.committed, self.left.spent);
+        if found.salts == spent.salts && found.frames < spent.frames {
+            // The database has all of this log. Recovering only its beginning would put old pages among new ones.
+            if let Some(log) = self.open_log()? {
+                log.set_len(0).and(log.sync_all())?;
+            }
+            return Ok(None);
+        }
+        // After a failed sync these frames may be in the kernel's memory only, whatever the next sync reports.
+        frames.is_pending = false;
+        *self.guard.frames.write() = frames;
+        Ok(log)
+    }
+
+    /// The engine takes the layout from the file even when the first page is in the log, and so has no sum.
+    fn has_layout_of(&self, log: Option<&Log>) -> Result<bool> {
+        let Some((log, at)) = log.and_then(|log| Some((log, *log.pages.get(&1)?))) else {
+            return Ok(true);
+        };
+        let (mut logged, mut stored) = ([0; LAYOUT_BYTES], [0; LAYOUT_BYTES]);
+        log.file.read_exact_at(&mut logged, at)?;
+        File::open(self.dir.join(DATABASE_FILE))?.read_at(&mut stored, 0)?;
+        Ok(logged == stored)
+    }
+
+    /// SQLite removes the write-ahead log when it closes a file, or else leaves its shared memory. A node does neither.
+    fn looks_edited(&self, wrong: &Wrong) -> bool {
+        let exists = |name: &str| self.dir.join(name).exists();
+        let was_sqlite = !exists(LOG_FILE) || exists("tidegate.db-shm");
+        let seal = self.guard.header().seal;
+        wrong.count > 0
+            && !self.is_sealed
+            && seal.bytes > 0
+            && self.guard.damage().borrow().is_none()
+            && (was_sqlite || (wrong.count >= EDITED_PAGES_MIN && self.lost_frames() == 0))
+    }
+
+    fn lost_frames(&self) -> u64 {
+        let (found, durable) = (self.guard.frames.read().committed, self.left.durable);
+        match found.salts == durable.salts {
+            true => durable.frames.saturating_sub(found.frames),
+            false => durable.frames,
+        }
+    }
+
+    fn report(&self, wrong: &Wrong) -> Result<()> {
+        let (lost, all) = (self.lost_frames(), self.left.durable.frames);
+        if lost > 0 {
+            self.guard.report_lost_commits(format!(
+                "{LOG_FILE} has lost the last {lost} of {all} frames that were committed and synced"
+            ))?;
+        }
+        let Some(first) = wrong.first else {
+            return Ok(());
+        };
+        let detail = self.guard.describe(first, wrong.count);
+        self.guard.report(Kind::Page, detail.clone());
+        match first {
+            // The engine would take an empty file for a new database, and believe a wrong header.
+            1 => Err(Error::Corrupt(detail)),
+            _ => Ok(()),
+        }
+    }
+
+    fn finish(self) -> Result<Opened> {
+        if self.lost_frames() > 0 {
+            self.guard.update(|it| it.durable = LogMark::default());
+        }
+        self.guard.table.lock().flush().ok();
+        self.guard.update(|_| {});
+        Ok(Opened(self.guard.register()))
+    }
+}
