@@ -28,9 +28,10 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 /// Most memory the node may ever have taken.
 const MEMORY_KIB_MAX: u64 = 1_024 * 1_024;
 /// What a data directory may hold.
-const KNOWN_FILES: [&str; 6] = [
+const KNOWN_FILES: [&str; 7] = [
     "LOCK",
     "high-water",
+    "incoming-sums",
     "local.sock",
     "tidegate.db",
     "tidegate.db-wal",

@@ -22,6 +22,7 @@ use crate::error::{Error, Result};
 use crate::store::high_water::HIGH_WATER_FILE;
 use crate::sums::findings::Record;
 pub use crate::sums::findings::{Damage, Kind, discard_kept, kept};
+use crate::sums::guard::TIMES_FOUND;
 use crate::sums::header::{Header, Seal};
 use crate::sums::opening::ARE_SUMS_ON;
 pub use crate::sums::opening::write_sums;
@@ -51,6 +52,16 @@ pub struct Checksums {
     pub scrubbed_ms: i64,
     /// The same for the last index check.
     pub indexes_checked_ms: i64,
+}
+
+impl Checksums {
+    fn of(header: &Header) -> Self {
+        Self {
+            is_complete: header.is_complete,
+            scrubbed_ms: header.scrubbed_ms,
+            indexes_checked_ms: header.indexes_checked_ms,
+        }
+    }
 }
 
 impl Default for Schedule {
@@ -84,6 +95,11 @@ pub fn set_checksums(are_on: bool) {
     ARE_SUMS_ON.store(are_on, Ordering::Relaxed);
 }
 
+/// How often this process has recorded damage.
+pub fn times_found() -> u64 {
+    TIMES_FOUND.load(Ordering::Relaxed)
+}
+
 /// The damage that is recorded in a data directory, open or closed.
 pub fn recorded(dir: &Path) -> Option<Damage> {
     Record::Damaged.read(dir)
@@ -96,12 +112,7 @@ pub fn edited(dir: &Path) -> Option<Damage> {
 
 /// The state of the checksums in a data directory, open or closed.
 pub fn checksums(dir: &Path) -> Checksums {
-    let header = Header::of(dir).unwrap_or_default();
-    Checksums {
-        is_complete: header.is_complete,
-        scrubbed_ms: header.scrubbed_ms,
-        indexes_checked_ms: header.indexes_checked_ms,
-    }
+    Checksums::of(&Header::of(dir).unwrap_or_default())
 }
 
 /// Which scrub a closed database needs now. Without checksums it remembers no scrub, and needs none.
@@ -131,6 +142,11 @@ impl Engine {
     /// Follows [`Self::damage`]. The receiver does not keep the engine open.
     pub fn damages(&self) -> watch::Receiver<Option<Damage>> {
         self.store().guard().damage()
+    }
+
+    /// The state of this copy's checksums.
+    pub fn checksums(&self) -> Checksums {
+        Checksums::of(&self.store().guard().header())
     }
 
     /// Tells whether another program, such as SQLite, changed the file while it was closed. The file is well-formed and has

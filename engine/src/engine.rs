@@ -31,9 +31,9 @@ use crate::names;
 use crate::options::Options;
 use crate::result::Head;
 use crate::stats::Stats;
-use crate::store::Store;
 use crate::store::high_water::HighWater;
 use crate::store::lost_files::OpenFiles;
+use crate::store::{Store, Synchronous};
 use crate::tenant::Tenant;
 use crate::threads::cancel::Reason;
 use crate::threads::checkpoint::Checkpointer;
@@ -98,6 +98,8 @@ impl Engine {
             }
         }
         store.database().reserve().keep();
+        let syncs_commits = options.synchronous == Synchronous::Full;
+        store.guard().update(|it| it.syncs_commits = syncs_commits);
         let mut kept = store.kept_reader()?;
         let connection = &mut *kept;
         let facts = CurrentFacts::read(connection)?;

@@ -45,7 +45,7 @@ use crate::log::view::read_head;
 use crate::opaque::Opaque;
 use crate::progress::Progress;
 use crate::schema::{declared, spelling, texts};
-use crate::sums::findings::Kind;
+use crate::sums::findings::{self, Kind};
 use crate::sums::guard::Guard;
 use crate::sums::opening::{self, Opened};
 use crate::{corrections, memory, names};
@@ -150,6 +150,8 @@ impl Store {
             false => opening::open(dir, || is_well_formed(&path))?,
         };
         let database = spelling::open(&path)?;
+        // The engine has the lock, so no SQLite uses this. It must not excuse later damage as an edit.
+        std::fs::remove_file(dir.join(opening::SQLITE_MEMORY_FILE)).ok();
         Ok(Self {
             sums: Opaque::new(sums),
             dir: dir.to_owned(),
@@ -342,18 +344,24 @@ impl Store {
         }
     }
 
-    /// A log that ends below the high-water mark is damaged, not torn. This also covers a directory without sums.
+    /// Keeps a log that ends below the high-water mark. That is damage if each commit is known to have been synced;
+    /// otherwise a power cut explains it, and the database only counts as rolled back.
     fn check_log_end(&self, connection: &mut Connection) -> Result<()> {
         let known = self.guard().damage().borrow().as_ref().map(|it| it.kind);
         let mark = high_water::HighWater::open(&self.dir).map(|it| it.mark());
-        match (mark, read_head(connection)) {
-            (Ok(mark), Ok(head)) if head < mark && known != Some(Kind::LostCommits) => {
-                self.guard().report_lost_commits(format!(
-                    "the write-ahead log ends at position {head}, but position {mark} was durable"
-                ))
-            }
-            _ => Ok(()),
+        let (Ok(mark), Ok(head)) = (mark, read_head(connection)) else {
+            return Ok(());
+        };
+        if head >= mark || known == Some(Kind::LostCommits) {
+            return Ok(());
         }
+        let detail = format!("the write-ahead log ends at position {head}, but had reached {mark}");
+        if self.guard().header().syncs_commits {
+            return self.guard().report_lost_commits(detail);
+        }
+        let kept = findings::keep_log(&self.dir).ok();
+        tracing::warn!(?kept, "{detail}");
+        Ok(())
     }
 
     /// Rebuilds what an earlier release or another machine has written into indexes.

@@ -63,7 +63,14 @@ impl Drop for Unfinished {
         }
         let is_ours = |name: &OsString| name == LOCK || !self.before.contains(name);
         for name in names_in(&self.dir).into_iter().filter(is_ours) {
-            owner::inherit_or_warn(&self.dir.join(name));
+            let path = self.dir.join(name);
+            owner::inherit_or_warn(&path);
+            // The page checksums have a folder of their own.
+            if !path.is_symlink() {
+                for inner in names_in(&path) {
+                    owner::inherit_or_warn(&path.join(inner));
+                }
+            }
         }
         if self.is_new {
             // Only if nothing was put there.

@@ -126,7 +126,7 @@ def check(image: Path, kept: object, acknowledged: list[int]) -> None:
         with serving(disk) as node:
             node.process.terminate()
             node.process.wait()
-        assert not list((disk / "data").glob("incoming-*")), "the copy was left"
+        assert not list((disk / "data").glob("incoming-[0-9a-f]*")), "the copy was left"
         with closing(sqlite3.connect(disk / "data" / "tidegate.db")) as sqlite:
             assert sqlite.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
             assert sqlite.execute(KEPT).fetchall() == kept

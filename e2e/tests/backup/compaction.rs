@@ -158,7 +158,7 @@ fn after_a_kill(data: &Path) -> Result<(Connection, TempDir)> {
         }
     }
     Store::open(left.path())?.close()?;
-    ensure!(!format!("{:?}", files(left.path())?).contains("incoming"));
+    ensure!(!has_staged_copy(left.path())?);
     let sqlite = Connection::open(left.path().join(DATABASE))?;
     let check: String = sqlite.query_row("PRAGMA integrity_check", [], |row| row.get(0))?;
     ensure!(check == "ok", "{check}");
@@ -259,7 +259,7 @@ fn a_compaction_gives_up_when_the_log_outgrows_its_limit() -> Result<()> {
     });
     ensure!(format!("{refused:?}").contains("--max-wal"), "{refused:?}");
     ensure!(bed.engine.stats().wal_bytes < 1 << 20, "the log is left");
-    ensure!(!format!("{:?}", files(&data)?).contains("incoming"));
+    ensure!(!has_staged_copy(&data)?);
     bed.engine.compact(limits, &|_| ())?;
     let (left, _dir) = after_a_kill(&data)?;
     ensure!(contents(&left, USER_TABLES)? == contents(&bed.model, USER_TABLES)?);
@@ -394,7 +394,7 @@ fn a_compaction_waits_for_a_read_transaction_and_passes_an_idle_writing_one() ->
         "{second:?}"
     );
     ensure!(format!("{refused:?}").contains("--wait"), "{refused:?}");
-    ensure!(!format!("{:?}", files(&data)?).contains("incoming"));
+    ensure!(!has_staged_copy(&data)?);
     ensure!(bed.ask(&mut reading, count)? == seen);
     bed.ask(&mut reading, "COMMIT")?;
 
@@ -550,4 +550,9 @@ fn a_full_disk_is_ready_after_a_drop_and_gets_its_space_back() -> Result<()> {
         tidegate_e2e::skipped::skip(&why);
     }
     Ok(())
+}
+
+fn has_staged_copy(dir: &Path) -> Result<bool> {
+    let names = format!("{:?}", files(dir)?);
+    Ok(names.replace("incoming-sums", "").contains("incoming"))
 }

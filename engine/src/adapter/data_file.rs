@@ -378,6 +378,7 @@ impl tc::File for DataFile {
 
     fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> Begun {
         drop(self.with(|file| file.sync(tc::Completion::new_sync(|_| {}), kind))?);
+        self.guard.owes_sync.store(false, Ordering::Release);
         self.guard.reseal();
         self.save_sums().map_err(sync_error)?;
         c.complete(0);

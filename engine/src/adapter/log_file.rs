@@ -27,7 +27,7 @@ use super::held_frames::HeldFrames;
 use super::translate::contain;
 use super::verified::{self, Part};
 use super::{Connection, Database, cache_loan, covering, recording, spared};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::reserve::Reserve;
 use crate::sqlite_file::log::HEADER_BYTES;
 use crate::sums::guard::Guard;
@@ -95,6 +95,16 @@ impl Database {
     /// What a compaction needs of its files.
     pub(crate) fn hooks(&self) -> &Arc<Hooks> {
         &self.log.hooks
+    }
+
+    /// Fails while nothing may be committed, because a frame of the log is damaged.
+    pub(crate) fn check_log(&self) -> Result<()> {
+        match self.guard.iter().any(|guard| guard.is_log_damaged()) {
+            true => Err(Error::Corrupt(
+                "a restart would lose this commit, because the write-ahead log fails its checksums. Nothing was changed; \
+                 see `tidegate status`".to_owned())),
+            false => Ok(()),
+        }
     }
 
     /// Bytes in the write-ahead log.
@@ -207,6 +217,22 @@ struct LogFile {
 }
 
 impl LogFile {
+    /// A checkpoint restarts the log in memory, reads the first page, and only then syncs the database. If that read has
+    /// failed, the sync is still owed when the next commit overwrites the log.
+    fn restart(&self) -> tc::Result<()> {
+        if self.guard.owes_sync.load(Ordering::Acquire)
+            && let Ok(database) = self.log.hooks.data_file()
+        {
+            let synced = tc::Completion::new_sync(|_| {});
+            drop(tc::File::sync(
+                &*database,
+                synced,
+                tc::io::FileSyncType::Fsync,
+            )?);
+        }
+        self.guard.restart_log().map_err(sync_error)
+    }
+
     fn note_written(&self, mut at: u64, buffers: &[Arc<tc::Buffer>]) {
         for buffer in buffers {
             if at > 0 {
@@ -246,7 +272,7 @@ impl tc::File for LogFile {
         let buffers = std::slice::from_ref(&buffer);
         self.log.hooks.note_frames(pos, buffers);
         if pos == 0 {
-            self.guard.restart_log().map_err(sync_error)?;
+            self.restart()?;
         }
         let write = || self.file.pwrite(pos, buffer.clone(), c.clone());
         let written = covering::covered_in_log(&self.log.reserve, buffers, write)?;
@@ -293,7 +319,7 @@ impl tc::File for LogFile {
         self.log.held.write_below(len)?;
         self.log.held.forget();
         if len <= HEADER_BYTES as u64 {
-            self.guard.restart_log().map_err(sync_error)?;
+            self.restart()?;
         }
         let is_kept = len == 0
             && self.log.is_kept.load(Ordering::Acquire)

@@ -98,6 +98,7 @@ impl Applier {
     /// Applies the first of these batches, and in the same transaction as many small ones as follow it and succeed.
     /// After an error none is applied.
     pub fn apply_run(&mut self, batches: &[&Spool]) -> Result<Vec<Applied>> {
+        self.database.check_log()?;
         self.commit()?;
         let small = self.cache_budget.count_small(&self.connection, batches);
         if small == 0

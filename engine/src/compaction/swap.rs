@@ -82,8 +82,12 @@ pub(super) fn swap(
     // A crash must never leave one file beside the sums of the other.
     let (dir, guard) = (shared.store.dir(), shared.store.guard());
     let change = guard.begin_change();
-    table::remove(dir)?;
-    shared.files.replace_database(copy)?;
+    let removed = table::remove(dir).map_err(Error::from);
+    let renamed = removed.and_then(|()| shared.files.replace_database(copy));
+    renamed.inspect_err(|_| {
+        guard.abandon().ok();
+        guard.adopt(Table::default());
+    })?;
     on_point();
     // A write to the old file would now be lost, so a failure stops the node. The next start opens either file.
     let replaced = disk::sync_dir(dir).and_then(|()| {

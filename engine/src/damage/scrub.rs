@@ -144,6 +144,9 @@ impl Engine {
             guard.clear(&known)?;
         }
         found.damage = self.damage();
+        if !guard.may_learn() {
+            found.new_checksums = 0;
+        }
         Ok(found)
     }
 
@@ -202,7 +205,7 @@ impl Engine {
             return Ok(first);
         }
         let (_changes, file) = handle()?;
-        Ok(compare(&file).inspect(|(_, it)| guard.set_sums(it.unknown.iter().copied())))
+        Ok(compare(&file).inspect(|(_, it)| guard.learn(&it.unknown)))
     }
 
     /// Reads the newest frame of each page in the write-ahead log, and counts 1 if one fails.

@@ -154,6 +154,8 @@ fn move_sums(data_dir: &Path) -> Result<()> {
         std::fs::rename(from, data_dir.join(SUMS_DIR))?;
         opening::reseal(data_dir)?;
     }
+    // A missing log would say that SQLite has had the file open.
+    std::fs::File::create(data_dir.join(findings::LOG_FILE))?;
     Ok(())
 }
 

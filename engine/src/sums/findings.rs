@@ -182,7 +182,7 @@ pub(crate) fn keep_replaced(dir: &Path) -> Result<()> {
     let Some(damage) = Record::Damaged.read(dir) else {
         return Ok(());
     };
-    let folder = new_folder(dir, &damage)?;
+    let folder = new_folder(dir, damage.found_ms)?;
     for name in [DATABASE_FILE, LOG_FILE, Record::Damaged.name()] {
         let (from, to) = (dir.join(name), folder.join(name));
         if from.exists() && !to.exists() {
@@ -194,8 +194,8 @@ pub(crate) fn keep_replaced(dir: &Path) -> Result<()> {
 }
 
 /// Copies a write-ahead log before the engine overwrites what lies behind its damage.
-pub(super) fn keep_log(dir: &Path, damage: &Damage) -> Result<PathBuf> {
-    let folder = new_folder(dir, damage)?;
+pub(crate) fn keep_log(dir: &Path) -> Result<PathBuf> {
+    let folder = new_folder(dir, clock::now_ms())?;
     // SQLite must not apply it to a later state of the database that is kept in the same folder.
     let to = folder.join("cut-short.wal");
     if let Err(error) = std::fs::copy(dir.join(LOG_FILE), &to) {
@@ -208,8 +208,8 @@ pub(super) fn keep_log(dir: &Path, damage: &Damage) -> Result<PathBuf> {
 
 /// A disk may damage each replacement before it is proven. Those held nothing of their own, so of the databases only the
 /// first and the last are kept.
-fn new_folder(dir: &Path, damage: &Damage) -> Result<PathBuf> {
-    let folder = dir.join(KEPT_DIR).join(damage.found_ms.to_string());
+fn new_folder(dir: &Path, found_ms: i64) -> Result<PathBuf> {
+    let folder = dir.join(KEPT_DIR).join(found_ms.to_string());
     let is_earlier = |other: &PathBuf| *other != folder && other.join(DATABASE_FILE).exists();
     for other in kept(dir).into_iter().filter(is_earlier).skip(1) {
         std::fs::remove_dir_all(other)?;

@@ -23,6 +23,8 @@ use crate::error::Result;
 /// The engine asks for its files by path, and they find their guard here.
 static GUARDS: Mutex<BTreeMap<PathBuf, Weak<Guard>>> = Mutex::new(BTreeMap::new());
 
+pub(crate) static TIMES_FOUND: AtomicU64 = AtomicU64::new(0);
+
 pub(crate) struct Guard {
     dir: PathBuf,
     /// Whoever changes the database file holds this, so whoever holds it sees pages and sums that belong together.
@@ -36,6 +38,8 @@ pub(crate) struct Guard {
     /// The directory is not this guard's, so it records nothing there.
     is_stranger: bool,
     outdates_sums: AtomicBool,
+    /// Pages were written since the database was last synced.
+    pub(crate) owes_sync: AtomicBool,
     pub(crate) is_starting: AtomicBool,
     /// The engine has met something malformed in pages whose sums were right.
     pub(crate) is_suspect: AtomicBool,
@@ -78,6 +82,7 @@ impl Guard {
             damage: watch::Sender::new(Record::Damaged.read(dir)),
             is_stranger: false,
             outdates_sums: false.into(),
+            owes_sync: false.into(),
             is_starting: true.into(),
             is_suspect: false.into(),
             suspected_ms: 0.into(),
@@ -190,7 +195,19 @@ impl Guard {
         pages.map_or(0, |pages| pages.max(self.table.lock().reach()))
     }
 
-    pub(crate) fn set_sums(&self, sums: impl IntoIterator<Item = (u64, u64)>) {
+    /// A page without a sum may be the one that is known to be damaged, and a new sum would vouch for it.
+    pub(crate) fn may_learn(&self) -> bool {
+        (self.damage.borrow().as_ref()).is_none_or(|known| known.kind != Kind::Page)
+    }
+
+    /// Gives pages the sums of what they hold now.
+    pub(crate) fn learn(&self, sums: &[(u64, u64)]) {
+        if self.may_learn() {
+            self.set_sums(sums.iter().copied());
+        }
+    }
+
+    pub(super) fn set_sums(&self, sums: impl IntoIterator<Item = (u64, u64)>) {
         for (page, sum) in sums {
             self.table.lock().set(page, sum);
         }
@@ -224,6 +241,7 @@ impl Guard {
             self.state.lock().header.page_bytes = length;
         }
         assert_eq!(length, self.page_bytes(), "a write is a whole page");
+        self.owes_sync.store(!self.is_stranger, Ordering::Release);
         let page = at / length + 1;
         let sum = is_written.then(|| sum_of(page, bytes));
         self.set_sums([(page, sum.unwrap_or(NO_SUM))]);
@@ -252,6 +270,8 @@ impl Guard {
     pub(crate) fn abandon(&self) -> io::Result<()> {
         let (mut table, mut state) = (self.table.lock(), self.state.lock());
         state.header.is_complete = false;
+        // A scrub that is under way has passed some of the pages already.
+        state.surprises += 1;
         state.header.durable = LogMark::default();
         table.clear().or_else(|_| {
             (*table, state.file) = (Table::default(), None);
@@ -347,6 +367,9 @@ impl Guard {
         let mut table = self.table.lock();
         table.flush()?;
         table.has_lost = false;
+        let file = table.file();
+        drop(table);
+        file.map_or(Ok(()), |file| file.sync_data())?;
         let mut state = self.state.lock();
         state.surprises = state.surprises.saturating_sub(surprises);
         state.header.is_complete = state.file.is_some();
@@ -388,6 +411,7 @@ impl Guard {
         if let Err(error) = Record::Damaged.write(&self.dir, &damage) {
             tracing::warn!(%error, "the damage cannot be recorded on this disk");
         }
+        TIMES_FOUND.fetch_add(1, Ordering::Relaxed);
         self.damage.send_replace(Some(damage));
     }
 
@@ -395,8 +419,7 @@ impl Guard {
     pub(crate) fn report_lost_commits(&self, mut detail: String) -> Result<()> {
         let mut kept = Ok(());
         if std::fs::metadata(self.dir.join(LOG_FILE)).is_ok_and(|log| log.len() > 0) {
-            let damage = Damage::new(Kind::LostCommits, String::new(), true);
-            kept = findings::keep_log(&self.dir, &damage)
+            kept = findings::keep_log(&self.dir)
                 .map(|copy| detail += &format!("; the log is kept as {}", copy.display()));
         }
         self.report(Kind::LostCommits, detail);

@@ -60,6 +60,8 @@ pub(crate) struct Header {
     pub spent: LogMark,
     pub scrubbed_ms: i64,
     pub indexes_checked_ms: i64,
+    /// The node synced each commit, so its high-water mark is never ahead of its log.
+    pub syncs_commits: bool,
 }
 
 impl Seal {
@@ -106,6 +108,7 @@ impl Header {
             spent: mark(10),
             scrubbed_ms: words[12].cast_signed(),
             indexes_checked_ms: words[13].cast_signed(),
+            syncs_commits: words[14] == 1,
         })
     }
 
@@ -125,6 +128,7 @@ impl Header {
             self.spent.frames,
             self.scrubbed_ms.cast_unsigned(),
             self.indexes_checked_ms.cast_unsigned(),
+            self.syncs_commits.into(),
         ];
         let mut words = [0; sector::WORDS];
         words[..fields.len()].copy_from_slice(&fields);

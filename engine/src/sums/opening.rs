@@ -27,6 +27,7 @@ pub(crate) const RUN_BYTES: u64 = 256 << 10;
 const EDITED_PAGES_MIN: u64 = 3;
 /// These first bytes of a file say how its pages are laid out. No commit changes them.
 const LAYOUT_BYTES: usize = 24;
+pub(crate) const SQLITE_MEMORY_FILE: &str = "tidegate.db-shm";
 
 pub(crate) static ARE_SUMS_ON: AtomicBool = AtomicBool::new(true);
 
@@ -89,6 +90,9 @@ pub fn write_sums(dir: &Path) -> Result<()> {
     if ARE_SUMS_ON.load(Ordering::Relaxed) {
         let guard = of_new_file(dir, page_bytes_of(dir))?;
         scan(&guard, dir, guard.reach(), &BTreeSet::new())?;
+        if guard.reach() * guard.page_bytes() > SMALL_BYTES {
+            guard.table.lock().sync()?;
+        }
         guard.close();
     }
     Ok(())
@@ -153,7 +157,7 @@ fn scan(guard: &Guard, dir: &Path, last: u64, logged: &BTreeSet<u32>) -> io::Res
         (&file).take((end - first) * size).read_to_end(&mut run)?;
         let mut compared = guard.compare(first..end, &run);
         (compared.unknown).retain(|(page, _)| !logged.contains(&(*page as u32)));
-        guard.set_sums(compared.unknown);
+        guard.learn(&compared.unknown);
         wrong.first = wrong.first.or(compared.wrong.first().copied());
         wrong.count += compared.wrong.len() as u64;
         first = end;
@@ -248,7 +252,7 @@ impl<'d> Opening<'d> {
     /// SQLite removes the write-ahead log when it closes a file, or else leaves its shared memory. A node does neither.
     fn looks_edited(&self, wrong: &Wrong) -> bool {
         let exists = |name: &str| self.dir.join(name).exists();
-        let was_sqlite = !exists(LOG_FILE) || exists("tidegate.db-shm");
+        let was_sqlite = !exists(LOG_FILE) || exists(SQLITE_MEMORY_FILE);
         let seal = self.guard.header().seal;
         wrong.count > 0
             && !self.is_sealed

@@ -56,10 +56,7 @@ pub(crate) fn commit(
     if let Some(why) = shared.fatal.borrow().as_ref() {
         return Err(CommitFailure::NotTried(Error::Fatal(why.clone())));
     }
-    if shared.store.guard().is_log_damaged() {
-        let why = "the write-ahead log is damaged, so a restart would lose this commit. Nothing was changed; see `tidegate status`";
-        return Err(CommitFailure::NotTried(Error::Corrupt(why.to_owned())));
-    }
+    (shared.store.database().check_log()).map_err(CommitFailure::NotTried)?;
     shared.files.look();
     shared.check_fence().map_err(CommitFailure::NotTried)?;
     shared.check_replicas().map_err(CommitFailure::NotTried)?;

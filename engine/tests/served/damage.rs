@@ -361,3 +361,15 @@ async fn a_snapshot_brings_its_sums_and_the_damaged_file_is_kept() {
     let found = scrub(&site.open().unwrap());
     assert_eq!((found.damage, found.new_checksums), (None, 0));
 }
+
+#[tokio::test]
+async fn known_damage_outlasts_the_loss_of_the_sums() {
+    let site = Site::new().await;
+    flip(&site.file(), place(&site.file(), "value-0070"));
+    drop(site.open().unwrap());
+    std::fs::remove_dir_all(site.dir().join("incoming-sums")).unwrap();
+    let engine = site.open().unwrap();
+    for _ in 0..2 {
+        assert_eq!(scrub(&engine).damage.unwrap().kind, Kind::Page);
+    }
+}

@@ -215,7 +215,7 @@ fn half_a_snapshot_is_never_a_database() {
     let left = std::fs::read_dir(&target).unwrap();
     let incoming = left.filter(|e| {
         let name = e.as_ref().unwrap().file_name();
-        name.to_string_lossy().starts_with("incoming")
+        name.to_string_lossy().starts_with("incoming") && name != "incoming-sums"
     });
     assert_eq!(incoming.count(), 0);
 }
