@@ -90,6 +90,7 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     }
     tidegate_engine::activity::slow_log::set_threshold(Some(extra.slow_statement));
     tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
+    tidegate_engine::damage::set_checksums(extra.checksums);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);
@@ -606,6 +607,7 @@ impl Node {
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));
         let others = others.merge(crate::openapi::router());
+        let others = others.merge(self.start_scrubs(databases, &health.metrics));
         let auth = self.guards.desk.map(Authentication::new);
         let with =
             |more: Router| front::router_with(frontend.clone(), auth, others.clone().merge(more));

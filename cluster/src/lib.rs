@@ -27,6 +27,7 @@ pub mod health;
 pub mod metrics;
 mod monitor;
 mod openapi;
+mod scrub;
 mod signals;
 pub mod telemetry;
 

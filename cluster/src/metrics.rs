@@ -6,6 +6,7 @@ mod databases;
 mod locks;
 mod out;
 mod replication;
+mod scrub;
 mod sync;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ use tidegate_engine::stats::Histogram;
 use tidegate_sync::{Mirrors, Report};
 
 use crate::front::mysql::counts::COUNTS;
+use crate::scrub::Scrubber;
 use crate::status::readiness::{self, Bounds, Check};
 use crate::status::{NodeStatus, Role};
 use out::{Labels, Out};
@@ -38,6 +40,7 @@ pub struct Metrics {
     transitions: Mutex<Transitions>,
     databases: databases::Slot,
     mirrors: databases::Slot<Mirrors>,
+    scrubber: databases::Slot<Scrubber>,
 }
 
 /// Counts how often the node became ready and unready.
@@ -80,6 +83,10 @@ impl Metrics {
 
     pub(crate) fn watch_mirrors(&self, mirrors: Arc<Mirrors>) {
         self.mirrors.0.set(mirrors).ok();
+    }
+
+    pub(crate) fn watch_scrubs(&self, scrubber: Arc<Scrubber>) {
+        self.scrubber.0.set(scrubber).ok();
     }
 
     pub(crate) fn mirrors(&self) -> Report {
@@ -137,6 +144,7 @@ impl Metrics {
             insecure_listen: self.insecure_listen,
             databases: None,
             mirrors: self.mirrors(),
+            scrubs: self.scrubber.0.get().map(|it| it.figures()),
             is_of_node: true,
         }
     }
@@ -173,6 +181,7 @@ struct Scrape {
     /// With their bytes.
     databases: Option<(Summary, u64)>,
     mirrors: Report,
+    scrubs: Option<crate::scrub::Figures>,
     is_of_node: bool,
     insecure_listen: bool,
 }
@@ -187,6 +196,9 @@ impl Collector for Scrape {
         if self.is_of_node {
             changes::write(&mut out)?;
             sync::write(&mut out, &self.mirrors)?;
+        }
+        if let Some(figures) = &self.scrubs {
+            scrub::write(&mut out, figures)?;
         }
         if let Some((summary, bytes)) = &self.databases {
             databases::write(&mut out, summary, *bytes)?;

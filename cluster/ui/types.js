@@ -26,6 +26,7 @@
  * @property {boolean} draining
  * @property {Record<string, string>} failing
  * @property {Record<string, string>} alarms
+ * @property {{kind: string, detail: string, advice: string}} [damage]
  * @property {{attached: boolean, transfer: {bytes: number, total_bytes: number} | null} | null} link
  * @property {Replica[]} replicas
  * @property {{live: number, shard?: {name: string}}} [databases] Once named databases are enabled.

@@ -82,6 +82,15 @@ groups:
           summary: "{{ $labels.replica }} has diverged from the primary"
           runbook: docs/monitoring.md#tidegatediverged
 
+      # A copy often heals within seconds, but its disk still needs a look.
+      - alert: TidegateDamaged
+        expr: max by (namespace, job, instance) (tidegate_damaged > 0 or increase(tidegate_damage_found_total[1h]) > 0)
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged database"
+          runbook: docs/monitoring.md#tidegatedamaged
+
       - alert: TidegateUncapturedWrites
         expr: tidegate_uncaptured_writes_total > 0
         labels:

@@ -186,6 +186,29 @@ tests:
               summary: n2 has diverged from the primary
               runbook: docs/monitoring.md#tidegatediverged
 
+  - name: one copy stays damaged, and another heals between two scrapes
+    interval: 30s
+    input_series:
+      - series: tidegate_damaged{job="db", instance="n1"}
+        values: 0x9 1x10
+      - series: tidegate_damage_found_total{job="db", instance="n2"}
+        values: 0x9 1x10
+    alert_rule_test:
+      - alertname: TidegateDamaged
+        eval_time: 4m
+        exp_alerts: []
+      - alertname: TidegateDamaged
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 has found a damaged database
+              runbook: docs/monitoring.md#tidegatedamaged
+          - exp_labels: {severity: critical, job: db, instance: n2}
+            exp_annotations:
+              summary: n2 has found a damaged database
+              runbook: docs/monitoring.md#tidegatedamaged
+
   - name: what must never happen is told at once, and a disk while there is space
     interval: 30s
     input_series:

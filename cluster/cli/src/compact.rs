@@ -141,15 +141,8 @@ impl Display {
 fn progress(report: &Value) -> String {
     let number = |field: &str| report[field].as_u64().unwrap_or_default();
     let step = label(report["step"].as_str().unwrap_or_default());
-    let (bytes, expected) = (number("bytes"), number("expected_bytes"));
-    let detail = match (bytes.min(expected) * BAR_WIDTH).checked_div(expected) {
-        Some(filled) => format!(
-            "{}{} {} of {}",
-            "█".repeat(filled as usize),
-            "░".repeat((BAR_WIDTH - filled) as usize),
-            size(bytes),
-            size(expected)
-        ),
+    let detail = match bar(number("bytes"), number("expected_bytes")) {
+        Some(bar) => bar,
         None if number("passes") == 0 => String::new(),
         None => format!("pass {}", number("passes")),
     };
@@ -157,6 +150,18 @@ fn progress(report: &Value) -> String {
         "{:5.1} s  {step:<24} {detail}",
         number("took_ms") as f64 / 1e3
     )
+}
+
+/// A progress bar with its figures, unless nothing is expected.
+pub fn bar(bytes: u64, expected: u64) -> Option<String> {
+    let filled = (bytes.min(expected) * BAR_WIDTH).checked_div(expected)?;
+    Some(format!(
+        "{}{} {} of {}",
+        "█".repeat(filled as usize),
+        "░".repeat((BAR_WIDTH - filled) as usize),
+        size(bytes),
+        size(expected)
+    ))
 }
 
 fn label(step: &str) -> &'static str {

@@ -31,6 +31,7 @@ mod pages;
 mod recover;
 mod restore;
 mod roles;
+mod scrub;
 mod shard;
 mod status;
 mod store;
@@ -112,6 +113,8 @@ enum Command {
     Restore(Box<restore::RestoreArgs>),
     /// Returns the space of deleted data to the file system while the node keeps serving
     Compact(compact::CompactArgs),
+    /// Verifies every page of a node's files against its checksum, and every index against its table
+    Scrub(scrub::ScrubArgs),
     /// Imports an existing SQLite database file into a new data directory
     Import(import::ImportArgs),
     /// Reports which statements of an SQL script would be refused, and why
@@ -173,6 +176,7 @@ pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>) -> ExitCode {
             allocator::ask_for_huge_pages();
             block_on(restore::run(*args, cli.output))
         }
+        Command::Scrub(args) => block_on(scrub::run(args, cli.output)),
         Command::Compact(args) => block_on(compact::run(args, cli.output)),
         Command::Import(args) => import::run(&args, cli.output),
         Command::Check(args) => check::run(&args, cli.output),

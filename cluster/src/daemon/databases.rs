@@ -9,7 +9,9 @@ use tidegate_databases::{Databases, Parts};
 use super::{Error, Node};
 use crate::config::Extra;
 use crate::control::Control;
+use crate::metrics::Metrics;
 use crate::roles::RoleHandle;
+use crate::scrub::{self, Scrubber};
 
 impl Node {
     /// Starts automatic compaction, if it is on. A primary gives out turns in either case.
@@ -29,6 +31,21 @@ impl Node {
             self.tasks.spawn("automatic compaction", compacting);
         }
         turns
+    }
+
+    /// Starts the scheduled scrubs, and gives the route for those on request.
+    pub(super) fn start_scrubs(
+        &self,
+        databases: &Arc<Databases>,
+        metrics: &Metrics,
+    ) -> axum::Router {
+        if !self.config.cluster.is_witness {
+            let scrubber = Arc::<Scrubber>::default();
+            metrics.watch_scrubs(scrubber.clone());
+            let scrubbing = scrubber.run(databases.clone(), self.tasks.stopping());
+            self.tasks.spawn("scrub", scrubbing);
+        }
+        scrub::router(databases.clone(), self.tasks.clone())
     }
 
     /// Before the node has a role, and before it answers its peers.

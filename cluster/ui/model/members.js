@@ -55,7 +55,7 @@ export function membersOf(nodes) {
       name,
       color: at % COLORS,
       role: report?.status.role ?? (isWitness ? "witness" : replica ? "replica" : lastRole),
-      state: report ? (report.status.draining ? "draining" : report.status.state) : isGone ? "unreachable" : hearsay,
+      state: report ? ownState(report.status) : isGone ? "unreachable" : hearsay,
       version: report?.status.version ?? peers.find((peer) => peer.version)?.version ?? null,
       report,
       silence: watched
@@ -104,4 +104,9 @@ export function toneOf(member) {
   if (member.state === "ready") return isReady(member) ? "good" : "warn";
   if (PASSING.includes(member.state)) return "info";
   return ["lagging", "draining"].includes(member.state) ? "warn" : "bad";
+}
+
+/** @param {{state: string, draining?: boolean, damage?: object}} status */
+function ownState({ state, draining, damage }) {
+  return damage ? "damaged" : draining ? "draining" : state;
 }

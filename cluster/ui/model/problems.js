@@ -60,6 +60,7 @@ const ALARMS = {
     "Bring the replica back, or run `tidegate forget` if it is gone for good.",
   ],
   database_copies: ["has databases that need attention", "Run `tidegate db list --local` and `tidegate converge`."],
+  damage: ["has a copy that was changed or rolled back", "The page Damage of the manual has the steps."],
   shard: ["reports a problem of its shard", "The view Databases shows the cause."],
   copies: ["accepts writes with too few copies", "Do not restart the primary until a replica is back."],
   tls_cert: [
@@ -119,6 +120,11 @@ function* ofCluster(members) {
  * @returns {Generator<Problem>}
  */
 function* ofState(member, now) {
+  const damage = member.report?.status.damage;
+  if (damage) {
+    yield { tone: "bad", title: `${member.name} has a damaged copy`, detail: damage.detail, advice: damage.advice };
+    return;
+  }
   if (isReady(member) || (member.state === "unknown" && !member.silence)) return;
   const isCutOff = member.state === "catching_up" && !member.isAttached;
   const [what, advice, view] = STATES[isCutOff ? "cut_off" : member.state] ?? [
@@ -161,6 +167,7 @@ function* ofReport({ name, report }) {
     };
   }
   for (const [alarm, detail] of Object.entries(alarms)) {
+    if (alarm === "damage" && report.status.damage) continue;
     const [what, advice] = ALARMS[alarm] ?? [`raises the alarm ${alarm}`, "See its log."];
     yield { tone: "warn", title: `${name} ${what}`, detail, advice };
   }

@@ -230,6 +230,8 @@ class Routes(unittest.TestCase):
                 path = "/admin/v1/converge" if name == "get_check" else "/admin/v1/databases/converge"
                 query = {"id": self.ask(place, path, {})["id"]}
                 wait_for("the check to end", lambda: self.ask(place, f"{path}?{urlencode(query)}")["ended"])
+            case "get_scrub" if will_run:
+                self.ask(place, "/admin/v1/scrub", {})
             case "get_compaction" if will_run:
                 wait_for("the compaction to end", lambda: self.ask(place, "/admin/v1/compact")["step"] == "done")
             case "export_generation" | "pull_frames" | "push_frames" if will_run:

@@ -207,6 +207,11 @@ pub static ROUTES: &[Route] = &[
         post("drain", "Makes this node unready while it goes on serving")
             .takes(Json("Drain")).gives(Json("Message")).called("drain"),
     ]),
+    row("/admin/v1/scrub", ADMIN, Node, &[
+        post("scrub", "Starts to verify this node's copies")
+            .takes(Json("ScrubOrder")).gives(Json("Scrub")).under(&[202]),
+        get("get_scrub", "Reports the running or last requested scrub").gives(Json("Scrub")),
+    ]).polled(),
     row("/admin/v1/backup", ADMIN, Node, &[
         post("back_up", "Takes an on-demand backup").gives(Json("Backup")),
     ]),

@@ -64,6 +64,20 @@ impl Databases {
         self.local.resident()
     }
 
+    /// The ids of the catalog and of the live databases.
+    #[doc(hidden)]
+    pub fn live_ids(&self) -> Vec<Id> {
+        let mut ids = Vec::from_iter(self.is_enabled().then_some(Id::CATALOG));
+        ids.extend(self.host.view().live.values());
+        ids
+    }
+
+    /// This node's copy of one of them. It is not opened.
+    #[doc(hidden)]
+    pub fn local_copy(&self, id: Id) -> Arc<Database> {
+        self.local.get(id)
+    }
+
     /// True for `default`, and for its alias `mysql.database` unless a named database had that name first.
     pub fn is_default(&self, name: &str) -> bool {
         self.catalog.is_default(name)

@@ -13,7 +13,9 @@ use tidegate_access::enforcement::Enforcement;
 use tidegate_access::tls::ClientTlsFiles;
 use tidegate_access::tls::material::Files;
 
-pub use extra::{CompactionConfig, DatabasesConfig, Extra, Transactions};
+pub use extra::{
+    CompactionConfig, DatabasesConfig, Extra, SCRUB_RATE_MIN, ScrubConfig, Transactions,
+};
 pub use tidegate_engine::store::Synchronous;
 
 use super::Problems;

@@ -24,8 +24,8 @@ pub mod units;
 pub use flags::ConfigFlags;
 pub use high::{
     BackupConfig, ClusterConfig, CompactionConfig, Config, DatabasesConfig, Extra, HttpConfig,
-    ListenConfig, LogConfig, LogFormat, Mode, MysqlConfig, NodeConfig, RoleSetting, SqlConfig,
-    Synchronous, Transactions,
+    ListenConfig, LogConfig, LogFormat, Mode, MysqlConfig, NodeConfig, RoleSetting, SCRUB_RATE_MIN,
+    ScrubConfig, SqlConfig, Synchronous, Transactions,
 };
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use low::{Low, Origin, Typed};

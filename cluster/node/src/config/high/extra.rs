@@ -3,11 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use tidegate_engine::damage::Schedule;
+
 use super::reader::{Reader, valid_id};
 use crate::config::Problems;
 use crate::config::low::Low;
 
 const PRIORITY_MAX: u16 = 1000;
+/// The lowest rate of a scrub, in bytes a second.
+#[doc(hidden)]
+pub const SCRUB_RATE_MIN: u64 = 1 << 20;
 
 /// The settings beside [`Config`](super::Config).
 #[derive(Debug, Clone, PartialEq)]
@@ -43,6 +48,20 @@ pub struct Extra {
     pub sync_enabled: bool,
     /// The largest database that they get, in bytes.
     pub sync_max_size: u64,
+    /// Pages have checksums.
+    pub checksums: bool,
+    /// The scheduled scrubs.
+    pub scrub: ScrubConfig,
+}
+
+/// The section `scrub`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ScrubConfig {
+    /// How often each database is scrubbed.
+    pub schedule: Schedule,
+    /// How fast a scheduled scrub reads.
+    pub bytes_per_second: u64,
 }
 
 /// The section `compaction`: a database is compacted when its free pages reach both bounds.
@@ -135,6 +154,8 @@ impl Extra {
             priorities,
             switch_back_after,
             compaction: compaction(read),
+            checksums: read.flag("scrub.checksums"),
+            scrub: scrub(read),
             sync_enabled: read.flag("sync.enabled"),
             sync_max_size: sync_max_size(read),
             dashboard: read.flag("http.dashboard"),
@@ -191,6 +212,23 @@ fn compaction(read: &mut Reader<'_>) -> Option<CompactionConfig> {
         free_percent,
         free_min,
     })
+}
+
+fn scrub(read: &mut Reader<'_>) -> ScrubConfig {
+    let mut every = |path| match read.duration(path) {
+        Duration::ZERO => Duration::MAX,
+        interval => interval,
+    };
+    let mut schedule = Schedule::default();
+    (schedule.pages, schedule.indexes) = (every("scrub.every"), every("scrub.indexes_every"));
+    let (known, bytes_per_second) = (read.problems.len(), read.count("scrub.rate"));
+    if read.problems.len() == known && bytes_per_second < SCRUB_RATE_MIN {
+        read.problem("scrub.rate", "must be at least 1MiB");
+    }
+    ScrubConfig {
+        schedule,
+        bytes_per_second,
+    }
 }
 
 fn sync_max_size(read: &mut Reader<'_>) -> u64 {

@@ -1,0 +1,168 @@
+//! Finds the copies that are due, and scrubs them one at a time at the configured rate.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tidegate_databases::Databases;
+use tidegate_engine::damage::{self, Depth, Scrub};
+use tidegate_engine::{Role, clock};
+use tidegate_node::mounted::EngineSlot;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::copies::LocalCopy;
+
+const PERIOD: Duration = Duration::from_secs(1);
+/// So many closed databases are looked at in each period. That opens none of them.
+const CLOSED_AT_ONCE: usize = 100;
+/// A scrub that could not finish waits at least so long, and ten times as long as it ran.
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(crate) struct Scrubber {
+    copies: Mutex<BTreeMap<LocalCopy, Seen>>,
+}
+
+#[derive(Default)]
+struct Seen {
+    is_damaged: bool,
+    /// The time of its last scrub. For a copy that has had none, this is when the node first saw it.
+    scrubbed_ms: i64,
+    due: Option<Depth>,
+    /// Nothing that was seen before this moment makes a scrub due.
+    rests_until: Option<Instant>,
+}
+
+/// What the metrics show.
+#[derive(Debug, Default)]
+pub(crate) struct Figures {
+    pub damaged: usize,
+    /// The age of the oldest scrub.
+    pub age_seconds: f64,
+}
+
+impl Scrubber {
+    pub(crate) fn figures(&self) -> Figures {
+        let copies = self.lock();
+        let oldest = copies.values().map(|it| it.scrubbed_ms).min();
+        Figures {
+            damaged: copies.values().filter(|it| it.is_damaged).count(),
+            age_seconds: oldest.map_or(0, |ms| (clock::now_ms() - ms).max(0)) as f64 / 1e3,
+        }
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(
+        self: Arc<Self>,
+        node: Arc<Databases>,
+        stopping: CancellationToken,
+    ) -> Result<(), Infallible> {
+        tokio::select! {
+            () = self.survey(&node) => {}
+            () = self.work(&node) => {}
+            () = stopping.cancelled() => {}
+        }
+        Ok(())
+    }
+
+    /// Looks at every open or damaged copy in each period, and at the others in turns.
+    async fn survey(self: &Arc<Self>, node: &Arc<Databases>) {
+        loop {
+            let mut all = LocalCopy::all(node);
+            all.sort_unstable();
+            self.lock().retain(|it, _| all.binary_search(it).is_ok());
+            for turn in all.chunks(CLOSED_AT_ONCE) {
+                let mut copies: BTreeMap<_, _> = turn.iter().map(|it| (*it, None)).collect();
+                let damaged =
+                    |(copy, seen): (&LocalCopy, &Seen)| seen.is_damaged.then_some((*copy, None));
+                copies.extend(self.lock().iter().filter_map(damaged));
+                copies.insert(
+                    LocalCopy::Default,
+                    Some(node.parts().frontend.engine.clone()),
+                );
+                for open in node.resident() {
+                    copies.insert(
+                        LocalCopy::Named(open.id),
+                        Some(open.frontend.engine.clone()),
+                    );
+                }
+                copies.retain(|it, _| all.binary_search(it).is_ok());
+                let (this, node) = (self.clone(), node.clone());
+                let look = move || {
+                    for (copy, slot) in copies {
+                        this.look(&node, copy, slot);
+                    }
+                };
+                tokio::task::spawn_blocking(look).await.ok();
+                sleep(PERIOD).await;
+            }
+        }
+    }
+
+    fn look(&self, node: &Databases, copy: LocalCopy, slot: Option<EngineSlot>) {
+        let (dir, began) = (copy.dir(node), Instant::now());
+        let schedule = &node.parts().extra.scrub.schedule;
+        let is_damaged = damage::recorded(&dir).is_some();
+        let (due, checksums) = match slot.and_then(|slot| slot.get()) {
+            Some(engine) => {
+                let is_free = engine.role() != Role::Closed && !engine.is_compacting();
+                (
+                    engine.scrub_due(schedule).filter(|_| is_free),
+                    engine.checksums(),
+                )
+            }
+            None if is_damaged || copy == LocalCopy::Default => (None, damage::checksums(&dir)),
+            None => (damage::scrub_due(&dir, schedule), damage::checksums(&dir)),
+        };
+        let mut copies = self.lock();
+        let seen = copies.entry(copy).or_default();
+        seen.is_damaged = is_damaged;
+        seen.due = due.filter(|_| seen.rests_until <= Some(began));
+        seen.scrubbed_ms = match checksums.scrubbed_ms {
+            0 if seen.scrubbed_ms == 0 || due.is_none() => clock::now_ms(),
+            0 => seen.scrubbed_ms,
+            ms => ms,
+        };
+    }
+
+    async fn work(&self, node: &Databases) {
+        loop {
+            let Some((copy, depth)) = self.most_overdue() else {
+                sleep(PERIOD / 4).await;
+                continue;
+            };
+            let scrub = Scrub::new(depth, Some(node.parts().extra.scrub.bytes_per_second));
+            let began = Instant::now();
+            let rest = match copy.scrub(node, scrub).await {
+                Ok(_) => Duration::ZERO,
+                Err(why) => {
+                    tracing::info!(
+                        database = copy.label(node),
+                        why,
+                        "a scrub did not finish, and will be repeated"
+                    );
+                    RETRY_AFTER.max(10 * began.elapsed())
+                }
+            };
+            if let Some(seen) = self.lock().get_mut(&copy) {
+                (seen.due, seen.rests_until) = (None, Some(Instant::now() + rest));
+            }
+            // Opening a small database costs more than its bytes, so the rate alone would not pace thousands of them.
+            sleep(PERIOD.min(4 * began.elapsed())).await;
+        }
+    }
+
+    fn most_overdue(&self) -> Option<(LocalCopy, Depth)> {
+        let copies = self.lock();
+        let due = copies
+            .iter()
+            .filter_map(|(copy, seen)| Some((seen.scrubbed_ms, *copy, seen.due?)));
+        due.min().map(|(_, copy, depth)| (copy, depth))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<LocalCopy, Seen>> {
+        self.copies.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
