@@ -289,7 +289,7 @@ impl Node {
             status,
             id,
             boot: BootId::new(boot),
-            slot: EngineSlot::new(mount.current()),
+            slot: EngineSlot::new(mount.current()).in_dir(&mount.options().data_dir),
             mount,
             followers: Arc::default(),
             sightings,

@@ -209,7 +209,7 @@ async fn reply(url: &str, asking: &Asking, settings: &Settings) -> Result<Respon
     send(url, request(asking.encode()), settings).await
 }
 
-async fn send(
+pub(crate) async fn send(
     url: &str,
     request: Request<DescribeRequest>,
     settings: &Settings,

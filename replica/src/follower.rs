@@ -15,7 +15,7 @@
 //! The follower owns the opening and closing of its database, because a snapshot replaces the
 //! file. Errors sort themselves by what has to happen: the network is tried again, a full disk
 //! too; a batch that cannot be applied stops the node where it is, with the reason, until
-//! an operator does something about it.
+//! an operator does something about it. A damaged copy is replaced without one: see `healing`.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -29,6 +29,7 @@ use crate::backoff::Backoff;
 use crate::blocking::blocking;
 use crate::error::{Error, Result};
 use crate::follower::applying::Applying;
+use crate::follower::healing::Healing;
 use crate::follower::mount::Mount;
 use crate::follower::sink::Ended;
 use crate::follower::state::{FollowerState, Phase};
@@ -50,6 +51,7 @@ pub mod state;
 
 mod copying;
 mod forked;
+mod healing;
 mod streaming;
 
 /// Requests that may wait for the follower.
@@ -119,6 +121,7 @@ pub struct Follower {
     streams: u64,
     /// Why this node is to be repaired, until it is.
     repair: Option<String>,
+    healing: Healing,
     trail: HeadTrail,
     level: LevelClock,
     /// The source's clock at an instant of ours.
@@ -193,6 +196,7 @@ impl Follower {
             prover,
             streams: 0,
             repair: None,
+            healing: Healing::default(),
             trail: HeadTrail::default(),
             level: LevelClock::new(Instant::now()),
             source_clock: None,
@@ -214,18 +218,12 @@ impl Follower {
         let mut open = None;
         loop {
             let begun = Instant::now();
-            let next = match self.repair.is_some() && self.finds_source() {
-                true => Next::Repair,
-                false => match self.ensure_open(&mut open).await {
-                    Ok(node) => self.attempt(node, &stop).await,
-                    Err(error) => self.failed(error),
-                },
-            };
+            let next = self.step(&mut open, &stop).await;
             match next {
                 Next::Stop => break,
                 // A repair that waits for a source.
                 Next::Rest if self.repair.is_some() => self.pause(begun, &stop).await,
-                Next::Rest => self.rest(&stop).await,
+                Next::Rest => self.rest_watchfully(&mut open, &stop).await,
                 Next::Snapshot | Next::Rejoin(_) | Next::Repair => {
                     let done = match next {
                         Next::Rejoin(fork) => self.rejoin(&mut open, fork, &stop).await,
@@ -323,27 +321,43 @@ impl Follower {
             Err(Error::Engine(error)) => return self.failed(error),
             Err(error) => return self.failed(EngineError::Corrupt(error.to_string())),
         };
-        let ours = hello.standing.clone();
-        let engine = node.engine.clone();
         let stream = stop.child_token();
         let _moved = cancel_when_moved(self.config.source.clone(), stream.clone());
-        let opened = tokio::select! {
-            () = stream.cancelled() => return self.ended(Ended::Stop),
-            opened = sink::open(self, &engine, &mut node.applying, hello) => opened,
+        let (lookout, mut news) = (self.lookout(), None);
+        let watching = async {
+            news = Some(lookout.news().await);
+            stream.cancel();
+            std::future::pending().await
         };
-        let ended = match opened {
+        let ended = tokio::select! {
+            ended = self.stream(node, hello, &stream) => ended,
+            never = watching => never,
+        };
+        let next = match ended {
+            Ended::SnapshotRequired(SnapshotReason::Forked { fork: Some(fork) }, text) => {
+                self.draft.source = None;
+                self.set_aside(node.engine.clone(), fork, &text).await
+            }
+            ended => self.ended(ended),
+        };
+        if let (Some(news), Next::Wait) = (news, &next) {
+            self.hear(news);
+        }
+        next
+    }
+
+    async fn stream(&mut self, node: &mut Open, hello: Hello, stream: &CancellationToken) -> Ended {
+        let ours = hello.standing.clone();
+        let opened = tokio::select! {
+            () = stream.cancelled() => return Ended::Stop,
+            opened = sink::open(self, &node.engine, &mut node.applying, hello) => opened,
+        };
+        match opened {
             Ok((sink, accepted)) => match sink.accept(&ours, &accepted).await {
-                Ok(sink) => sink.follow(&stream).await,
+                Ok(sink) => sink.follow(stream).await,
                 Err(ended) => ended,
             },
             Err(ended) => ended,
-        };
-        match ended {
-            Ended::SnapshotRequired(SnapshotReason::Forked { fork: Some(fork) }, text) => {
-                self.draft.source = None;
-                self.set_aside(engine, fork, &text).await
-            }
-            ended => self.ended(ended),
         }
     }
 
@@ -377,6 +391,7 @@ impl Follower {
                 standing.seq
             ))));
         }
+        self.healing.note_standing(&standing, self.config.node.as_str());
         self.draft.epoch = standing.history.epoch();
         self.draft.applied = applied;
         self.draft.received = applied;
@@ -483,16 +498,13 @@ impl Follower {
     async fn pause(&mut self, begun: Instant, stop: &CancellationToken) {
         let wait = self.backoff.after(begun.elapsed(), random());
         // A named database has no source most of the time, and its owner watches its files.
-        let is_named = self
-            .mount
-            .current()
-            .borrow()
-            .as_ref()
-            .is_some_and(|it| it.tenant().is_some());
+        let is_named = self.mount.is_named() && self.mount.current().borrow().is_some();
+        let lookout = self.lookout();
         let is_idle = is_named && self.draft.is_at_rest && self.draft.phase == Phase::Connecting;
         tokio::select! {
             () = stop.cancelled() => {}
             () = tokio::time::sleep(wait), if !is_idle => {}
+            () = lookout.damage_changed() => {}
             () = moved(&mut self.config.source) => self.backoff.reset(),
             Some(request) = self.requests.recv() => {
                 if let Request::Repair { why } = request {

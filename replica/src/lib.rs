@@ -14,6 +14,7 @@
 //! | [`archive`] | the same batches, written to and replayed from a backup archive |
 //! | [`sessions`] | client sessions forwarded to the primary |
 //! | [`wire`], [`parts`], [`dial`], `channels`, [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
+//! | `condition`, `lineage` | what a damaged copy tells its peers, and what identifies it when it cannot be read |
 //! | `earlier_releases` | the only place that reads the messages of peers, for those that send no reasons |
 //! | [`intake`], [`lag`], [`backoff`], [`promise`] | stream validation, lag, retry delays and epoch fencing |
 //!
@@ -24,6 +25,7 @@ pub mod backoff;
 pub mod blocking;
 #[doc(hidden)]
 pub mod channels;
+mod condition;
 pub mod dial;
 #[doc(hidden)]
 pub mod earlier_releases;
@@ -33,6 +35,8 @@ pub mod history;
 pub mod ids;
 pub mod intake;
 pub mod lag;
+#[doc(hidden)]
+pub mod lineage;
 pub mod link;
 pub mod parts;
 pub mod promise;

@@ -159,6 +159,9 @@ fn show(control: &Value) -> String {
             _ => "replica",
         }
         .to_owned();
+        if yes("damaged") {
+is += ", damaged";
+}
         if yes("coordinates") {
             is += ", coordinates";
         }

@@ -26,7 +26,7 @@ pub struct StatusArgs {
     watch: bool,
 }
 
-/// Shows the status; exit code 1 when the node is not ready, or another one takes writes beside it.
+/// Shows the status; exit code 1 when the node is not ready or is damaged, or another one takes writes beside it.
 pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(HEALTH_DEFAULT)?;
     let say = |text: String| {
@@ -88,7 +88,7 @@ async fn fetch(node: &Node, lists_databases: bool) -> Result<Value, Failure> {
 
 fn is_well(status: &Value) -> bool {
     let mut peers = status["peers"].as_array().into_iter().flatten();
-    status["ready"] == true && !peers.any(|peer| peer["also_leads"] == true)
+    status["ready"] == true && status["damage"].is_null() && !peers.any(|peer| peer["also_leads"] == true)
 }
 
 fn show(status: &Value) -> String {
@@ -110,7 +110,7 @@ fn show(status: &Value) -> String {
         table.add_row(vec![
             Cell::new(word(&status["node"])),
             Cell::new(word(&status["role"])),
-            own_state(status),
+            damaged(status, status).unwrap_or_else(|| own_state(status)),
             Cell::new(&status["applied_seq"]),
             Cell::new("–"),
             Cell::new("reference"),
@@ -118,7 +118,7 @@ fn show(status: &Value) -> String {
     }
     for peer in others(status) {
         let says = match peer["reachable"] == true {
-            true => state(&peer["state"], &Value::Null),
+            true => damaged(status, peer).unwrap_or_else(|| state(&peer["state"], &Value::Null)),
             false => Cell::new("does not answer").fg(Color::Red),
         };
         table.add_row(vec![
@@ -134,7 +134,7 @@ fn show(status: &Value) -> String {
         table.add_row(vec![
             Cell::new(word(&replica["node"])),
             Cell::new("replica"),
-            replica_state(status, replica),
+            damaged(status, replica).unwrap_or_else(|| replica_state(status, replica)),
             Cell::new(&replica["applied_seq"]),
             Cell::new(lag(status, replica)),
             Cell::new(proof(&replica["proof"])),
@@ -297,6 +297,16 @@ fn role(status: &Value, peer: &Value) -> String {
         true => "not a member".to_owned(),
         false => word(&peer["role"]),
     }
+}
+
+/// The state of a node whose copy is damaged. The JSON has that beside the state, whose words are fixed.
+fn damaged(status: &Value, node: &Value) -> Option<Cell> {
+    let says_so = |it: &Value| it["node"] == node["node"] && it["damaged"] == true && it["reachable"] == true;
+    let is_damaged = match node["node"] == status["node"] {
+        true => status["damage"].is_object(),
+        false => [&status["peers"], &status["control"]["members"]].into_iter().flat_map(items).any(says_so),
+    };
+    is_damaged.then(|| Cell::new("damaged").fg(Color::Red).add_attribute(Attribute::Bold))
 }
 
 /// Nothing is called ready while a check fails.

@@ -16,6 +16,7 @@
 //! leads too. It does not lift the fence by itself.
 
 mod copies;
+pub(crate) mod damage;
 pub mod managed;
 pub mod orders;
 pub mod peer_conflicts;
@@ -32,7 +33,7 @@ mod switchover;
 #[doc(hidden)]
 pub use peer_conflicts as meeting;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -42,7 +43,8 @@ use tidegate_engine::{Engine, NextEpoch, Opening, Store};
 use tidegate_replica::follower::mount::Mount;
 use tidegate_replica::follower::{FollowerConfig, FollowerHandle, SourceAddress};
 use tidegate_replica::history::{History, Standing};
-use tidegate_replica::ids::{BootId, NodeId};
+use tidegate_replica::ids::{BootId, ClusterId, Epoch, NodeId};
+use tidegate_replica::lineage;
 use tidegate_replica::promise::Promise;
 use tidegate_replica::settings::Settings;
 use tidegate_replica::source::followers::Followers;
@@ -66,6 +68,7 @@ use crate::control::quorum::MemberId;
 use crate::named::NamedDatabases;
 use crate::roles::peer_conflicts::{Findings, Leader, Own, Verdict};
 use crate::roles::peers::{Asker, Sightings};
+use damage::Concern;
 use managed::Assignment;
 
 /// What the keeper works with.
@@ -126,6 +129,8 @@ pub struct RoleKeeper {
     inside: Inside,
     /// What stands against leading, until an operator decides.
     verdict: Verdict,
+    /// What is wrong with the copy that it leads with.
+    concern: Concern,
     /// Since when it leads, if it does.
     leads_since: Option<Instant>,
     /// The newest epoch that the control plane has it serve in.
@@ -182,6 +187,7 @@ impl RoleKeeper {
             follower,
             duty: Task::None,
             verdict: Verdict::Free,
+            concern: Concern::default(),
             leads_since: None,
             charged: 0,
             could_lead: true,
@@ -224,6 +230,13 @@ impl RoleKeeper {
         if self.is_managed() {
             return self.follow();
         }
+        match self.start_by_history(dir).await {
+            Err(error) => self.start_damaged(error).await,
+            started => started,
+        }
+    }
+
+    async fn start_by_history(&mut self, dir: PathBuf) -> Result<(), Error> {
         let past = blocking(move || read_history(&dir)).await?;
         self.remember(past.followed);
         let (configured, id) = (self.parts.cluster.role, self.parts.id.as_str());
@@ -242,7 +255,9 @@ impl RoleKeeper {
         let stopping = self.parts.tasks.stopping();
         self.look_around().await?;
         loop {
+            let review = self.review_due();
             tokio::select! {
+                () = review => self.review_concern().await,
                 () = stopping.cancelled() => return Ok(()),
                 changed = self.parts.sightings.changed() => match changed {
                     Ok(()) => self.look_around().await?,
@@ -260,9 +275,10 @@ impl RoleKeeper {
         // Before this node's own standing is read, so that no peer can be ahead of it.
         let seen = self.parts.sightings.borrow_and_update().clone();
         let engine = self.parts.slot.get();
-        let is_open = engine.is_some();
+        // A damaged database may never open, and its follower needs a primary all the same.
+        let is_open = engine.is_some() || self.parts.slot.damage().is_some();
         let own = match engine {
-            Some(engine) => self.own(&engine).await,
+            Some(engine) => self.own_if_readable(&engine).await,
             // While a snapshot takes its place.
             None => Ok(self.without_data()),
         };
@@ -310,10 +326,16 @@ impl RoleKeeper {
         is_proven: bool,
     ) -> Result<(), Error> {
         let (id, why) = (self.parts.id.to_string(), why.to_owned());
-        let opened = engine.clone();
-        let identity = blocking(move || {
+        let (opened, is_alone) = (engine.clone(), self.is_alone());
+        let identity;
+        (identity, self.concern) = blocking(move || {
+            let concern = Concern::enforce(&opened);
             opened.start_primary_in(&id, &why, epoch)?;
-            Identity::read(&opened)
+            let identity = Identity::read(&opened)?;
+            if let Some(cluster) = ClusterId::parse(&identity.cluster_id).filter(|_| !is_alone) {
+                lineage::note(opened.store().dir(), cluster, Epoch::new(identity.epoch));
+            }
+            Ok((identity, concern))
         })
         .await?;
         let renewal = renewal::Renewal {

@@ -3,10 +3,12 @@
 //! A replica's engine is closed and opened again when a snapshot takes the file's place, so
 //! nobody keeps it: it is fetched for each use, and its absence is an ordinary state.
 
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
+use tidegate_engine::damage::{self, Damage};
 use tidegate_engine::tenant::Tenant;
 use tokio::sync::watch;
 
@@ -38,6 +40,7 @@ pub struct Unavailable {
 pub struct EngineSlot {
     current: watch::Receiver<Option<Arc<Engine>>>,
     on_demand: Option<Arc<dyn OnDemand>>,
+    dir: Option<Arc<Path>>,
 }
 
 impl EngineSlot {
@@ -46,6 +49,7 @@ impl EngineSlot {
         Self {
             current,
             on_demand: None,
+dir: None,
         }
     }
 
@@ -57,6 +61,22 @@ impl EngineSlot {
         Self {
             current,
             on_demand: Some(opener),
+dir: None,
+        }
+    }
+
+    /// Lets [`Self::damage`] answer while no engine is open.
+    #[must_use]
+    pub fn in_dir(self, dir: &Path) -> Self {
+        let dir = Some(dir.into());
+        Self { dir, ..self }
+    }
+
+    /// What is known to be wrong with the copy. This reads a file only while no engine is open.
+    pub fn damage(&self) -> Option<Damage> {
+        match self.get() {
+            Some(engine) => engine.damage(),
+            None => damage::recorded(self.dir.as_ref()?),
         }
     }
 

@@ -4,6 +4,8 @@
 //! `/status`, `/lag`, metrics, the client listener (for the epoch in batons).
 
 mod backup;
+#[doc(hidden)]
+pub mod damage;
 pub mod readiness;
 pub mod replication_status;
 mod words;

@@ -20,6 +20,7 @@ use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tidegate_databases::tally::Figures;
 use tidegate_databases::{Database, Name};
+use tidegate_engine::damage::{Damage, Kind};
 use tidegate_front::routes::Mount;
 use tokio::sync::Notify;
 
@@ -30,7 +31,7 @@ use crate::guards::Guards;
 use crate::metrics::Metrics;
 use crate::mounted::EngineSlot;
 use crate::status::readiness::{self, Bounds, Check, LagBound};
-use crate::status::replication_status;
+use crate::status::{damage, replication_status};
 use crate::status::{NodeStatus, Position, Role, StatusReceiver, Verdict};
 pub(crate) use members::MemberDetails;
 use query::Query;
@@ -91,6 +92,7 @@ impl Health {
     /// All checks of the node, given the status of `default`.
     pub(crate) fn checks(&self, status: &NodeStatus) -> Vec<Check> {
         let mut checks = readiness::checks(status, &self.bounds_now(), Instant::now());
+        checks.push(damage::check(self.damage().as_ref(), status));
         if let Some(databases) = self.metrics.databases()
             && let Some(outcome) = databases.readiness()
         {
@@ -109,6 +111,15 @@ impl Health {
             }));
         }
         checks
+    }
+
+    /// The damage of `default`. The finding of an index check may name a row, and probes need no token.
+    fn damage(&self) -> Option<Damage> {
+        let mut damage = self.engine.damage()?;
+        if damage.kind == Kind::Index && self.guards.desk.is_some() {
+            "an index or a table has failed its check; the node's log names it".clone_into(&mut damage.detail);
+        }
+        Some(damage)
     }
 
     /// The status as if there were no named databases.
@@ -167,6 +178,9 @@ impl Health {
         body["ready"] = json!(failing.is_empty());
         body["failing"] = reasons(failing);
         body["alarms"] = reasons(passing);
+        if let Some(found) = self.damage() {
+            body["damage"] = damage::json(&found, status);
+        }
         body["database"] = json!(
             self.engine
                 .get()

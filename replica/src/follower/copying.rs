@@ -7,10 +7,12 @@ use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tokio_util::sync::CancellationToken;
 
-use super::{Follower, NO_SOURCE, Open, blocking, moved};
+use super::{Follower, Healing, NO_SOURCE, Open, blocking, moved};
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::follower::state::Phase;
+use crate::history::Standing;
+use crate::ids::ClusterId;
 use crate::lag::HeadTrail;
 use crate::source::transfer;
 
@@ -21,20 +23,34 @@ impl Follower {
         open: &mut Option<Open>,
         stop: &CancellationToken,
     ) -> Result<()> {
+        self.take_snapshot_of(open, None, stop).await
+    }
+
+    /// The same from a source that was `examined` before. The snapshot must be of its cluster, and no older.
+    pub(super) async fn take_snapshot_of(
+        &mut self,
+        open: &mut Option<Open>,
+        examined: Option<&Standing>,
+        stop: &CancellationToken,
+    ) -> Result<()> {
         self.publish(Phase::Snapshotting, "");
         let begun = Instant::now();
         let checked = tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            received = self.receive_snapshot() => received?,
+            received = self.receive_snapshot(examined) => received?,
         };
         self.check_files(open).await?;
         let position = checked.position();
+        if examined.is_some_and(|it| position < it.seq) {
+            return Err(Error::network("the source has lost changes"));
+        }
         let bytes = checked.bytes();
         self.close(open).await;
         // Also if it fails: the next start may complete it.
         self.prover.void("a snapshot was installed");
         let mount = self.mount.clone();
         blocking(move || mount.install(checked)).await?;
+        self.healing = Healing::default();
         match self.repair.take() {
             Some(why) => {
                 self.draft.repairs += 1;
@@ -61,22 +77,30 @@ impl Follower {
         self.backoff.reset();
     }
 
-    async fn receive_snapshot(&mut self) -> Result<snapshot::Checked> {
+    async fn receive_snapshot(&mut self, examined: Option<&Standing>) -> Result<snapshot::Checked> {
         let source = self.find_source()?;
+        if examined.is_some() && source != self.url {
+            return Err(Error::network("the replication source changed"));
+        }
+        let cluster = examined.and_then(|it| it.cluster);
         let mut present = self.config.source.clone();
-        tokio::select! {
-            received = self.receive_from(&source) => received,
+        let received = tokio::select! {
+            received = self.receive_from(&source, cluster) => received,
             // It may be frozen, and say nothing for long.
             () = moved(&mut present) => Err(Error::network("the replication source changed")),
+        };
+        if let Err(Error::Engine(EngineError::Corrupt(_))) = &received {
+            self.note_rejected(&source).await;
         }
+        received
     }
 
-    async fn receive_from(&self, source: &str) -> Result<snapshot::Checked> {
+    async fn receive_from(&self, source: &str, cluster: Option<ClusterId>) -> Result<snapshot::Checked> {
         let settings = self.config.settings;
         let mut client = dial::dial(source, &settings).await?;
         let request = dial::request(pb::SnapshotRequest {
             protocol_version: PROTOCOL_VERSION,
-            cluster_id: String::new(),
+            cluster_id: cluster.map_or_else(String::new, |id| id.to_string()),
             node_id: self.config.node.to_string(),
         });
         let chunks = client.snapshot(request).await?.into_inner();

@@ -58,6 +58,10 @@ impl Mount {
         self.current.subscribe()
     }
 
+    pub(super) fn is_named(&self) -> bool {
+        self.tenant.is_some()
+    }
+
     /// Settings of the engine.
     pub fn options(&self) -> &Options {
         &self.options

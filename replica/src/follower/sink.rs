@@ -323,6 +323,7 @@ impl Sink<'_> {
         })?;
         if let Some(verdict) = verdict {
             self.announce(verdict);
+            self.follower.note_verdict(self.engine, verdict);
         }
         self.say(wire::check_result(&answer, verdict))
     }
@@ -395,6 +396,9 @@ impl Sink<'_> {
 
     /// Everything said here may count as an acknowledgement, so a promise is looked at last.
     fn say(&self, message: pb::FollowerMessage) -> Result<(), Ended> {
+        if !self.follower.may_acknowledge(self.engine) {
+            return Err(Ended::Stop);
+        }
         let promised = self.follower.promised();
         if promised > self.epoch {
             return Err(Ended::Lost(Error::network(format!(

@@ -15,6 +15,7 @@ use crate::follower::sink::Ended;
 use crate::follower::state::Phase;
 use crate::history::Standing;
 use crate::ids::{ClusterId, Epoch};
+use crate::lineage;
 use crate::proof::Prover;
 use crate::settings::Settings;
 use crate::wire::{Accepted, SourceClock};
@@ -61,6 +62,12 @@ impl Follower {
                 .map_err(Ended::Failed)?,
             Some(cluster) if cluster == accepted.cluster => {}
             Some(_) => return Err(Ended::Lost(Error::protocol("accepted by another cluster"))),
+        }
+        if !self.mount.is_named() {
+            let dir = engine.store().dir().to_owned();
+            let (cluster, epoch) = (accepted.cluster, accepted.history.epoch());
+            let noted = tokio::task::spawn_blocking(move || lineage::note(&dir, cluster, epoch));
+            noted.await.ok();
         }
         self.prover
             .accepted(&ours.history, &accepted.history, accepted.source_is_proven);
@@ -112,7 +119,10 @@ impl Follower {
     }
 
     pub(crate) fn publish(&mut self, phase: Phase, detail: &str) {
-        self.draft.phase = phase;
+        self.draft.phase = match phase {
+            Phase::Connecting if self.healing.is_out_of_service() => Phase::IoError,
+            phase => phase,
+        };
         detail.clone_into(&mut self.draft.detail);
         self.draft.behind_since = self.behind_since();
         self.draft.commits_behind = self.trail.commits_after(self.draft.applied);

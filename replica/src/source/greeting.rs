@@ -18,6 +18,7 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
+use crate::condition::{EDITED, would_spread_edit};
 use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, SourceFacts, Standing, admit};
 use crate::ids::ClusterId;
@@ -262,6 +263,9 @@ impl Serving {
             }
         };
         let (greeting, attached) = match (verdict, ours.cluster) {
+            (Admission::Accepted, _) if would_spread_edit(&self.engine, connection, hello.standing.seq) => {
+                (not_ready(EDITED.to_owned(), &ours.history), None)
+            }
             (Admission::Accepted, Some(cluster)) => match self.attach(hello)? {
                 Ok(attached) => (self.accept(cluster, ours, facts), Some(attached)),
                 Err(no_slot) => (no_slot_greeting(no_slot, hello, &ours.history), None),
@@ -428,12 +432,16 @@ fn no_slot_greeting(no_slot: NoSlot, hello: &Hello, ours: &crate::history::Histo
             let text = explain_snapshot(reason, hello.standing.seq, floor);
             Greeting::SnapshotRequired(reason, text)
         }
-        NoSlot::TooMany => Greeting::Refused(Refused {
-            code: Refusal::NotReady,
-            text: EngineError::from(no_slot).to_string(),
-            epoch: ours.epoch(),
-        }),
+        NoSlot::TooMany => not_ready(EngineError::from(no_slot).to_string(), ours),
     }
+}
+
+fn not_ready(text: String, ours: &crate::history::History) -> Greeting {
+    Greeting::Refused(Refused {
+        code: Refusal::NotReady,
+        text,
+        epoch: ours.epoch(),
+    })
 }
 
 fn explain_snapshot(reason: SnapshotReason, applied: Seq, floor: Seq) -> String {

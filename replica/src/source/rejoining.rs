@@ -36,7 +36,7 @@ use crate::source::peer::Peer;
 use crate::source::slots;
 use crate::source::{Outbound, status};
 use crate::wire::{self, FromSource, Greeting, Refused, RejoinAsk};
-use crate::{dial, standing};
+use crate::{condition, dial, standing};
 
 /// Bytes of a request. A follower that has touched more rows than fit takes a snapshot.
 const REQUEST_BYTES_MAX: usize = 8 << 20;
@@ -125,6 +125,9 @@ impl Outgoing {
 fn prepare(engine: &Engine, peer: &Peer, ask: &RejoinAsk) -> Result<Result<Batch, Greeting>> {
     let mut connection = engine.store().reader()?;
     let (ours, facts) = standing::read(engine, &mut connection)?;
+    if condition::withholds_rows(engine) {
+        return Ok(Err(refused(&ours.history, condition::EDITED)));
+    }
     let fork = match admit(&ours, facts, &ask.hello.standing) {
         Admission::SnapshotRequired(SnapshotReason::Forked { fork: Some(fork) }) => fork,
         Admission::SnapshotRequired(reason) => {

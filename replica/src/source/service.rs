@@ -29,6 +29,7 @@ use tonic::{Request, Response, Status, Streaming};
 use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 
+use crate::condition::{self, Condition};
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::history::{History, Standing};
@@ -121,6 +122,9 @@ pub fn server(peer: Peer, stop: CancellationToken) -> ReplicationServer<PeerServ
 
 /// The [`NodeFacts::reason`] of a node that is not ready because of its named databases. Its state is that of `default`.
 pub const DATABASES_UNREADY: &str = "databases";
+
+/// The reason in the description of a node whose open database is damaged.
+pub const DAMAGED: &str = "damage";
 
 /// Keeps the health service at what the node says of itself: it serves while it is ready.
 async fn tell_health(health: HealthReporter, mut facts: watch::Receiver<NodeFacts>) -> Infallible {
@@ -273,6 +277,9 @@ impl Replication for PeerService {
         request: Request<Streaming<pb::SessionRequest>>,
     ) -> Result<Response<Self::SessionStream>, Status> {
         check_version(&request)?;
+        if self.engine().is_ok_and(|it| condition::withholds_rows(&it)) {
+            return Err(Status::unavailable(condition::EDITED));
+        }
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let incoming = IncomingSession {
             caller: Caller::of(&request),
@@ -302,6 +309,9 @@ impl Replication for PeerService {
         if request.metadata().contains_key(dial::FEED_METADATA) {
             self.peer.followers.note_feed_used();
         }
+        if condition::is_suspicion(request.metadata()) {
+            self.engine()?.suspect();
+        }
         let caller = caller.address.map(|address| address.ip());
         let asking = Asking::decode(request.into_inner(), caller);
         let peer = self.peer.clone();
@@ -316,6 +326,8 @@ impl Replication for PeerService {
             }
         }
         let mut reply = Response::new(description.encode());
+        let condition = self.engine().map_or(Condition::Follows, |it| Condition::of(&it));
+        condition.put(reply.metadata_mut());
         let base = self.peer.followers.base_backup();
         if let Some(base) = base.and_then(|base| base.parse().ok()) {
             reply
@@ -407,14 +419,12 @@ pub fn describe(peer: &Peer) -> Result<Description> {
         asks_clients: facts.asks_clients,
     };
     if let Some(engine) = engine {
-        let connection = &mut *engine.store().kept_reader()?;
-        let (standing, source) = standing::read(&engine, connection)?;
-        description.is_open = true;
-        description.cluster = standing.cluster;
-        description.history = standing.history;
-        description.head = standing.seq;
-        description.floor = source.floor;
-        description.restored_from = meta::restored_from(connection)?;
+        let read = describe_database(&engine, &mut description);
+        match engine.damage() {
+            Some(_) if description.reason == DATABASES_UNREADY => {}
+            Some(_) => DAMAGED.clone_into(&mut description.reason),
+            None => read?,
+        }
         if let Some(why) = engine.lost_files() {
             // Whatever it was a moment ago: it takes no writes.
             (description.state, description.reason) = ("io_error".into(), "disk".into());
@@ -428,6 +438,18 @@ pub fn describe(peer: &Peer) -> Result<Description> {
         .map(|(node, status)| describe_follower(node, status, description.head))
         .collect();
     Ok(description)
+}
+
+fn describe_database(engine: &Engine, description: &mut Description) -> Result<()> {
+        let connection = &mut *engine.store().kept_reader()?;
+        let (standing, source) = standing::read(engine, connection)?;
+        description.is_open = true;
+        description.cluster = standing.cluster;
+        description.history = standing.history;
+        description.head = standing.seq;
+        description.floor = source.floor;
+        description.restored_from = meta::restored_from(connection)?;
+Ok(())
 }
 
 fn describe_follower(

@@ -21,6 +21,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status, Streaming};
 
+use crate::condition;
 use crate::error::{Error, Result};
 use crate::ids::NodeId;
 use crate::source::followers::Followers;
@@ -170,6 +171,11 @@ fn take(
     is_over: &dyn Fn() -> bool,
     begun: oneshot::Sender<(Growing, String)>,
 ) -> Result<Content, Status> {
+    if engine.damage().is_some() || condition::withholds_rows(engine) {
+        return Err(Status::failed_precondition(
+            "the source's database is damaged, so it gives no snapshot; see `tidegate status` there",
+        ));
+    }
     let internal = |e: Error| Status::internal(e.to_string());
     let mut connection = engine.store().reader().map_err(|e| internal(e.into()))?;
     let (ours, _) = standing::read(engine, &mut connection).map_err(internal)?;

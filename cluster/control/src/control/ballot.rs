@@ -12,6 +12,9 @@
 //!    because all of it followed one primary. One that was to lead before and could not is left out
 //!    if there are enough without it, or it would be chosen for ever.
 //!
+//! A damaged member whose position is true is a last resort. It is counted if there are too few without it, or if writes
+//! waited for no replica, and leads only if no sound member is as far.
+//!
 //! The first epoch of all has no in-sync set. There every member with a database must speak, and
 //! the farthest leads: so an empty node never leads where another node has data.
 
@@ -32,7 +35,7 @@ pub struct Holding {
     pub cluster: Option<String>,
     /// Epoch of its newest opening, and the position where it ends: in this order.
     pub reach: (u64, u64),
-    /// Not rolled back, and not known to differ from its primary.
+    /// Not rolled back, not damaged, and not known to differ from its primary.
     pub is_sound: bool,
     /// False after it was to lead and could not.
     pub is_fit: bool,
@@ -98,6 +101,15 @@ impl Ballot {
         self.choose_by(&BTreeMap::new())
     }
 
+    /// The same, where these members are unsound only by damage that has left their positions true.
+    pub fn choose_with_damaged(&self, damaged: &BTreeSet<MemberId>) -> Result<Choice, String> {
+        let candidacy = Candidacy {
+            is_last_resort: true,
+            ..Candidacy::default()
+        };
+        self.choose_by(&damaged.iter().map(|member| (*member, candidacy)).collect())
+    }
+
     /// The same, where these decide among the members that are equally far.
     pub(super) fn choose_by(
         &self,
@@ -109,7 +121,20 @@ impl Ballot {
                 self.names(self.answers.keys())
             ));
         }
-        let able = self.able()?;
+        let may_pass_over = self.state.ack > 0 || self.accepts_loss;
+        let sound = self.able(|_| false).and_then(|able| self.choose_among(able, candidacies));
+        if may_pass_over && sound.is_ok() {
+            return sound;
+        }
+        let is_last_resort = |member| candidacies.get(&member).is_some_and(|it| it.is_last_resort);
+        self.choose_among(self.able(is_last_resort)?, candidacies)
+    }
+
+    fn choose_among(
+        &self,
+        able: BTreeMap<MemberId, &Holding>,
+        candidacies: &BTreeMap<MemberId, Candidacy>,
+    ) -> Result<Choice, String> {
         // A member that is empty may speak, but never begins again where a member may have data.
         let has_spoken = |member| {
             let answer: Option<&Sealed> = self.answers.get(member);
@@ -122,11 +147,14 @@ impl Ballot {
         let farthest = able.values().filter(leads).map(|h| extent(h)).max();
         let farthest =
             farthest.ok_or("no reachable member has data, but an unreachable one does")?;
-        let level: BTreeSet<MemberId> = able
+        let mut level: BTreeSet<MemberId> = able
             .iter()
             .filter(|(_, holding)| extent(holding) == farthest)
             .map(|(member, _)| *member)
             .collect();
+        if level.iter().any(|member| able[member].is_sound) {
+            level.retain(|member| able[member].is_sound);
+        }
         let primary = self.prefer(&level, candidacies);
         let (asked, goes_on) = (able[&primary].ack, able[&primary].goes_on);
         let stays = self.state.primary == Some(primary);
@@ -166,9 +194,9 @@ impl Ballot {
     }
 
     /// Those who may lead, if there are enough of them.
-    fn able(&self) -> Result<BTreeMap<MemberId, &Holding>, String> {
+    fn able(&self, is_excused: impl Fn(MemberId) -> bool) -> Result<BTreeMap<MemberId, &Holding>, String> {
         let sound = self.answers.iter().filter_map(|(member, answer)| {
-            let holding = answer.holding.as_ref().filter(|holding| holding.is_sound)?;
+            let holding = answer.holding.as_ref().filter(|it| it.is_sound || is_excused(*member))?;
             (answer.promised == self.epoch).then_some((*member, holding))
         });
         let sound: BTreeMap<MemberId, &Holding> = sound.collect();

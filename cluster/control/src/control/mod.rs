@@ -54,7 +54,7 @@ mod returning;
 pub mod service;
 pub mod state;
 mod store;
-mod succession;
+pub(crate) mod succession;
 mod tenure;
 mod voter;
 pub(crate) mod wire;
@@ -336,6 +336,7 @@ impl Control {
                 "former members",
                 self.clone().drop_former_slots(stop.clone()),
             );
+            tasks.spawn("damage", self.clone().give_way_when_damaged(stop.clone()));
             tasks.spawn("lease", tenure::renew(self.clone(), stop.clone()));
             tasks.spawn("tenure", tenure::obey(self.clone(), stop.clone()));
             tasks.spawn("in-sync set", tenure::keep_in_sync(self.clone(), stop));

@@ -23,6 +23,12 @@ pub struct Candidacy {
     pub is_ready: bool,
     /// When its process started, by its own clock.
     pub started_ms: i64,
+    /// Its copy of `default` is damaged.
+    pub is_damaged: bool,
+    /// It has stalled, or differs from its primary.
+    pub is_doubtful: bool,
+    /// In an election: it is unsound only because its file is damaged or edited, and its position is true.
+    pub is_last_resort: bool,
 }
 
 impl Candidacy {

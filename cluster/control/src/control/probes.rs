@@ -216,13 +216,14 @@ impl Control {
                 .iter()
                 .filter(|(_, r)| member["node"] == r.member.name);
             let never_primary = named.clone().any(|(_, record)| record.never_primary);
-            let priority = named
+            let candidacy = named
                 .clone()
-                .find_map(|(id, _)| Some(probes.get(id)?.as_ref()?.candidacy?.priority));
+                .find_map(|(id, _)| probes.get(id)?.as_ref()?.candidacy);
             let answers = named.filter_map(|(id, _)| probes.get(id).map(Option::is_some));
             member["reachable"] = json!(answers.max());
             member["never_primary"] = json!(never_primary);
-            member["priority"] = json!(priority);
+            member["priority"] = json!(candidacy.map(|it| it.priority));
+            member["damaged"] = json!(candidacy.map(|it| it.is_damaged));
         }
         let mut answers = probes.values().flatten();
         control["no_primary"] = json!(answers.find_map(|looked| looked.no_primary.as_ref()));

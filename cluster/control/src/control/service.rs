@@ -22,6 +22,7 @@ use super::assignment::Assignment;
 use super::ballot::Holding;
 use super::lease::Terms;
 use super::membership::LEVEL;
+use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::wire::{
     Answer, Consensus, ConsensusCall, CountOn, Looked, Move, NOT_COORDINATOR, Question, SealedWord,
@@ -317,13 +318,23 @@ impl Control {
             }
         }
         Ok(SealedWord {
-            candidacy: self.candidacy(),
+            candidacy: self.weigh_damage(holding.as_mut()),
             extent: self.named().map(|it| it.extent()),
             recovers_in: self.outset.first_epoch.filter(|_| self.agreed().epoch == 0),
             promised: promised.epoch,
             hold_left_ms: u64::try_from(promised.hold_left.as_millis()).unwrap_or(u64::MAX) + 1,
             holding,
         })
+    }
+
+    /// Makes a damaged or edited copy unsound. The candidacy says whether its position counts nevertheless.
+    fn weigh_damage(&self, holding: Option<&mut Holding>) -> Candidacy {
+        let mut candidacy = self.candidacy();
+        let is_edited = self.parts.engine.get().is_some_and(|it| it.edit().is_some());
+        if let Some(holding) = holding.filter(|_| candidacy.is_damaged || is_edited) {
+            candidacy.is_last_resort = std::mem::take(&mut holding.is_sound);
+        }
+        candidacy
     }
 
     /// Has the coordinator of this node do something.

@@ -1,4 +1,4 @@
-//! Switchovers whose target nobody has named: before a drain or a stop, and back to a preferred member.
+//! Switchovers whose target nobody has named: before a drain or a stop, away from damage, and back to a preferred member.
 //!
 //! This only chooses whom to ask for. The coordinator carries it out like an operator's switchover, so a choice from
 //! outdated answers loses nothing.
@@ -11,8 +11,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tidegate_node::config::Extra;
-use tidegate_node::status::State;
 use tidegate_node::status::readiness::DISK_FREE_MIN;
+use tidegate_node::status::{NodeStatus, State, Verdict};
+use tokio_util::sync::CancellationToken;
 
 use super::preference::{Candidacy, SwitchBack};
 use super::quorum::MemberId;
@@ -26,6 +27,15 @@ const STEP: Duration = Duration::from_millis(100);
 /// When a whole cluster is stopped, the others say so by then. A switchover that they cut short would leave no primary to
 /// finish the archives.
 const SIGNAL_SKEW: Duration = Duration::from_millis(250);
+
+/// A primary looks for damage this often. Each failed handover stops writes for a moment, and doubles the pause.
+const DAMAGE_PAUSE_MIN: Duration = Duration::from_millis(500);
+const DAMAGE_PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// True for a replica that has stalled or differs from its primary, also where another state hides that.
+pub(crate) fn is_doubtful(status: &NodeStatus) -> bool {
+    status.stalled.is_some() || status.proof.as_ref().is_some_and(|it| it.verdict == Verdict::Diverged)
+}
 
 /// A member that could take over.
 struct Successor {
@@ -52,7 +62,8 @@ impl Control {
 
     pub(super) fn candidacy(&self) -> Candidacy {
         let are_named_ready = self.named().is_none_or(|it| it.is_ready());
-        let is_fit = !self.is_unfit();
+        let is_damaged = self.parts.engine.damage().is_some();
+        let is_fit = !self.is_unfit() && !is_damaged;
         let status = self.parts.status.borrow();
         let has_space = status.disk.free_bytes >= low_disk_failover::ENOUGH;
         Candidacy {
@@ -60,6 +71,9 @@ impl Control {
             is_draining: status.draining,
             is_ready: status.state == State::Ready && are_named_ready && is_fit && has_space,
             started_ms: self.started_ms,
+is_damaged,
+is_doubtful: is_doubtful(&status),
+is_last_resort: false,
         }
     }
 
@@ -177,9 +191,43 @@ impl Control {
             }
         }
         all.sort_by_key(|Successor { candidacy: it, .. }| {
-            Reverse((it.is_ready, it.priority, it.started_ms))
+            Reverse((!it.is_damaged, it.is_ready, it.priority, it.started_ms))
         });
         all
+    }
+
+    /// Hands over whenever this node leads with a damaged copy, and a sound member can take its place.
+    pub(super) async fn give_way_when_damaged(self: Arc<Self>, stop: CancellationToken) -> Result<(), Infallible> {
+        let watching = async {
+            let mut pause = DAMAGE_PAUSE_MIN;
+            loop {
+                tokio::time::sleep(pause).await;
+                if self.parts.engine.damage().is_none() {
+                    pause = DAMAGE_PAUSE_MIN;
+                } else if let Some(to) = self.sound_successor().await {
+                    tracing::warn!(to, "the primary's database is damaged: handing over");
+                    if let Err(why) = self.move_to(&to, false).await {
+                        tracing::warn!(to, "the handover did not go as asked: {why}");
+                        pause = (pause * 2).min(DAMAGE_PAUSE_MAX);
+                    }
+                }
+            }
+        };
+        stop.run_until_cancelled(watching).await;
+        Ok(())
+    }
+
+    async fn sound_successor(&self) -> Option<String> {
+        let agreed = self.agreed();
+        if !self.leads_in(agreed.epoch) || membership::is_paused(&self.records()) {
+            return None;
+        }
+        let (looked, holders) = (self.probe().await, agreed.holders());
+        let next = self.successors(&looked).into_iter().find(|it| {
+            let is_holder = holders.iter().any(|set| set.members.contains(&it.id));
+            is_holder && !it.candidacy.is_damaged && !it.candidacy.is_doubtful
+        })?;
+        self.leads_in(agreed.epoch).then_some(next.name)
     }
 
     async fn keep_switching_back(&self, after: Duration) {

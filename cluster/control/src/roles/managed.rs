@@ -14,10 +14,12 @@ use tidegate_node::error::Error;
 use tidegate_node::status;
 use tidegate_replica::ids::NodeId;
 
+use super::damage::{loses_commits, resume_writes};
 use super::{IN_A_MOMENT, RoleKeeper, Task};
 pub use crate::control::assignment::Assignment;
 use crate::control::ballot::Holding;
 use crate::control::recovery;
+use crate::control::succession::is_doubtful;
 use crate::roles::peer_conflicts::Verdict;
 
 /// A replica that is asked how far it is gets so long to apply what it has received. What it
@@ -25,6 +27,8 @@ use crate::roles::peer_conflicts::Verdict;
 const REST_MAX: Duration = Duration::from_secs(1);
 /// The next primary must be level within this time after writes have ended.
 const LEVEL_MAX: Duration = Duration::from_secs(5);
+/// A damaged primary waits only this long, if it can hand over without that.
+const DAMAGED_LEVEL_MAX: Duration = Duration::from_millis(1500);
 /// Open transactions hold a handover up for so long.
 const TRANSACTIONS_MAX: Duration = Duration::from_secs(1);
 /// So do named databases that the next primary has yet to attach to.
@@ -60,7 +64,7 @@ impl RoleKeeper {
                 let level = self.end_writes(&to).await;
                 match (&level, self.parts.slot.get()) {
                     (Ok(_), _) => self.go_on_if_nothing_happens(),
-                    (Err(_), Some(engine)) => engine.lift_fence(),
+                    (Err(_), Some(engine)) => resume_writes(&engine),
                     (Err(_), None) => {}
                 }
                 let at = level.map(|seq| format!("{to} has caught up at {seq}"));
@@ -122,8 +126,8 @@ impl RoleKeeper {
     async fn check_reach(&self, engine: &Arc<Engine>, chosen: (u64, u64)) -> Result<(), Error> {
         let own = self.own(engine).await?;
         let held = (own.standing.history.epoch().get(), own.standing.seq.get());
-        if held >= chosen && engine.rolled_back().is_none() {
-            return Ok(());
+        if held >= chosen && engine.rolled_back().is_none() && !loses_commits(engine.damage()) {
+            return self.judge_edit(engine).await;
         }
         Err(Error::Unsupported(format!(
             "its data was rolled back: it is at {held:?} (epoch, position), and was at {chosen:?} when it was \
@@ -182,8 +186,7 @@ impl RoleKeeper {
                 imported.then(|| format!("imported on {}", self.parts.id))
             }
         };
-        let state = self.parts.status.borrow().state;
-        let is_doubtful = matches!(state, status::State::Diverged | status::State::Stalled);
+        let is_doubtful = is_doubtful(&self.parts.status.borrow()) || loses_commits(engine.damage());
         Some(Holding {
             cluster,
             reach: (own.standing.history.epoch().get(), own.standing.seq.get()),
@@ -207,18 +210,19 @@ impl RoleKeeper {
             _ => return Err(format!("{} is not the primary", self.parts.id)),
         };
         let node = NodeId::new(to).map_err(|error| error.to_string())?;
-        let mut register = self.parts.followers.status();
+        let register = self.parts.followers.status();
         let is_there = register
             .borrow()
             .get(&node)
             .is_some_and(|s| s.is_attached());
-        if !is_there {
+        // The streams of a damaged primary may fail through no fault of the replicas.
+        if !is_there && engine.damage().is_none() {
             return Err(format!(
                 "{to} is not replicating from {} at the moment, so it cannot take over",
                 self.parts.id
             ));
         }
-        if let Some(named) = self.named() {
+        if let Some(named) = self.named().filter(|_| !self.may_leave_commits(&engine)) {
             wait_while(NAMED_MAX, || !named.is_near(to)).await;
             if !named.is_near(to) {
                 return Err(format!(
@@ -227,12 +231,7 @@ impl RoleKeeper {
             }
         }
         let why = format!("{to} takes over; {IN_A_MOMENT}");
-        let any = |holds: fn(&Engine) -> bool| {
-            holds(&engine)
-                || self
-                    .named()
-                    .is_some_and(|it| it.engines().iter().any(|it| holds(it)))
-        };
+        let any = |holds: fn(&Engine) -> bool| self.any_engine(&engine, holds);
         // Only in a managed cluster do the other clients wait meanwhile.
         if self.parts.status.borrow().control.is_some() {
             engine.wind_down(&why, WINDING_DOWN_MAX);
@@ -246,9 +245,26 @@ impl RoleKeeper {
         engine.fence_for_handover(&why);
         // What has passed the fence is answered while the lease lasts; afterwards it would be indeterminate.
         wait_while(ANSWERS_MAX, || any(Engine::owes_answers)).await;
+        self.wait_until_level(engine, node).await
+    }
+
+    /// True if it holds for `default`, or for an open named database.
+    fn any_engine(&self, default: &Engine, holds: fn(&Engine) -> bool) -> bool {
+        holds(default) || self.named().is_some_and(|it| it.engines().iter().any(|it| holds(it)))
+    }
+
+    /// A damaged primary may be unable to send its last commits. If writes wait for replicas, those were not acknowledged,
+    /// and the election finds a member that has all the others, as after a crash.
+    fn may_leave_commits(&self, engine: &Engine) -> bool {
+        self.is_managed() && engine.options().ack > 0 && engine.damage().is_some()
+    }
+
+    /// Writes have ended. They go on if `node` does not get them all.
+    async fn wait_until_level(&self, engine: Arc<Engine>, node: NodeId) -> Result<Seq, String> {
+        let (to, mut register) = (node.as_str(), self.parts.followers.status());
         let is_level = |engine: &Arc<Engine>| {
             let head = engine.head().borrow().seq;
-            (!any(|it| it.committing_for().is_some())
+            (!self.any_engine(engine, |it| it.committing_for().is_some())
                 && self.named().is_none_or(|it| it.is_level(to)))
             .then_some(head)
         };
@@ -263,12 +279,20 @@ impl RoleKeeper {
                 }
             }
         };
-        match tokio::time::timeout(LEVEL_MAX, level).await {
+        let may_leave = self.may_leave_commits(&engine);
+        let patience = if may_leave { DAMAGED_LEVEL_MAX } else { LEVEL_MAX };
+        match tokio::time::timeout(patience, level).await {
             Ok(head) => Ok(head),
+            Err(_) if may_leave => Ok(engine.held()),
             Err(_) => {
-                engine.lift_fence();
+                resume_writes(&engine);
+                let advice = match (engine.damage().is_some(), self.is_managed()) {
+                    (false, _) => "",
+                    (true, true) => ". To give up the commits that it cannot send, run `tidegate promote --accept-loss any` on a replica",
+                    (true, false) => ". To give up the commits that it cannot send, run `tidegate demote` on it and `tidegate promote` on a replica",
+                };
                 Err(format!(
-                    "{to} did not catch up within {LEVEL_MAX:?}, so {} remains the primary",
+                    "{to} did not catch up within {LEVEL_MAX:?}, so {} remains the primary{advice}",
                     self.parts.id
                 ))
             }
@@ -284,7 +308,7 @@ impl RoleKeeper {
                 () = over.cancelled() => {}
                 () = tokio::time::sleep(GO_ON_AFTER) => {
                     if let Some(engine) = slot.get() {
-                        engine.lift_fence();
+                        resume_writes(&engine);
                     }
                 }
             }

@@ -24,6 +24,7 @@ use tidegate_node::blocking::blocking;
 use tidegate_node::error::Error;
 use tidegate_node::status::State;
 
+use super::damage::resume_writes;
 use super::{Inside, RoleKeeper, Task};
 use crate::named::summary;
 pub use crate::orders::{AdminCommand, Asked, Outcome, Told, ask};
@@ -97,6 +98,14 @@ impl RoleKeeper {
     }
 
     async fn promote(&mut self, accept: Option<Accept>, dry_run: bool) -> Result<Told, Error> {
+        let damage = self.parts.slot.damage().filter(|_| self.duty == Task::Following);
+        if let Some(damage) = damage.filter(|_| accept != Some(Accept::Any)) {
+            let message = format!(
+                "not promoted. This node's database is damaged: {damage}. Promote a sound node, or if there is none, \
+                 repeat with --accept-loss any"
+            );
+            return Ok(Told::new(Outcome::Refused, message));
+        }
         let known = self.known();
         let mut loss = match self.assess(&known).await {
             Ok(loss) => loss,
@@ -239,12 +248,12 @@ impl RoleKeeper {
             .fence("this node is stepping down: send writes to the new primary, once there is one");
         // The answer names the primary or advises a promotion, and another node may have been promoted a moment ago.
         self.parts.asker.ask_all().await;
-        let own = match self.own(&engine).await {
+        let own = match self.own_if_readable(&engine).await {
             Ok(own) => own,
             Err(error) => {
                 // Nothing was left yet.
                 if self.verdict == Verdict::Free {
-                    engine.lift_fence();
+                    resume_writes(&engine);
                 }
                 return Ok(Told::new(Outcome::Failed, error.to_string()));
             }
@@ -273,7 +282,11 @@ impl RoleKeeper {
             connection.close()?;
             Ok(seq)
         };
-        let seq = blocking(given_up).await?;
+        let seq = match blocking(given_up).await {
+            // Its next start asks the peers who leads.
+            Err(_) if self.parts.slot.damage().is_some() => own.standing.seq,
+            seq => seq?,
+        };
         let findings = peer_conflicts::judge(own, &self.parts.sightings.borrow());
         self.note_leader(&findings);
         let whom = findings.leader.map_or_else(

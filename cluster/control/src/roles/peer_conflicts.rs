@@ -20,6 +20,7 @@
 use tidegate_engine::Seq;
 use tidegate_replica::history::{History, Opening, Standing};
 use tidegate_replica::ids::{ClusterId, Epoch, NodeId};
+use tidegate_replica::source::service::DAMAGED;
 use tidegate_replica::wire::Description;
 
 use crate::roles::copies::{self, Kin};
@@ -182,7 +183,9 @@ fn look_at(own: &Own, sighting: &Sighting, findings: &mut Findings) {
     };
     let verdict = compare(own, peer.node.as_str(), &standing);
     findings.verdict = graver(std::mem::take(&mut findings.verdict), verdict);
-    if leads(&peer.role, &peer.state) && peer.node != own.node {
+    // A primary that refuses writes because of damage still feeds its replicas.
+    let feeds = peer.role == "primary" && peer.state == "io_error" && peer.reason == DAMAGED;
+    if (leads(&peer.role, &peer.state) || feeds) && peer.node != own.node {
         let candidate = Leader {
             node: peer.node.clone(),
             url: sighting.url.clone(),

@@ -5,6 +5,7 @@ use std::time::Instant;
 use tidegate_node::status::{PeerStatus, Reason, State};
 
 use super::RoleKeeper;
+use super::damage::{Concern, REFUSAL};
 use crate::roles::peer_conflicts::{Findings, Verdict};
 use crate::roles::peers::Sightings;
 
@@ -12,8 +13,10 @@ impl RoleKeeper {
     /// State, reason and detail of a node that is or would be the primary; a follower tells its
     /// own.
     pub(super) fn show(&self) {
+        let warning = self.concern.warning();
         let (state, detail) = match &self.verdict {
-            Verdict::Free => (State::Ready, "takes writes"),
+            Verdict::Free if self.concern.refuses_writes => (State::IoError, REFUSAL),
+            Verdict::Free => (State::Ready, warning.as_deref().unwrap_or("takes writes")),
             Verdict::Fenced(objection) => (State::Fenced, &*objection.text),
             Verdict::Conflict(objection) | Verdict::RolledBack(objection) => {
                 (State::ConfigConflict, &*objection.text)
@@ -21,10 +24,11 @@ impl RoleKeeper {
         };
         self.parts.status.send_modify(|status| {
             // A node that must not write says so even while it is drained.
-            if !status.draining || self.verdict != Verdict::Free {
+            if !status.draining || state != State::Ready {
                 status.state = state;
             }
             status.reason = match &self.verdict {
+                Verdict::Free if self.concern != Concern::default() => Reason::Disk,
                 Verdict::Free => Reason::None,
                 _ => Reason::History,
             };

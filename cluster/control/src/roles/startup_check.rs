@@ -24,6 +24,7 @@ impl RoleKeeper {
         }
         match role::settle(is_empty, &findings) {
             Beginning::Lead => {
+                self.judge_edit(&engine).await?;
                 let is_proven = role::is_reference(&own.standing.history);
                 self.lead(engine, "start", NextEpoch::Same, is_proven).await
             }

@@ -42,7 +42,8 @@ impl RoleKeeper {
     }
 
     fn must_yield(&self) -> bool {
-        self.lists_nobody()
+        // A damaged node is rebuilt only as a replica.
+        (self.lists_nobody() || self.parts.slot.damage().is_some())
             && matches!(self.duty, Task::Leading | Task::Standing)
             && matches!(self.verdict, Verdict::Fenced(_))
             && self.parts.slot.lost_files().is_none()

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use tidegate_engine::NextEpoch;
 use tidegate_node::error::Error;
+use tidegate_node::status::State;
 
+use super::damage::loses_commits;
 use super::orders::{Outcome, Told};
 use super::{RoleKeeper, Task};
 use crate::control::wire::{Answer, Question};
@@ -28,19 +30,21 @@ impl RoleKeeper {
             return Ok(Told::new(Outcome::Refused, message));
         };
         let begun = Instant::now();
-        if let Err(why) = self.end_writes(to).await {
-            return Ok(Told::new(Outcome::Refused, why));
-        }
+        let level = match self.end_writes(to).await {
+            Ok(level) => level.get(),
+            Err(why) => return Ok(Told::new(Outcome::Refused, why)),
+        };
         let Some(engine) = self.parts.slot.get() else {
             return Ok(Told::new(Outcome::Failed, "the database was closed"));
         };
-        let own = self.own(&engine).await?;
+        let own = self.own_if_readable(&engine).await?;
         drop(engine);
         self.leave().await?;
         let stepped_down = self.step_down(&own).await?;
         let question = Question::TakeOver {
             from: self.parts.id.to_string(),
-            seq: stepped_down.more["seq"].as_u64().unwrap_or(u64::MAX),
+            // A damaged write-ahead log ends earlier once it is opened again.
+            seq: level.max(stepped_down.more["seq"].as_u64().unwrap_or(u64::MAX)),
         };
         let answer: Result<Answer, _> = self.parts.links.ask(&url, &question, ANSWER_MAX).await;
         match answer {
@@ -52,6 +56,10 @@ impl RoleKeeper {
                 told.more = json!({"writes_stopped_ms": ms as u64});
                 Ok(told)
             }
+            Ok(Err(why)) if loses_commits(self.parts.slot.damage()) => Ok(Told::new(
+                Outcome::Failed,
+                format!("{to} did not take over: {why}. This node's log is damaged, so promote a replica"),
+            )),
             Ok(Err(why)) => self.lead_again(to, &why).await,
             Err(error) => Ok(Told::new(
                 Outcome::Failed,
@@ -68,6 +76,12 @@ impl RoleKeeper {
     pub(super) async fn take_over_from(&mut self, from: &str, seq: u64) -> Result<Told, Error> {
         if self.duty != Task::Following {
             let message = format!("{} is not a replica", self.parts.id);
+            return Ok(Told::new(Outcome::Refused, message));
+        }
+        let damage = self.parts.slot.damage();
+        // A damaged replica is ready only while its primary is damaged too.
+        if let Some(damage) = damage.filter(|it| it.at_startup || self.parts.status.borrow().state != State::Ready) {
+            let message = format!("the database of {} is damaged: {damage}", self.parts.id);
             return Ok(Told::new(Outcome::Refused, message));
         }
         let is_proven = self.is_proven();

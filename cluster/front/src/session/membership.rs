@@ -4,6 +4,7 @@
 use std::convert::Infallible;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
+use tidegate_engine::damage::Kind;
 use tidegate_node::status::{NodeStatus, State};
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +30,11 @@ impl Forwarder {
                         status.node
                     ),
                 )
+            } else if status.state == State::IoError && self.is_edited() {
+                return Err(WireError::new(
+                    "TIDEGATE_NOT_READY",
+                    "another program has changed this node's database. Nothing was run; see `tidegate status`",
+                ));
             } else if has_no_data(&status) || self.awaits_first_batch(&status) {
                 not_ready("this node has not copied the primary's data yet")
             } else {
@@ -71,6 +77,11 @@ impl Forwarder {
         status.head.seq == 0
             && status.primary_head.is_some_and(|head| head.seq > 0)
             && (self.engine.get()).is_some_and(|engine| engine.head().borrow().seq.get() == 0)
+    }
+
+    /// Other damage fails the reads that meet it, but an edited file would give wrong rows.
+    fn is_edited(&self) -> bool {
+        (self.engine.damage()).is_some_and(|damage| damage.kind == Kind::Edited)
     }
 
     fn has_databases(&self) -> bool {

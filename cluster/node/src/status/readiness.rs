@@ -91,10 +91,12 @@ impl Check {
     pub fn passes(&self) -> bool {
         self.outcome.is_ok()
             || ALARMS.contains(&self.name)
-            || [DATABASES_ALARM, SHARD_ALARM].contains(&self.name)
+            || [DAMAGE_ALARM, DATABASES_ALARM, SHARD_ALARM].contains(&self.name)
     }
 }
 
+/// The alarm of a node whose copy of `default` is damaged, edited or rolled back.
+pub const DAMAGE_ALARM: &str = "damage";
 /// The check that a node has once named databases are enabled.
 pub const DATABASES_CHECK: &str = "databases";
 /// The alarm that it has then.

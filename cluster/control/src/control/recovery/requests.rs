@@ -10,6 +10,7 @@ use tokio::task::JoinSet;
 
 use super::plan::{Archived, Findings, Survivor};
 use super::{INTENTION, Intention};
+use crate::roles::damage::loses_commits;
 use crate::control::Control;
 use crate::control::quorum::MemberId;
 use crate::control::wire::{Answer, Question};
@@ -154,7 +155,7 @@ impl Control {
         let (mut data, mut is_rolled_back) = (None, false);
         if !self.is_witness() {
             let engine = self.parts.engine.get().ok_or_else(busy)?;
-            is_rolled_back = engine.rolled_back().is_some();
+            is_rolled_back = engine.rolled_back().is_some() || loses_commits(engine.damage());
             let own = identity::standing(engine).await.map_err(|_| busy())?;
             let reach = (own.history.epoch().get(), own.seq.get());
             data = own.cluster.map(|id| (id.to_string(), reach));
