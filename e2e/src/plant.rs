@@ -77,14 +77,16 @@ impl Plant {
             // Into the pages with everything, or the byte would be hidden by the log.
             connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()))?;
             drop(connection);
-            return bend_byte(&file);
+            bend_byte(&file)?;
+            // With checksums that match, only a comparison of rows finds the byte.
+            return Ok(tidegate_engine::damage::write_sums(data_dir)?);
         }
         connection
             .execute_batch(self.sql())
             .with_context(|| format!("planting {self:?}"))
     }
 
-    /// Makes the difference in the files of a running node, which does not notice. Its log must
+    /// Makes the difference in the files of a running node, which does not notice if it keeps no checksums. Its log must
     /// be empty: a node that was just started again after an ordered stop.
     ///
     /// The engine's lock keeps other programs out, so the change is made in a copy, and the

@@ -391,7 +391,8 @@ impl Follower {
                 standing.seq
             ))));
         }
-        self.healing.note_standing(&standing, self.config.node.as_str());
+        self.healing
+            .note_standing(&standing, self.config.node.as_str());
         self.draft.epoch = standing.history.epoch();
         self.draft.applied = applied;
         self.draft.received = applied;

@@ -160,8 +160,8 @@ fn show(control: &Value) -> String {
         }
         .to_owned();
         if yes("damaged") {
-is += ", damaged";
-}
+            is += ", damaged";
+        }
         if yes("coordinates") {
             is += ", coordinates";
         }

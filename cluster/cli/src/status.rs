@@ -88,7 +88,9 @@ async fn fetch(node: &Node, lists_databases: bool) -> Result<Value, Failure> {
 
 fn is_well(status: &Value) -> bool {
     let mut peers = status["peers"].as_array().into_iter().flatten();
-    status["ready"] == true && status["damage"].is_null() && !peers.any(|peer| peer["also_leads"] == true)
+    status["ready"] == true
+        && status["damage"].is_null()
+        && !peers.any(|peer| peer["also_leads"] == true)
 }
 
 fn show(status: &Value) -> String {
@@ -301,12 +303,20 @@ fn role(status: &Value, peer: &Value) -> String {
 
 /// The state of a node whose copy is damaged. The JSON has that beside the state, whose words are fixed.
 fn damaged(status: &Value, node: &Value) -> Option<Cell> {
-    let says_so = |it: &Value| it["node"] == node["node"] && it["damaged"] == true && it["reachable"] == true;
+    let says_so =
+        |it: &Value| it["node"] == node["node"] && it["damaged"] == true && it["reachable"] == true;
     let is_damaged = match node["node"] == status["node"] {
         true => status["damage"].is_object(),
-        false => [&status["peers"], &status["control"]["members"]].into_iter().flat_map(items).any(says_so),
+        false => [&status["peers"], &status["control"]["members"]]
+            .into_iter()
+            .flat_map(items)
+            .any(says_so),
     };
-    is_damaged.then(|| Cell::new("damaged").fg(Color::Red).add_attribute(Attribute::Bold))
+    is_damaged.then(|| {
+        Cell::new("damaged")
+            .fg(Color::Red)
+            .add_attribute(Attribute::Bold)
+    })
 }
 
 /// Nothing is called ready while a check fails.

@@ -131,6 +131,8 @@ pub struct RoleKeeper {
     verdict: Verdict,
     /// What is wrong with the copy that it leads with.
     concern: Concern,
+    /// Where it stood when it began to lead, for when damage makes that unreadable.
+    led_as: Option<Own>,
     /// Since when it leads, if it does.
     leads_since: Option<Instant>,
     /// The newest epoch that the control plane has it serve in.
@@ -188,6 +190,7 @@ impl RoleKeeper {
             duty: Task::None,
             verdict: Verdict::Free,
             concern: Concern::default(),
+            led_as: None,
             leads_since: None,
             charged: 0,
             could_lead: true,
@@ -343,7 +346,7 @@ impl RoleKeeper {
             sightings: self.parts.sightings.clone(),
             status: self.parts.status.subscribe(),
         };
-        self.parts.mount.show(engine);
+        self.parts.mount.show(engine.clone());
         self.parts.status.send_modify(|status| {
             status.cluster_id = identity.cluster_id;
             status.epoch = identity.epoch;
@@ -365,6 +368,7 @@ impl RoleKeeper {
         self.duty = Task::Leading;
         self.leads_since = Some(Instant::now());
         self.show();
+        self.led_as = self.own(&engine).await.ok();
         Ok(())
     }
 

@@ -49,7 +49,7 @@ impl EngineSlot {
         Self {
             current,
             on_demand: None,
-dir: None,
+            dir: None,
         }
     }
 
@@ -61,7 +61,7 @@ dir: None,
         Self {
             current,
             on_demand: Some(opener),
-dir: None,
+            dir: None,
         }
     }
 

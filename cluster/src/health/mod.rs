@@ -31,8 +31,8 @@ use crate::guards::Guards;
 use crate::metrics::Metrics;
 use crate::mounted::EngineSlot;
 use crate::status::readiness::{self, Bounds, Check, LagBound};
-use crate::status::{damage, replication_status};
 use crate::status::{NodeStatus, Position, Role, StatusReceiver, Verdict};
+use crate::status::{damage, replication_status};
 pub(crate) use members::MemberDetails;
 use query::Query;
 pub(crate) use versions::PeerVersions;
@@ -117,7 +117,8 @@ impl Health {
     fn damage(&self) -> Option<Damage> {
         let mut damage = self.engine.damage()?;
         if damage.kind == Kind::Index && self.guards.desk.is_some() {
-            "an index or a table has failed its check; the node's log names it".clone_into(&mut damage.detail);
+            "an index or a table has failed its check; the node's log names it"
+                .clone_into(&mut damage.detail);
         }
         Some(damage)
     }

@@ -23,8 +23,8 @@ impl PeerVersions {
             let described = sighting.and_then(|sighting| sighting.described.as_ref());
             peer["version"] = json!(described.map(|described| &described.version));
             if described.is_some_and(|it| it.reason == DAMAGED) {
-peer["damaged"] = json!(true);
-}
+                peer["damaged"] = json!(true);
+            }
         }
     }
 }

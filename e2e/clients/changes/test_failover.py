@@ -213,6 +213,8 @@ class Failovers(unittest.TestCase):
         # A graceful stop moves the row from the write-ahead log into the file.
         replica.process.terminate()
         replica.process.wait()
+        # With checksums the replica would be damaged, and rebuild itself.
+        replica.command.append("--scrub-checksums=false")
         replica.start()
         replica.wait_ready()
         feed = self.enterContext(closing(Feed(replica, "tables=t")))

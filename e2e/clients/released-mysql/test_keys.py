@@ -1,6 +1,7 @@
 """Indexes that another build has computed, and the sizes of many tables: test_keys.py PROGRAM_OF_0_2_0"""
 
 import os
+import shutil
 import sqlite3
 import sys
 from contextlib import closing
@@ -52,6 +53,8 @@ def write_as_other_build(node: Node, script: str) -> None:
             "numeric_encode", 2, lambda text, _: text.encode(), deterministic=True
         )
         file.executescript(script)
+    # That build would have left no checksums that make its writes look like an edit.
+    shutil.rmtree(node.data / "incoming-sums", ignore_errors=True)
 
 
 def check_copies(primary: Node, replica: Node) -> None:

@@ -30,6 +30,13 @@ fn membership_changes_keep_one_primary_at_a_time_and_every_acknowledged_write() 
 }
 
 #[test]
+fn a_damaged_copy_loses_no_acknowledged_write_and_is_rebuilt() {
+    if let Some(all) = run_all(World::damaging) {
+        assert!(all.damaged > 0);
+    }
+}
+
+#[test]
 fn the_simulation_notices_planted_faults() {
     for (flaw, words) in [
         (Flaw::ReadReplicasAcknowledge, "without Answer"),

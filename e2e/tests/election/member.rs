@@ -25,6 +25,7 @@ pub struct Member {
     pub synced: usize,
     /// As far as it is known to have been, whatever its rows say.
     pub mark: usize,
+    pub is_damaged: bool,
     pub promised: u64,
     /// What is agreed on, as far as it knows.
     pub state: State,
@@ -82,6 +83,7 @@ impl Member {
             rows: Vec::new(),
             synced: 0,
             mark: 0,
+            is_damaged: false,
             promised: 0,
             state: State::default(),
             known: 0,
@@ -158,7 +160,7 @@ impl Member {
         (!self.is_witness).then(|| Holding {
             cluster: (!self.rows.is_empty()).then(|| "c".to_owned()),
             reach: (epoch, self.rows.len() as u64),
-            is_sound: self.rows.len() >= self.mark,
+            is_sound: self.rows.len() >= self.mark && !self.is_damaged,
             is_fit: true,
             ack: asked.ack,
             goes_on: asked.goes_on,

@@ -6,6 +6,7 @@
 //! member knows a part of it. What members do in a turn is in [`duties`], and how the members change in
 //! [`operator`].
 
+mod damage;
 mod duties;
 mod operator;
 
@@ -48,6 +49,7 @@ pub struct Tally {
     pub freezes: u64,
     pub cuts: u64,
     pub rolled_back: u64,
+    pub damaged: u64,
     pub partitions: u64,
     pub voter_changes: u64,
     pub removed: u64,
@@ -88,6 +90,9 @@ pub struct World {
     pub committed: usize,
     proposed: Option<usize>,
     has_operator: bool,
+    damages: bool,
+    /// The members of the ballot that are damaged, and have told their true positions.
+    last_resorts: BTreeSet<MemberId>,
     /// The share of kills, freezes and cuts that happen. Few changes get through a full storm.
     storm_percent: u64,
     /// What the operator is waiting for, and until when.
@@ -130,6 +135,7 @@ enum Message {
         promised: u64,
         hold_left: Duration,
         answer: Option<Holding>,
+        is_last_resort: bool,
     },
     Rows {
         from: MemberId,
@@ -175,6 +181,8 @@ impl World {
             committed: 0,
             proposed: None,
             has_operator: false,
+            damages: false,
+            last_resorts: BTreeSet::new(),
             storm_percent: 100,
             request: None,
             partitioned_until: 0,
@@ -239,7 +247,7 @@ impl World {
         let has_rows = |m: &&Member| !m.is_witness && self.is_member(m.id);
         let with_rows: Vec<_> = self.members.iter().filter(has_rows).collect();
         let newest = self.answers.last().map(|a| (a.epoch, a.write));
-        let holds = |m: &&Member| newest.is_some_and(|row| m.rows.contains(&row));
+        let holds = |m: &&Member| !m.is_damaged && newest.is_some_and(|row| m.rows.contains(&row));
         self.answers.len() > answered + 5 && with_rows.iter().all(holds)
     }
 
@@ -305,6 +313,7 @@ impl World {
                     self.make_coordinator(id % self.members.len() as u64 + 1);
                 }
             }
+            37..=42 if self.damages => self.damage(member),
             31..=36 if self.has_operator && self.partitioned_until + 1_000 < self.now_ms => {
                 self.partition()
             }
@@ -438,6 +447,7 @@ impl World {
                 promised,
                 hold_left,
                 answer,
+                is_last_resort,
             } => {
                 if let Some((_, ballot, _)) = self.ballot.as_mut().filter(|b| b.0 == id) {
                     let answer = Sealed {
@@ -446,12 +456,17 @@ impl World {
                         holding: answer.filter(|_| ballot.candidates.contains_key(&by)),
                     };
                     ballot.answers.insert(by, answer);
+                    self.last_resorts.remove(&by);
+                    self.last_resorts.extend(is_last_resort.then_some(by));
                 }
             }
             Message::Rows { from, epoch, rows } => {
                 let member = &mut self.members[to];
                 let follows = member.state.epoch == epoch && member.state.primary == Some(from);
                 if follows && member.promised <= epoch {
+                    if member.is_damaged {
+                        return self.rebuild(to, from);
+                    }
                     let sent = rows.len();
                     member.take(&rows);
                     if self.rng.percent(80) {
@@ -506,6 +521,7 @@ impl World {
             .flatten();
         Message::Sealed {
             by: m.id,
+            is_last_resort: m.is_damaged && m.rows.len() >= m.mark,
             promised,
             hold_left,
             answer,
@@ -535,6 +551,7 @@ impl Tally {
         self.crashes += other.crashes;
         self.freezes += other.freezes;
         self.cuts += other.cuts;
+        self.damaged += other.damaged;
         self.rolled_back += other.rolled_back;
         self.partitions += other.partitions;
         self.voter_changes += other.voter_changes;

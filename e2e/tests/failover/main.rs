@@ -1,5 +1,6 @@
 //! Which node is the primary: promotion, automatic failover and forwarded writes.
 
+mod damage;
 mod forward;
 mod maintenance;
 mod managed;

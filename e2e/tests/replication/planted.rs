@@ -10,6 +10,9 @@ use tidegate_e2e::readiness::never_ready_while_diverging;
 use tidegate_e2e::{Node, NodeOptions, Pair};
 use tokio::task::JoinSet;
 
+/// Checksums would find a change under a running node before the comparison of rows does.
+const NO_CHECKSUMS: &str = "--scrub-checksums=false";
+
 /// The operator's command names what was planted.
 async fn named_by_converge(node: &Node, plant: Plant) -> Result<()> {
     let (code, text) = converge(node, &[]).await?;
@@ -80,7 +83,7 @@ async fn a_value_planted_under_a_running_replica_is_found_within_a_pass() -> Res
 #[tokio::test]
 async fn a_page_that_earlier_passes_have_read_is_read_again_on_either_side() -> Result<()> {
     for on_primary in [false, true] {
-        let mut pair = Pair::start(&Plant::garden(), &[]).await?;
+        let mut pair = Pair::start(&Plant::garden(), &[NO_CHECKSUMS]).await?;
         for node in [&mut pair.primary, &mut pair.replica] {
             node.stop_in_order()?;
             node.spawn()?;
@@ -130,7 +133,7 @@ where
 }
 
 async fn planted_while_running(plant: Plant) -> Result<()> {
-    let mut pair = Pair::start(&Plant::garden(), &["--proof-renewal", "1s"]).await?;
+    let mut pair = Pair::start(&Plant::garden(), &["--proof-renewal", "1s", NO_CHECKSUMS]).await?;
     // Stopped in order, so that everything is in the pages and nothing in the log.
     pair.replica.stop()?;
     pair.replica.spawn()?;

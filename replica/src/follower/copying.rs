@@ -95,7 +95,11 @@ impl Follower {
         received
     }
 
-    async fn receive_from(&self, source: &str, cluster: Option<ClusterId>) -> Result<snapshot::Checked> {
+    async fn receive_from(
+        &self,
+        source: &str,
+        cluster: Option<ClusterId>,
+    ) -> Result<snapshot::Checked> {
         let settings = self.config.settings;
         let mut client = dial::dial(source, &settings).await?;
         let request = dial::request(pb::SnapshotRequest {

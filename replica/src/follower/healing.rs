@@ -117,7 +117,9 @@ impl Follower {
             }
             Ok(_) if open.is_some() && is_endurable(&damage) => {
                 if !std::mem::replace(&mut self.healing.is_endured, true) {
-                    tracing::warn!("this copy is damaged and has no sound source, so it goes on replicating");
+                    tracing::warn!(
+                        "this copy is damaged and has no sound source, so it goes on replicating"
+                    );
                 }
                 self.repair = None;
                 return None;
@@ -175,7 +177,10 @@ impl Follower {
         if surplus.is_unknown {
             blocking(move || remains::mark_unreplicated(&dir)).await?;
         }
-        tracing::warn!(source = self.url, "rebuilding the damaged database from a snapshot");
+        tracing::warn!(
+            source = self.url,
+            "rebuilding the damaged database from a snapshot"
+        );
         self.prover.void("this copy was found damaged");
         self.draft.is_at_rest = false;
         let taken = self.take_snapshot_of(open, Some(&theirs), stop).await;
@@ -242,7 +247,8 @@ impl Follower {
     pub(super) fn lookout(&mut self) -> Lookout {
         let engine = self.mount.current().borrow().clone();
         self.healing.doubt = Arc::default();
-        let is_doubtful = self.draft.phase == Phase::Stalled || self.prover.proof().diverged.is_some();
+        let is_doubtful =
+            self.draft.phase == Phase::Stalled || self.prover.proof().diverged.is_some();
         if let Some(engine) = engine.as_ref().filter(|_| is_doubtful) {
             self.doubt(engine);
         }
@@ -277,7 +283,11 @@ impl Follower {
     }
 
     /// Rests after a failure, until a repair is ordered or damage on either side explains the failure.
-    pub(super) async fn rest_watchfully(&mut self, open: &mut Option<Open>, stop: &CancellationToken) {
+    pub(super) async fn rest_watchfully(
+        &mut self,
+        open: &mut Option<Open>,
+        stop: &CancellationToken,
+    ) {
         if self.check_files(open).await.is_err() {
             return self.rest(stop).await;
         }
@@ -320,7 +330,10 @@ impl Follower {
         // The task holds the engine, so no further snapshot is installed before it ends.
         let engine = engine.clone();
         tokio::task::spawn_blocking(move || {
-            if let Err(error) = engine.accept_edit().and(remains::release(engine.store().dir())) {
+            if let Err(error) = engine
+                .accept_edit()
+                .and(remains::release(engine.store().dir()))
+            {
                 tracing::warn!(%error, "the replaced files cannot be removed; the next consistency check tries again");
             }
         });

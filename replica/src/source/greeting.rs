@@ -263,7 +263,9 @@ impl Serving {
             }
         };
         let (greeting, attached) = match (verdict, ours.cluster) {
-            (Admission::Accepted, _) if would_spread_edit(&self.engine, connection, hello.standing.seq) => {
+            (Admission::Accepted, _)
+                if would_spread_edit(&self.engine, connection, hello.standing.seq) =>
+            {
                 (not_ready(EDITED.to_owned(), &ours.history), None)
             }
             (Admission::Accepted, Some(cluster)) => match self.attach(hello)? {

@@ -326,7 +326,9 @@ impl Replication for PeerService {
             }
         }
         let mut reply = Response::new(description.encode());
-        let condition = self.engine().map_or(Condition::Follows, |it| Condition::of(&it));
+        let condition = self
+            .engine()
+            .map_or(Condition::Follows, |it| Condition::of(&it));
         condition.put(reply.metadata_mut());
         let base = self.peer.followers.base_backup();
         if let Some(base) = base.and_then(|base| base.parse().ok()) {
@@ -441,15 +443,15 @@ pub fn describe(peer: &Peer) -> Result<Description> {
 }
 
 fn describe_database(engine: &Engine, description: &mut Description) -> Result<()> {
-        let connection = &mut *engine.store().kept_reader()?;
-        let (standing, source) = standing::read(engine, connection)?;
-        description.is_open = true;
-        description.cluster = standing.cluster;
-        description.history = standing.history;
-        description.head = standing.seq;
-        description.floor = source.floor;
-        description.restored_from = meta::restored_from(connection)?;
-Ok(())
+    let connection = &mut *engine.store().kept_reader()?;
+    let (standing, source) = standing::read(engine, connection)?;
+    description.is_open = true;
+    description.cluster = standing.cluster;
+    description.history = standing.history;
+    description.head = standing.seq;
+    description.floor = source.floor;
+    description.restored_from = meta::restored_from(connection)?;
+    Ok(())
 }
 
 fn describe_follower(

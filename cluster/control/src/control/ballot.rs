@@ -122,7 +122,9 @@ impl Ballot {
             ));
         }
         let may_pass_over = self.state.ack > 0 || self.accepts_loss;
-        let sound = self.able(|_| false).and_then(|able| self.choose_among(able, candidacies));
+        let sound = self
+            .able(|_| false)
+            .and_then(|able| self.choose_among(able, candidacies));
         if may_pass_over && sound.is_ok() {
             return sound;
         }
@@ -194,9 +196,15 @@ impl Ballot {
     }
 
     /// Those who may lead, if there are enough of them.
-    fn able(&self, is_excused: impl Fn(MemberId) -> bool) -> Result<BTreeMap<MemberId, &Holding>, String> {
+    fn able(
+        &self,
+        is_excused: impl Fn(MemberId) -> bool,
+    ) -> Result<BTreeMap<MemberId, &Holding>, String> {
         let sound = self.answers.iter().filter_map(|(member, answer)| {
-            let holding = answer.holding.as_ref().filter(|it| it.is_sound || is_excused(*member))?;
+            let holding = answer
+                .holding
+                .as_ref()
+                .filter(|it| it.is_sound || is_excused(*member))?;
             (answer.promised == self.epoch).then_some((*member, holding))
         });
         let sound: BTreeMap<MemberId, &Holding> = sound.collect();
@@ -402,6 +410,35 @@ mod tests {
             ballot.answers.insert(3, at(now, seq));
             assert_eq!(ballot.choose_by(&preferred).unwrap().grant.primary, primary);
         }
+    }
+
+    #[test]
+    fn a_damaged_member_bounds_the_election_and_leads_only_if_nobody_sound_can() {
+        let now = Instant::now();
+        let chosen = |ack, sound: &[u64], is_position_true: bool| {
+            let (mut ballot, mut damaged) = (ballot(&[1, 2, 3], ack), at(now, 71));
+            damaged.holding.as_mut().unwrap().is_sound = false;
+            ballot.answers.insert(1, damaged);
+            ballot
+                .answers
+                .extend((2..).zip(sound.iter().map(|seq| at(now, *seq))));
+            let choice =
+                ballot.choose_with_damaged(&BTreeSet::from_iter(is_position_true.then_some(1)));
+            choice.ok().map(|it| it.grant.primary)
+        };
+        assert_eq!(
+            chosen(1, &[70, 70], true),
+            Some(2),
+            "71 was not acknowledged"
+        );
+        assert_eq!(chosen(0, &[70, 70], true), Some(1));
+        assert_eq!(chosen(1, &[71], true), Some(2));
+        assert_eq!(
+            chosen(1, &[70], true),
+            Some(1),
+            "3 may have acknowledged 71"
+        );
+        assert_eq!(chosen(1, &[71], false), None);
     }
 
     #[test]

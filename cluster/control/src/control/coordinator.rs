@@ -356,7 +356,12 @@ impl Coordinator {
                     let others = match ballot.wanted {
                         Some(wanted) if !ballot.answers.contains_key(&wanted) => WANTED_MAX,
                         // A sound member may still answer.
-                        _ if candidacies.get(&choice.grant.primary).is_some_and(|it| it.is_last_resort) => WANTED_MAX,
+                        _ if candidacies
+                            .get(&choice.grant.primary)
+                            .is_some_and(|it| it.is_last_resort) =>
+                        {
+                            WANTED_MAX
+                        }
                         _ if choice.is_lowered && ballot.company.is_none() => LONELY_MAX,
                         _ => STRAGGLERS_MAX,
                     };

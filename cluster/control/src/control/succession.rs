@@ -34,7 +34,11 @@ const DAMAGE_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// True for a replica that has stalled or differs from its primary, also where another state hides that.
 pub(crate) fn is_doubtful(status: &NodeStatus) -> bool {
-    status.stalled.is_some() || status.proof.as_ref().is_some_and(|it| it.verdict == Verdict::Diverged)
+    status.stalled.is_some()
+        || status
+            .proof
+            .as_ref()
+            .is_some_and(|it| it.verdict == Verdict::Diverged)
 }
 
 /// A member that could take over.
@@ -71,9 +75,9 @@ impl Control {
             is_draining: status.draining,
             is_ready: status.state == State::Ready && are_named_ready && is_fit && has_space,
             started_ms: self.started_ms,
-is_damaged,
-is_doubtful: is_doubtful(&status),
-is_last_resort: false,
+            is_damaged,
+            is_doubtful: is_doubtful(&status),
+            is_last_resort: false,
         }
     }
 
@@ -197,7 +201,10 @@ is_last_resort: false,
     }
 
     /// Hands over whenever this node leads with a damaged copy, and a sound member can take its place.
-    pub(super) async fn give_way_when_damaged(self: Arc<Self>, stop: CancellationToken) -> Result<(), Infallible> {
+    pub(super) async fn give_way_when_damaged(
+        self: Arc<Self>,
+        stop: CancellationToken,
+    ) -> Result<(), Infallible> {
         let watching = async {
             let mut pause = DAMAGE_PAUSE_MIN;
             loop {

@@ -151,7 +151,9 @@ impl RoleKeeper {
                 return Ok(());
             };
             let connection = &mut *engine.store().kept_reader()?;
-            let has_followed = openings::openings(connection)?.iter().any(|it| it.node != id);
+            let has_followed = openings::openings(connection)?
+                .iter()
+                .any(|it| it.node != id);
             if !slots::slots(connection)?.is_empty() || (has_followed && !is_alone) {
                 engine.reject_edit(&format!("{edit}, and no replica has confirmed its rows"));
             }
@@ -180,10 +182,15 @@ impl RoleKeeper {
         self.follow()
     }
 
-    /// Like [`Self::own`], for a primary that must be able to step down although its history is unreadable.
+    /// Like [`Self::own`], for a primary that must notice a successor and step down although its history is unreadable.
     pub(super) async fn own_if_readable(&self, engine: &Arc<Engine>) -> Result<Own, Error> {
         match self.own(engine).await {
-            Err(_) if engine.damage().is_some() => Ok(self.without_data()),
+            Err(_) if engine.damage().is_some() => {
+                let known = self.led_as.clone().filter(|_| self.duty == Task::Leading);
+                let mut own = known.unwrap_or_else(|| self.without_data());
+                own.standing.seq = engine.head().borrow().seq;
+                Ok(own)
+            }
             own => own,
         }
     }

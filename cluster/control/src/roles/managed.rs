@@ -186,7 +186,8 @@ impl RoleKeeper {
                 imported.then(|| format!("imported on {}", self.parts.id))
             }
         };
-        let is_doubtful = is_doubtful(&self.parts.status.borrow()) || loses_commits(engine.damage());
+        let is_doubtful =
+            is_doubtful(&self.parts.status.borrow()) || loses_commits(engine.damage());
         Some(Holding {
             cluster,
             reach: (own.standing.history.epoch().get(), own.standing.seq.get()),
@@ -250,7 +251,10 @@ impl RoleKeeper {
 
     /// True if it holds for `default`, or for an open named database.
     fn any_engine(&self, default: &Engine, holds: fn(&Engine) -> bool) -> bool {
-        holds(default) || self.named().is_some_and(|it| it.engines().iter().any(|it| holds(it)))
+        holds(default)
+            || self
+                .named()
+                .is_some_and(|it| it.engines().iter().any(|it| holds(it)))
     }
 
     /// A damaged primary may be unable to send its last commits. If writes wait for replicas, those were not acknowledged,
@@ -280,7 +284,11 @@ impl RoleKeeper {
             }
         };
         let may_leave = self.may_leave_commits(&engine);
-        let patience = if may_leave { DAMAGED_LEVEL_MAX } else { LEVEL_MAX };
+        let patience = if may_leave {
+            DAMAGED_LEVEL_MAX
+        } else {
+            LEVEL_MAX
+        };
         match tokio::time::timeout(patience, level).await {
             Ok(head) => Ok(head),
             Err(_) if may_leave => Ok(engine.held()),
@@ -288,8 +296,12 @@ impl RoleKeeper {
                 resume_writes(&engine);
                 let advice = match (engine.damage().is_some(), self.is_managed()) {
                     (false, _) => "",
-                    (true, true) => ". To give up the commits that it cannot send, run `tidegate promote --accept-loss any` on a replica",
-                    (true, false) => ". To give up the commits that it cannot send, run `tidegate demote` on it and `tidegate promote` on a replica",
+                    (true, true) => {
+                        ". To give up the commits that it cannot send, run `tidegate promote --accept-loss any` on a replica"
+                    }
+                    (true, false) => {
+                        ". To give up the commits that it cannot send, run `tidegate demote` on it and `tidegate promote` on a replica"
+                    }
                 };
                 Err(format!(
                     "{to} did not catch up within {LEVEL_MAX:?}, so {} remains the primary{advice}",

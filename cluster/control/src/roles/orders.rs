@@ -98,7 +98,11 @@ impl RoleKeeper {
     }
 
     async fn promote(&mut self, accept: Option<Accept>, dry_run: bool) -> Result<Told, Error> {
-        let damage = self.parts.slot.damage().filter(|_| self.duty == Task::Following);
+        let damage = self
+            .parts
+            .slot
+            .damage()
+            .filter(|_| self.duty == Task::Following);
         if let Some(damage) = damage.filter(|_| accept != Some(Accept::Any)) {
             let message = format!(
                 "not promoted. This node's database is damaged: {damage}. Promote a sound node, or if there is none, \

@@ -58,7 +58,9 @@ impl RoleKeeper {
             }
             Ok(Err(why)) if loses_commits(self.parts.slot.damage()) => Ok(Told::new(
                 Outcome::Failed,
-                format!("{to} did not take over: {why}. This node's log is damaged, so promote a replica"),
+                format!(
+                    "{to} did not take over: {why}. This node's log is damaged, so promote a replica"
+                ),
             )),
             Ok(Err(why)) => self.lead_again(to, &why).await,
             Err(error) => Ok(Told::new(
@@ -80,7 +82,9 @@ impl RoleKeeper {
         }
         let damage = self.parts.slot.damage();
         // A damaged replica is ready only while its primary is damaged too.
-        if let Some(damage) = damage.filter(|it| it.at_startup || self.parts.status.borrow().state != State::Ready) {
+        if let Some(damage) =
+            damage.filter(|it| it.at_startup || self.parts.status.borrow().state != State::Ready)
+        {
             let message = format!("the database of {} is damaged: {damage}", self.parts.id);
             return Ok(Told::new(Outcome::Refused, message));
         }

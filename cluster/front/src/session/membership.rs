@@ -30,7 +30,7 @@ impl Forwarder {
                         status.node
                     ),
                 )
-            } else if status.state == State::IoError && self.is_edited() {
+            } else if status.state != State::Ready && self.hides_edit(&status) {
                 return Err(WireError::new(
                     "TIDEGATE_NOT_READY",
                     "another program has changed this node's database. Nothing was run; see `tidegate status`",
@@ -80,8 +80,19 @@ impl Forwarder {
     }
 
     /// Other damage fails the reads that meet it, but an edited file would give wrong rows.
-    fn is_edited(&self) -> bool {
-        (self.engine.damage()).is_some_and(|damage| damage.kind == Kind::Edited)
+    fn hides_edit(&self, status: &NodeStatus) -> bool {
+        let Some(engine) = self.engine.get() else {
+            return false;
+        };
+        // A managed primary starts as a replica, and its edit is judged only by its first consistency check.
+        let awaits_verdict = status.control.is_some()
+            && engine.tenant().is_none()
+            && matches!(
+                status.state,
+                State::Recovering | State::CatchingUp | State::Verifying
+            );
+        engine.damage().is_some_and(|it| it.kind == Kind::Edited)
+            || (awaits_verdict && engine.edit().is_some())
     }
 
     fn has_databases(&self) -> bool {

@@ -31,8 +31,12 @@ pub fn advice(damage: &Damage, status: &NodeStatus) -> String {
         (_, true) => {
             "This node hands over to a sound in-sync member, unless failover is paused (`tidegate switchover`), and then rebuilds itself"
         }
-        _ if has_stopped => "Run `tidegate promote` on a sound replica, and this node rebuilds itself",
-        _ => "Run `tidegate switchover --to NODE` with a sound replica, and this node rebuilds itself",
+        _ if has_stopped => {
+            "Run `tidegate promote` on a sound replica, and this node rebuilds itself"
+        }
+        _ => {
+            "Run `tidegate switchover --to NODE` with a sound replica, and this node rebuilds itself"
+        }
     };
     format!("{first}. If no copy is sound, {alone}")
 }

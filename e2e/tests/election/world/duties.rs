@@ -310,7 +310,8 @@ impl World {
         };
         let silence = silence.unwrap_or_else(|| now.duration_since(run.seen.1));
         let is_missed = epoch == 0 || silence >= TERMS.suspicion();
-        if now < run.next_try || !(is_missed || self.leaves_out(epoch)) {
+        if now < run.next_try || !(is_missed || self.leaves_out(epoch) || self.asks_for_handover())
+        {
             return;
         }
         self.call(at, None);
@@ -367,7 +368,7 @@ impl World {
         let Some((id, ballot, deadline)) = self.ballot.take() else {
             return;
         };
-        let choice = ballot.choose();
+        let choice = ballot.choose_with_damaged(&self.last_resorts);
         if let (Err(why), true) = (&choice, deadline.is_some_and(|deadline| now >= deadline)) {
             let why = why.clone();
             self.tell(format!("{id} finds no primary: {why}"));

@@ -107,7 +107,10 @@ pub(super) fn release(dir: &Path) -> Result<()> {
     if marker.try_exists()? {
         disk::create_dir(&quarantine)?;
         for folder in damage::kept(dir) {
-            let name = format!("damaged-{}", folder.file_name().unwrap_or_default().display());
+            let name = format!(
+                "damaged-{}",
+                folder.file_name().unwrap_or_default().display()
+            );
             // The status counts the SQL files of the quarantine.
             let note = format!(
                 "-- Tidegate quarantine 1\n-- The folder {name} holds damaged files, which may have changes that no \

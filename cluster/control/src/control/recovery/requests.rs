@@ -10,11 +10,11 @@ use tokio::task::JoinSet;
 
 use super::plan::{Archived, Findings, Survivor};
 use super::{INTENTION, Intention};
-use crate::roles::damage::loses_commits;
 use crate::control::Control;
 use crate::control::quorum::MemberId;
 use crate::control::wire::{Answer, Question};
 use crate::orders::{Outcome, Told};
+use crate::roles::damage::loses_commits;
 
 /// A node that does not answer within this time is given up.
 const SURVEY_MAX: Duration = Duration::from_secs(3);
