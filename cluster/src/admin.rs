@@ -297,7 +297,7 @@ async fn backup(
 }
 
 /// An empty body is the default.
-fn read_body<T: Default + serde::de::DeserializeOwned>(
+pub(crate) fn read_body<T: Default + serde::de::DeserializeOwned>(
     body: &str,
 ) -> Result<T, Box<Response<Body>>> {
     if body.trim().is_empty() {
@@ -311,7 +311,7 @@ fn read_body<T: Default + serde::de::DeserializeOwned>(
     })
 }
 
-fn told(code: StatusCode, message: String) -> Response<Body> {
+pub(crate) fn told(code: StatusCode, message: String) -> Response<Body> {
     (code, axum::Json(json!({"message": message}))).into_response()
 }
 

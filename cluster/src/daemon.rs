@@ -68,6 +68,7 @@ use crate::metrics::Metrics;
 use crate::monitor;
 use crate::mounted::EngineSlot;
 use crate::reload;
+use crate::repairs::{self, Repairs};
 use crate::roles::peers::{self, Asker, Sightings};
 use crate::roles::{self, RoleHandle, RoleKeeper};
 use crate::signals::Signals;
@@ -162,6 +163,8 @@ async fn serve(
         .await?;
     keeper.answer_for(databases.clone());
     let routes = service.routes_with(node.compact_in_turn(&databases));
+    let repairs = node.repairs(&role, control.clone(), &databases);
+    let routes = repairs.clone().serve_peers(routes);
     let services = node.tunnels.serve_peers(databases.clone(), routes);
     let met = node.serve_peers(peer, databases.serve_peers(services));
     node.start_services(databases.parts().frontend.clone());
@@ -176,7 +179,7 @@ async fn serve(
     } else {
         drop(keeper);
     }
-    node.serve_clients(client, &role, control.clone(), &databases);
+    node.serve_clients(client, &role, repairs, &databases);
     node.serve_mysql(mysql);
     node.announce();
     let left = async {
@@ -574,19 +577,12 @@ impl Node {
         })
     }
 
-    fn serve_clients(
+    fn repairs(
         &self,
-        socket: TcpListener,
         role: &RoleHandle,
         control: Option<Arc<Control>>,
         databases: &Arc<Databases>,
-    ) {
-        let frontend = databases.parts().frontend.clone();
-        let limits = listener::Limits {
-            connections_max: frontend.config.connections_max,
-            keep_alive: frontend.config.keep_alive,
-        };
-        let health = self.health.get().expect("the health listener comes first");
+    ) -> Repairs {
         let admin = Arc::new(Admin {
             followers: self.followers.clone(),
             follower: role.follower.clone(),
@@ -596,11 +592,31 @@ impl Node {
             control,
             backup: self.config.backup.clone(),
         });
+        let databases = databases.clone();
+        Repairs { admin, databases }
+    }
+
+    fn serve_clients(
+        &self,
+        socket: TcpListener,
+        role: &RoleHandle,
+        repairs: Repairs,
+        databases: &Arc<Databases>,
+    ) {
+        let frontend = databases.parts().frontend.clone();
+        let limits = listener::Limits {
+            connections_max: frontend.config.connections_max,
+            keep_alive: frontend.config.keep_alive,
+        };
+        let health = self.health.get().expect("the health listener comes first");
+        let admin = repairs.admin.clone();
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let probes = probes.layer(Extension(self.members.clone()));
-        let others = probes.merge(admin::router(admin.clone()).layer(Extension(databases.clone())));
+        let others = probes.merge(repairs::router(repairs.clone()));
+        let orders = admin::router(admin.clone()).layer(Extension(databases.clone()));
         let gateway = Gateway::new(databases.clone(), self.tunnels.clone());
         let managing = crate::databases::router(databases).layer(Extension(gateway.clone()));
+        let managing = managing.merge(orders).layer(Extension(repairs));
         let sync = tidegate_sync::Routes::start(databases.clone(), gateway.clone(), &self.tasks);
         health.metrics.watch_mirrors(sync.mirrors.clone());
         let others = others.merge(managing).merge(sync.clone().router());

@@ -13,6 +13,7 @@
 //! | [`status`], `monitor`, [`health`], [`metrics`] | status, readiness checks and metrics |
 //! | [`backup`] | backups and point-in-time recovery |
 //! | `dashboard` | the page at `/ui/`, and the relay behind it |
+//! | `repairs` | who agrees with whom, and whose rows may overwrite the others |
 //! | `openapi` | the OpenAPI document of all routes |
 //! | [`admin`], [`cli`] | the admin API, and the commands that call it |
 
@@ -28,6 +29,7 @@ pub mod metrics;
 mod monitor;
 mod openapi;
 mod scrub;
+mod repairs;
 mod signals;
 pub mod telemetry;
 

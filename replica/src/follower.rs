@@ -39,6 +39,7 @@ use crate::lag::{HeadTrail, LevelClock};
 use crate::promise::Promise;
 use crate::proof::Prover;
 use crate::proof::tables::Tables;
+use crate::proof::trust::{Trust, Trusts};
 use crate::settings::Settings;
 use crate::standing;
 use crate::wire::Hello;
@@ -52,6 +53,7 @@ pub mod state;
 mod copying;
 mod forked;
 mod healing;
+mod overwritten;
 mod streaming;
 
 /// Requests that may wait for the follower.
@@ -106,6 +108,7 @@ pub struct FollowerHandle {
     pub state: watch::Receiver<FollowerState>,
     requests: mpsc::Sender<Request>,
     tables: watch::Receiver<Tables>,
+    trusts: Trusts,
 }
 
 /// See the module's head.
@@ -159,6 +162,12 @@ impl FollowerHandle {
         self.tables.borrow().clone()
     }
 
+    /// Has the following passes count this copy as the right one.
+    #[doc(hidden)]
+    pub fn trust(&self) -> Trust {
+        self.trusts.give()
+    }
+
     /// Asks for a convergence pass. False if too much is waiting already.
     pub fn request_pass(&self, why: &str) -> bool {
         self.requests
@@ -183,6 +192,7 @@ impl Follower {
         let prover = Prover::new();
         let handle = FollowerHandle {
             tables: prover.tables(),
+            trusts: prover.trusts(),
             state: state.subscribe(),
             requests: sender,
         };

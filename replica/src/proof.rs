@@ -41,6 +41,8 @@ pub mod objects;
 pub mod pass;
 pub mod repair;
 pub mod tables;
+#[doc(hidden)]
+pub mod trust;
 
 /// Ranges and rows that a verdict names, each. Every table that differs is named besides.
 const NAMED_MAX: usize = 64;
@@ -257,6 +259,9 @@ pub struct Prover {
     source_in_doubt: Option<bool>,
     /// Apart from the proof, which is copied whole after every check.
     tables: watch::Sender<Tables>,
+    trusts: trust::Trusts,
+    /// The divergence that an operator's word has set aside.
+    overruled: Option<PassReport>,
 }
 
 #[derive(Debug)]
@@ -395,6 +400,7 @@ impl Prover {
         self.proof.running = None;
         self.proof.equal = None;
         self.proof.diverged = None;
+        self.overruled = None;
         // Nothing to wait for: the next pass is about other data.
         self.proof.last = None;
         self.proof.void = Some(why.to_owned());
@@ -418,7 +424,7 @@ impl Prover {
     }
 
     fn keep(&mut self, run: Run, seq: Seq, tables: u64, now: Instant) -> Verdict {
-        let report = run.report(seq, tables, now);
+        let report = self.overrule(run.report(seq, tables, now));
         let verdict = report.verdict;
         self.proof.running = None;
         self.proof.passes.note(&report);

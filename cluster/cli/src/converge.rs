@@ -7,8 +7,10 @@
 //! A pass always compares everything, because only a whole one is a proof. `--table` asks what it
 //! found in one table: the exit code is then that table's.
 
+mod agreement;
 mod moves;
 mod named;
+mod repair;
 mod shards;
 
 use std::collections::BTreeSet;
@@ -20,7 +22,8 @@ use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
-use tidegate_node::convergence::{BROKEN_OFF, Passes};
+use tidegate_node::convergence::{BROKEN_OFF, Passes, ROLE_ENDED, TRIES_MAX};
+use tidegate_replica::proof::objects::names_missing_table;
 
 use super::address::{CLIENT_DEFAULT, Node};
 use super::database::DatabaseAddress;
@@ -34,9 +37,12 @@ pub struct ConvergeArgs {
     /// Reports the verdict for this table only; all tables are still compared
     #[arg(long, value_name = "NAME", conflicts_with = "repair")]
     table: Option<String>,
-    /// Overwrites diverged replicas with the primary's rows, then compares again
+    /// Overwrites diverged replicas with the primary's rows, keeps the former ones, and compares again
     #[arg(long)]
     repair: bool,
+    /// With --repair: the node whose rows are right. Needed to overwrite a majority, or the primary, which hands over to it
+    #[arg(long, value_name = "NODE", requires = "repair")]
+    from: Option<String>,
     /// With --repair: shows what would be repaired, and changes nothing
     #[arg(long, requires = "repair")]
     dry_run: bool,
@@ -51,8 +57,8 @@ pub struct ConvergeArgs {
 /// How often the progress is looked at.
 const PERIOD: Duration = Duration::from_millis(50);
 
-/// A pass breaks off when a node restarts or its stream is lost; so many are begun.
-const TRIES_MAX: usize = 3;
+/// After the deadline, a node gets so long to say what it has found.
+const GRACE: Duration = Duration::from_secs(5);
 
 /// Runs the check.
 pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
@@ -76,7 +82,7 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
         Some(all) => shards::check_each(&entry, &all, &args, deadline, output).await,
         None => {
             check(&node, &status, &args, deadline, output, |found| {
-                report(found, output, "")
+                report(found, output)
             })
             .await?
         }
@@ -86,21 +92,33 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
         found.expected += missed.len();
         found.verdicts.extend(missed);
     }
-    if args.dry_run && found.note.is_empty() {
-        eprintln!("{}", repairs(&found.verdicts));
+    let differs = exit_of(&found.verdicts, found.expected) == Exit::Failure;
+    if let Some(table) = args.table.as_ref().filter(|_| !differs) {
+        // It may have been dropped during the check.
+        must_exist(&node, table).await?;
     }
-    report(&found.verdicts, output, &found.note);
+    if args.dry_run && found.note.is_empty() {
+        eprintln!("{}", repair::preview(&found, args.from.as_deref()));
+    }
+    report(&found, output);
+    if output == Output::Text && !args.repair && !found.agreement.is_empty() {
+        println!("\n{}", agreement::advice(&found.agreement));
+    }
     Ok(exit_of(&found.verdicts, found.expected))
 }
 
 /// What a check has found.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Found {
     verdicts: Vec<Value>,
     /// How many there should be.
     expected: usize,
     /// Why nothing was compared.
     note: String,
+    /// Who agrees with whom, for each database that differs.
+    agreement: Vec<Value>,
+    /// Where a repair has put what it overwrote.
+    kept: Vec<Value>,
 }
 
 /// Checks one cluster, and repairs it if that is asked for.
@@ -110,59 +128,86 @@ async fn check(
     args: &ConvergeArgs,
     deadline: Instant,
     output: Output,
-    before_repair: impl Fn(&[Value]),
+    before_repair: impl Fn(&Found),
 ) -> Result<Found, Failure> {
     let is_named = status["database"]["name"].is_string();
-    let compared = if is_named {
-        Found::default()
-    } else {
-        compare_default(node, deadline, output).await?
+    let mut found = match is_named {
+        true => Found::default(),
+        false => compare_default(node, deadline, output).await?,
     };
-    if !compared.note.is_empty() {
-        return Ok(compared);
+    if !found.note.is_empty() || found.verdicts.iter().any(|it| it["detail"] == ROLE_ENDED) {
+        return Ok(found);
     }
-    let Found {
-        mut verdicts,
-        expected,
-        note,
-    } = compared;
-    let covers_all = status["databases"].is_object()
+    let covers_all = !is_named
+        && status["databases"].is_object()
         && args.table.is_none()
         && args.address.database().is_none();
     let path = if is_named { "" } else { "databases/" };
-    let mut others = Vec::new();
     if is_named || covers_all {
-        others = named::inspect(node, path, "converge", deadline).await?;
+        let (_, started) = order(
+            node,
+            &format!("{path}converge"),
+            &json!({}),
+            deadline + GRACE,
+        )
+        .await?;
+        found.add_named(
+            named::follow(node, path, &started, deadline).await?,
+            covers_all,
+        );
     }
-    let differs = exit_of(&verdicts, expected) == Exit::Failure;
-    let others_differ = others.iter().any(named::is_repairable);
-    if args.repair && !args.dry_run && (differs || others_differ) {
-        before_repair(&[&verdicts[..], &others].concat());
-        eprintln!("repairing: replicas copy the primary's rows");
-        if differs {
-            merge(&mut verdicts, repair(node, deadline, output).await?);
-        }
-        if others_differ {
-            others = named::inspect(node, path, "repair", deadline).await?;
-        }
-    }
-    for other in others.iter().filter(|_| covers_all) {
-        if verdicts.iter().all(|it| it["node"] != other["node"]) {
-            verdicts.push(
-                json!({"node": other["node"], "verdict": "inconclusive", "detail": BROKEN_OFF}),
-            );
-        }
-    }
-    let expected = expected + others.len();
-    verdicts.extend(others);
     if let Some(table) = &args.table {
-        verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
+        found.verdicts = found.verdicts.iter().map(|v| of_table(v, table)).collect();
     }
-    Ok(Found {
-        verdicts,
-        expected,
-        note,
-    })
+    if exit_of(&found.verdicts, found.expected) == Exit::Failure {
+        found.agreement = agreement::fetch(node, covers_all, deadline).await;
+    }
+    let is_due = args.from.is_some() || found.verdicts.iter().any(repair::is_due);
+    if args.repair && !args.dry_run && is_due {
+        before_repair(&found);
+        match &args.from {
+            Some(source) => found = repair::from_node(node, source, covers_all, deadline).await?,
+            None => repair::from_primary(node, &mut found, path, deadline, output).await?,
+        }
+    }
+    Ok(found)
+}
+
+impl Found {
+    /// If the check `covers_all`, each node of these verdicts must also have one on `default`.
+    fn add_named(&mut self, others: Vec<Value>, covers_all: bool) {
+        for other in others.iter().filter(|_| covers_all) {
+            if self.verdicts.iter().all(|it| it["node"] != other["node"]) {
+                self.expected += 1;
+                self.verdicts.push(
+                    json!({"node": other["node"], "verdict": "inconclusive", "detail": BROKEN_OFF}),
+                );
+            }
+        }
+        self.expected += others.len();
+        self.verdicts.extend(others);
+    }
+}
+
+/// Gives an order, and waits for its answer until the deadline.
+async fn order(
+    node: &Node,
+    call: &str,
+    body: &Value,
+    deadline: Instant,
+) -> Result<(u16, Value), Failure> {
+    let answer = tokio::time::timeout_at(deadline.into(), node.order(call, body)).await;
+    answer.map_err(|_| Failure {
+        exit: Exit::Inconclusive,
+        message: format!(
+            "{} has not answered within --timeout: see `tidegate status`",
+            node.base()
+        ),
+    })?
+}
+
+fn list_of(array: &Value) -> Vec<Value> {
+    array.as_array().cloned().unwrap_or_default()
 }
 
 /// The verdicts on `default`.
@@ -171,7 +216,7 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
     let (mut verdicts, mut nodes) = (Vec::new(), BTreeSet::new());
     for _ in 0..TRIES_MAX {
         let asked = Instant::now();
-        let (_, started) = node.order("converge", &json!({})).await?;
+        let (_, started) = order(node, "converge", &json!({}), deadline + GRACE).await?;
         let waiting = Passes::of_check(&started, asked);
         if waiting.is_empty() {
             if !verdicts.is_empty() {
@@ -199,7 +244,7 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
     Ok(Found {
         verdicts,
         expected: nodes.len(),
-        note: String::new(),
+        ..Found::default()
     })
 }
 
@@ -230,39 +275,6 @@ async fn must_exist(node: &Node, table: &str) -> Result<(), Failure> {
             node.base()
         ))),
     }
-}
-
-/// What a repair would do, one line for each node.
-fn repairs(verdicts: &[Value]) -> String {
-    let line = |verdict: &Value| {
-        let node = verdict["node"].as_str()?;
-        Some(format!(
-            "a repair of {node} {}",
-            verdict["repair"].as_str()?
-        ))
-    };
-    let differing = verdicts
-        .iter()
-        .filter(|v| v["verdict"] == "diverged" || named::is_repairable(v));
-    let lines: Vec<String> = differing.filter_map(line).collect();
-    match lines.is_empty() {
-        true => "a repair would change nothing".to_owned(),
-        false => lines.join("\n"),
-    }
-}
-
-/// Repairs what differs, and waits for the pass that follows by itself.
-async fn repair(node: &Node, deadline: Instant, output: Output) -> Result<Vec<Value>, Failure> {
-    let asked = Instant::now();
-    let (_, started) = node.order("repair", &json!({})).await?;
-    let waiting = Passes::of_repair(&started, asked);
-    if waiting.is_empty() {
-        return Err(Failure {
-            exit: Exit::Inconclusive,
-            message: "no replica could be repaired: no diverged replica is attached".into(),
-        });
-    }
-    wait(node, &waiting, deadline, output).await
 }
 
 /// Watches until each node has ended one more pass, or its request is lost. Nodes without a verdict at the deadline
@@ -305,6 +317,10 @@ fn of_table(verdict: &Value, table: &str) -> Value {
         return verdict.clone();
     }
     let mut told = verdict.clone();
+    if names_missing_table(verdict["detail"].as_str().unwrap_or_default(), table) {
+        told["detail"] = json!(format!("no such table on this node: {table}"));
+        return told;
+    }
     let others = differing.iter().map(|name| match *name {
         "" => "the schema, sequences, header values, or tables that were not compared",
         name => name,
@@ -347,15 +363,35 @@ fn progress_bar(output: Output) -> ProgressBar {
     ProgressBar::new(1).with_style(style.expect("the template is a constant"))
 }
 
-fn report(verdicts: &[Value], output: Output, note: &str) {
+fn report(found: &Found, output: Output) {
+    let Found {
+        verdicts,
+        note,
+        agreement,
+        kept,
+        ..
+    } = found;
     if output == Output::Json {
-        println!("{}", json!({"nodes": verdicts, "note": note}));
+        println!(
+            "{}",
+            json!({"nodes": verdicts, "note": note, "agreement": agreement, "kept": kept})
+        );
         return;
     }
     if verdicts.is_empty() {
         eprintln!("inconclusive: {note}");
         return;
     }
+    println!("{}", table_of(verdicts));
+    for entry in agreement {
+        println!("\n{}", agreement::text(entry));
+    }
+    for entry in kept {
+        println!("{}", repair::kept_text(entry));
+    }
+}
+
+fn table_of(verdicts: &[Value]) -> Table {
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
     let has_names = verdicts.iter().any(|v| v["database"].is_string());
@@ -396,7 +432,7 @@ fn report(verdicts: &[Value], output: Output, note: &str) {
         }
         table.add_row(row);
     }
-    println!("{table}");
+    table
 }
 
 #[cfg(test)]
@@ -435,6 +471,13 @@ mod tests {
     #[test]
     fn a_dry_run_says_what_a_repair_of_each_node_does() {
         let differs = json!({"node": "n2", "verdict": "diverged", "repair": "fetches 2 rows of t"});
+        let repairs = |verdicts: &[Value]| {
+            let found = Found {
+                verdicts: verdicts.to_vec(),
+                ..Found::default()
+            };
+            repair::preview(&found, None)
+        };
         let said = repairs(&[verdict("equal"), differs]);
         assert_eq!(said, "a repair of n2 fetches 2 rows of t");
         assert!(repairs(&[verdict("equal")]).contains("nothing"));

@@ -4,6 +4,7 @@
 //! read from the node's status by [`Passes`], which works on JSON so that a command can use it with nodes of any release.
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
@@ -11,6 +12,13 @@ use serde_json::{Value, json};
 
 /// The detail for a replica whose pass gave no verdict.
 pub const BROKEN_OFF: &str = "no consistency check was completed; try again";
+/// The detail for every replica once the node that was asked has another role.
+pub const ROLE_ENDED: &str =
+    "the node that was asked has changed its role; ask the present primary";
+/// A pass breaks off when a node restarts or its stream is lost. So many are begun.
+pub const TRIES_MAX: usize = 3;
+/// A request is lost if no replica has been compared or has been catching up for so long.
+const IDLE_MAX: Duration = Duration::from_secs(8);
 /// A node remembers so many checks of `default`, and as many of named databases. One more displaces the oldest.
 pub const KEPT_MAX: usize = 32;
 /// The status shows a replica that has just attached within this time.
@@ -32,8 +40,13 @@ pub struct Passes {
     /// How many passes each replica had ended before.
     before: BTreeMap<String, u64>,
     asked: Instant,
-    /// A primary forgets a request with the stream, whereas a replica keeps its own for the next stream.
-    ends_with_stream: bool,
+    /// The role and epoch of the node when it was asked. The request ends with either. Earlier releases tell no epoch.
+    role: Value,
+    epoch: Value,
+    /// A repair ends the stream, and may take long before its pass begins.
+    is_repair: bool,
+    /// When work was last seen.
+    busy: Mutex<Instant>,
 }
 
 impl Verdicts {
@@ -50,7 +63,7 @@ impl Passes {
     /// Reads the answer to `POST /admin/v1/converge`.
     pub fn of_check(started: &Value, asked: Instant) -> Self {
         Self {
-            ends_with_stream: started["role"] == "primary",
+            is_repair: false,
             ..Self::of_repair(started, asked)
         }
     }
@@ -67,7 +80,10 @@ impl Passes {
         Self {
             before: before.collect(),
             asked,
-            ends_with_stream: false,
+            role: started["role"].clone(),
+            epoch: started["epoch"].clone(),
+            is_repair: true,
+            busy: Mutex::new(asked),
         }
     }
 
@@ -90,11 +106,22 @@ impl Passes {
 
     /// Judges by a node's `/status`. The check ends when each replica has ended one more pass, or its request is lost.
     pub fn judge(&self, status: &Value, now: Instant) -> Verdicts {
+        if status["role"] != self.role {
+            let ended =
+                |node| json!({"node": node, "verdict": "inconclusive", "detail": ROLE_ENDED});
+            return Verdicts::new(true, self.nodes().map(ended));
+        }
         let (replicas, age) = (self.replicas(status), now - self.asked);
         let has_passed = |it: &Value| it["passes"].as_u64() > self.passes_before(it);
         let is_lost = |it: &Value| {
-            self.ends_with_stream && it["state"] == "disconnected" && age > STATUS_AGE_MAX
+            let is_away = it["state"] == "disconnected" && age > STATUS_AGE_MAX;
+            !self.is_repair && (is_away || status["stalled"].is_string())
         };
+        let is_busy = replicas
+            .iter()
+            .any(|it| !has_passed(it) && is_busy(it, status));
+        let is_over =
+            self.is_idle(is_busy, now) || self.epoch.is_u64() && status["epoch"] != self.epoch;
         // A pass that was broken off ends too, and leaves the verdict of the pass before.
         let judge = |it: &&Value| {
             let is_old = it["proof"]["age_seconds"].as_f64() > Some(age.as_secs_f64());
@@ -104,18 +131,38 @@ impl Passes {
             if is_old && verdict["verdict"] == "diverged" {
                 verdict["differing"] = Value::Null;
             }
+            if let Some(why) = status["stalled"].as_str() {
+                verdict["detail"] = json!(format!("it cannot apply the primary's changes: {why}"));
+                verdict["repair"] = json!("copies the whole database");
+            }
             verdict
         };
         Verdicts::new(
-            replicas.len() == self.before.len()
-                && replicas.iter().all(|it| has_passed(it) || is_lost(it)),
+            is_over
+                || replicas.len() == self.before.len()
+                    && replicas.iter().all(|it| has_passed(it) || is_lost(it)),
             replicas.iter().map(judge),
         )
+    }
+
+    fn is_idle(&self, is_busy: bool, now: Instant) -> bool {
+        let mut busy = self.busy.lock().unwrap_or_else(PoisonError::into_inner);
+        if is_busy || self.is_repair {
+            *busy = now;
+        }
+        now - *busy > IDLE_MAX
     }
 
     fn passes_before(&self, replica: &Value) -> Option<u64> {
         self.before.get(replica["node"].as_str()?).copied()
     }
+}
+
+/// Returns whether a replica is being compared, or has work that comes before its pass.
+fn is_busy(replica: &Value, status: &Value) -> bool {
+    let is_behind = replica["lag"]["seconds"].as_f64() > Some(STATUS_AGE_MAX.as_secs_f64());
+    let is_attached = replica["state"] != "disconnected" && status["link"]["attached"] != false;
+    replica["pass_rows"].is_u64() || replica["state"] == "snapshotting" || is_behind && is_attached
 }
 
 fn verdict_of(replica: &Value, ended: bool) -> Value {
@@ -154,6 +201,27 @@ mod tests {
                 Passes::of_check(&started, asked).judge(&status, asked + Duration::from_secs(5));
             assert_eq!(found.nodes[0]["verdict"], "diverged");
             assert_eq!(found.nodes[0]["differing"], differing);
+        }
+    }
+
+    #[test]
+    fn a_check_ends_with_the_role_the_epoch_or_the_last_sign_of_work() {
+        let nodes = json!([{"node": "n2", "started": true, "passes_before": 1}]);
+        let started = json!({"role": "primary", "epoch": 1, "nodes": nodes});
+        for (role, epoch, rows, seconds, ended) in [
+            ("primary", 1, None, 1, false),
+            ("primary", 1, Some(5), 60, false),
+            ("primary", 1, None, 60, true),
+            ("primary", 3, None, 1, true),
+            ("replica", 1, None, 1, true),
+        ] {
+            let replicas = json!([{"node": "n2", "passes": 1, "pass_rows": rows}]);
+            let status = json!({"role": role, "epoch": epoch, "replicas": replicas});
+            let asked = Instant::now();
+            let found = Passes::of_check(&started, asked)
+                .judge(&status, asked + Duration::from_secs(seconds));
+            assert_eq!(found.ended, ended, "{status}");
+            assert_eq!(found.nodes[0]["verdict"], "inconclusive");
         }
     }
 

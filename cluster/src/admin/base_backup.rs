@@ -83,7 +83,20 @@ async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
         return message(StatusCode::SERVICE_UNAVAILABLE, &why);
     };
     let place = (config.to.clone(), config.access.clone());
-    match renewal::force(place, status.cluster_id, head).await {
+    // Whichever node writes the archive next takes the request over, but a failover may discard the position.
+    let mut present = admin.status.clone();
+    let discarded = present.wait_for(|it| {
+        let engine = admin.engine.get().filter(|_| it.epoch > status.epoch);
+        engine.is_some_and(|engine| engine.head().borrow().seq.get() < head)
+    });
+    let forced = tokio::select! {
+        forced = renewal::force(place, status.cluster_id.clone(), head) => forced,
+        true = async { discarded.await.is_ok() } => {
+            let why = "a failover has discarded the state that was to be backed up; try again";
+            return message(StatusCode::SERVICE_UNAVAILABLE, why);
+        }
+    };
+    match forced {
         Ok(found) => answer(found.as_ref().map(renewal::report)),
         Err(error) => message(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
     }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
@@ -18,6 +18,7 @@ use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::Followers;
 
 use super::{Admin, told};
+use crate::repairs::{Repairs, Scope, Target, refuse};
 use crate::status::{NodeStatus, Role, State as NodeState};
 
 /// The latest checks, the newest first.
@@ -58,30 +59,38 @@ async fn converge(State(admin): State<Arc<Admin>>, checks: Extension<Checks>) ->
         let why = format!("{why}: a comparison with this node would prove nothing");
         return told(StatusCode::CONFLICT, why);
     }
-    let asked = |follower: &FollowerHandle| follower.request_pass("operator");
-    checks.begin(Passes::of_check, || {
-        admin.start(asked, |followers| followers.begin_pass(None))
-    })
+    checks.begin(Passes::of_check, || admin.start_check())
 }
 
-/// Makes every attached replica that was found different, or this one, take over its source's
-/// side. A new pass follows by itself. The answer is like that of `converge`.
-async fn repair(State(admin): State<Arc<Admin>>, checks: Extension<Checks>) -> Response<Body> {
-    let status = admin.status.borrow().clone();
-    let diverged: Vec<NodeId> = status
-        .replica_list()
-        .into_iter()
-        .filter(|replica| matches!(replica.state, NodeState::Diverged | NodeState::Stalled))
-        .filter_map(|replica| NodeId::new(replica.node).ok())
+/// Makes every attached replica that was found different, or this one, take over its source's side, if the source
+/// consents. A new pass follows by itself. The answer is like that of `converge`.
+async fn repair(
+    State(admin): State<Arc<Admin>>,
+    checks: Extension<Checks>,
+    repairs: Option<Extension<Repairs>>,
+    body: Bytes,
+) -> Response<Body> {
+    if serde_json::from_slice::<Value>(&body).is_ok_and(|it| !it["from"].is_null()) {
+        let why = "this call repairs from the primary: name a source with /admin/v1/repair-from";
+        return told(StatusCode::BAD_REQUEST, why.to_owned());
+    }
+    let replicas = admin.status.borrow().replica_list();
+    let diverged: Vec<String> = (replicas.into_iter())
+        .filter(|replica| replica.state == NodeState::Diverged)
+        .map(|replica| replica.node)
         .collect();
-    let asked = |follower: &FollowerHandle| follower.request_repair("operator");
-    let order = |followers: &Followers| {
-        let each = diverged
-            .iter()
-            .flat_map(|node| followers.begin_repair(Some(node)));
-        each.collect()
+    // A program that serves these routes by itself has no peers to ask.
+    let permitted = match repairs {
+        Some(repairs) => repairs.permit(Scope::One(Target::Default)).await,
+        None => Ok(json!([])),
     };
-    checks.begin(Passes::of_repair, || admin.start(asked, order))
+    permitted.map_or_else(refuse, |kept| {
+        checks.begin(Passes::of_repair, || {
+            let mut started = admin.start_repair(&diverged);
+            started["kept"] = kept;
+            started
+        })
+    })
 }
 
 async fn follow(
@@ -132,6 +141,22 @@ impl Checks {
 }
 
 impl Admin {
+    pub(crate) fn start_check(&self) -> Value {
+        let asked = |follower: &FollowerHandle| follower.request_pass("operator");
+        self.start(asked, |followers| followers.begin_pass(None))
+    }
+
+    /// A replica repairs itself, whichever nodes are named.
+    pub(crate) fn start_repair(&self, nodes: &[String]) -> Value {
+        let asked = |follower: &FollowerHandle| follower.request_repair("operator");
+        self.start(asked, |followers| {
+            let nodes = nodes.iter().filter_map(|node| NodeId::new(node).ok());
+            nodes
+                .flat_map(|node| followers.begin_repair(Some(&node)))
+                .collect()
+        })
+    }
+
     fn start(
         &self,
         of_replica: impl FnOnce(&FollowerHandle) -> bool,
@@ -170,7 +195,7 @@ fn answer(status: &NodeStatus, started: &[String]) -> Value {
             nodes.push(json!({"node": name, "started": true, "passes_before": 0}));
         }
     }
-    json!({"role": status.role, "nodes": nodes})
+    json!({"role": status.role, "epoch": status.epoch, "nodes": nodes})
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ use tidegate_node::convergence::Verdicts;
 use crate::admin::converge::verdicts_of;
 use crate::front::error::WireError;
 use crate::front::error_reply;
+use crate::repairs::{self, Repairs, Scope, Target};
 
 type Shared = State<Arc<Databases>>;
 type Selected = Option<Extension<Arc<Database>>>;
@@ -30,36 +31,58 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 }
 
 /// Those for the database in a request's extensions.
-pub(super) fn of_one(databases: Arc<Databases>) -> Router {
+pub(super) fn of_one(repairs: Repairs) -> Router {
     Router::new()
         .mount("/admin/v1/converge", post(start).get(follow))
         .mount("/admin/v1/repair", post(start))
-        .with_state(databases)
+        .with_state(repairs.databases.clone())
+        .layer(Extension(repairs.clone()))
+        .merge(repairs::router(repairs))
 }
 
-async fn start(State(databases): Shared, selected: Selected, uri: Uri, body: Bytes) -> Response {
+async fn start(
+    Extension(repairs): Extension<Repairs>,
+    selected: Selected,
+    uri: Uri,
+    body: Bytes,
+) -> Response {
     if !matches!(body.trim_ascii(), b"" | b"{}") || uri.query().is_some_and(|it| !it.is_empty()) {
         let why = "this call takes no arguments: select one database with /db/NAME/";
         return error_reply(&WireError::new("TIDEGATE_MALFORMED", why));
     }
-    match databases.inspect(selected.map(|it| it.id), uri.path().ends_with("/repair")) {
-        Ok(id) => (StatusCode::ACCEPTED, Json(json!({"id": id}))).into_response(),
+    let (only, is_repair) = (selected.map(|it| it.id), uri.path().ends_with("/repair"));
+    let mut started = json!({});
+    if is_repair {
+        let scope = only.map_or(Scope::Named, |id| Scope::One(Target::Named(id)));
+        match repairs.permit(scope).await {
+            Ok(kept) => started["kept"] = kept,
+            Err(why) => return repairs::refuse(why),
+        }
+    }
+    match repairs.databases.inspect(only, is_repair) {
+        Ok(id) => {
+            started["id"] = json!(id);
+            (StatusCode::ACCEPTED, Json(started)).into_response()
+        }
         Err(error) => error_reply(&error),
     }
 }
 
 async fn follow(State(databases): Shared, selected: Selected, uri: Uri) -> Response {
     let only = selected.map(|it| it.id);
-    verdicts_of(&uri, |id| {
-        let findings = databases.findings(id, only)?;
-        let nodes = findings
-            .iter()
-            .flat_map(|(node, it)| verdicts(&databases, id, only, node, it));
-        Some(Verdicts::new(
-            findings.iter().all(|(_, it)| it.has_ended),
-            nodes,
-        ))
-    })
+    verdicts_of(&uri, |id| findings(&databases, id, only))
+}
+
+/// Returns what a check has found so far, if it is known here.
+pub(crate) fn findings(databases: &Databases, id: u64, only: Option<Id>) -> Option<Verdicts> {
+    let findings = databases.findings(id, only)?;
+    let nodes = findings
+        .iter()
+        .flat_map(|(node, it)| verdicts(databases, id, only, node, it));
+    Some(Verdicts::new(
+        findings.iter().all(|(_, it)| it.has_ended),
+        nodes,
+    ))
 }
 
 /// One for each database with a fault, and one for the others.

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use axum::Router;
 use tidegate_databases::Databases;
 
+pub(crate) use inspecting::findings;
 pub(crate) use resolver::Resolver;
 pub(crate) use routing::Shared;
 

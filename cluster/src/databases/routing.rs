@@ -19,6 +19,7 @@ use crate::admin::{self, Admin};
 use crate::front::error::WireError;
 use crate::front::hrana::{cursor, pipeline, v1};
 use crate::front::{Frontend, error_reply};
+use crate::repairs::Repairs;
 
 /// What the routes of every database have of their node.
 #[derive(Clone)]
@@ -121,7 +122,11 @@ impl Shared {
                 return run_sql(kind, State(database.frontend.clone()), request).await;
             }
             Reach::Database(Part::Checks) => {
-                (super::inspecting::of_one(self.databases.clone()), None)
+                let repairs = Repairs {
+                    admin: self.admin.clone(),
+                    databases: self.databases.clone(),
+                };
+                (super::inspecting::of_one(repairs), None)
             }
             Reach::Database(Part::Engine) => {
                 (self.admin_of(&database), Some(database.open().await?))

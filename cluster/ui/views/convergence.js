@@ -193,7 +193,7 @@ class Panel {
       callout(
         "warn",
         `What differs on ${name} is overwritten`,
-        h("p", null, `Make sure that ${source} is the side that is right.`),
+        h("p", null, `Make sure that ${source} is the side that is right. ${name} keeps its rows in its quarantine.`),
       ),
       !report && h("p", null, `This goes through ${source}, and repairs every replica of it that differs.`),
     ];
@@ -211,7 +211,7 @@ class Panel {
     const node = replica.report ? replica.name : (replica.source ?? replica.name);
     return announce("Nothing was started", async () => {
       await this.app.connection.command(node, call).catch((/** @type {RequestError} */ error) => {
-        throw error.status === 409
+        throw error.status === 409 && !error.message.startsWith("not repaired")
           ? new Error(`${replica.name} cannot start that now. It must be connected to its primary.`)
           : error;
       });

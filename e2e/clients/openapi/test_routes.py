@@ -215,6 +215,8 @@ class Routes(unittest.TestCase):
         match name:
             case "create_database" | "drop_database" | "restore_database":
                 body = {"name": new}
+            case "repair_from":
+                body = {"node": self.shards.primary(place.shard).name}
             case "fork_database":
                 body = {"name": new, "from": "far"}
             case "fork_namespace" | "get_namespace_stats":

@@ -12,6 +12,7 @@ mod limits;
 mod mysql;
 mod operating;
 mod pushes;
+mod repairing;
 mod shards;
 mod socket;
 mod sync;

@@ -7,7 +7,7 @@ use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tokio_util::sync::CancellationToken;
 
-use super::{Follower, Healing, NO_SOURCE, Open, blocking, moved};
+use super::{Follower, Healing, NO_SOURCE, Open, blocking, moved, overwritten};
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::follower::state::Phase;
@@ -46,6 +46,10 @@ impl Follower {
         }
         let bytes = checked.bytes();
         self.close(open).await;
+        if self.repair.is_some() || self.prover.proof().diverged.is_some() {
+            let dir = self.mount.options().data_dir.clone();
+            blocking(move || overwritten::keep_files(&dir)).await?;
+        }
         // Also if it fails: the next start may complete it.
         self.prover.void("a snapshot was installed");
         let mount = self.mount.clone();

@@ -17,7 +17,7 @@ use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::{Engine, Error as EngineError, ReadView, Seq, Spool};
 use tokio_util::sync::CancellationToken;
 
-use super::{Follower, Next, Open, Request, blocking, moved};
+use super::{Follower, Next, Open, Request, blocking, moved, overwritten};
 use crate::error::{Error, Result};
 use crate::follower::state::Phase;
 use crate::history::{Standing, shared_up_to};
@@ -228,10 +228,13 @@ impl Follower {
         if let Some(node) = open {
             check_indexes(node.engine.clone()).await?;
         }
-        let Some((batch, at)) = self.fetch_rows(open, Rows::These(rows), stop).await? else {
+        let wanted = Rows::These(rows.clone());
+        let Some((batch, at)) = self.fetch_rows(open, wanted, stop).await? else {
             return Ok(());
         };
         self.check_files(open).await?;
+        let engine = open.as_ref().ok_or(EngineError::Closed)?.engine.clone();
+        blocking(move || overwritten::keep_rows(&engine, &rows)).await?;
         self.close(open).await;
         let mount = self.mount.clone();
         let applied = blocking(move || mount.rejoin(&batch, at)).await?;

@@ -126,6 +126,7 @@ impl Follower {
         detail.clone_into(&mut self.draft.detail);
         self.draft.behind_since = self.behind_since();
         self.draft.commits_behind = self.trail.commits_after(self.draft.applied);
+        self.prover.review_trust();
         if self.draft.proof != *self.prover.proof() {
             self.draft.proof = self.prover.proof().clone();
         }

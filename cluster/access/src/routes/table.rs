@@ -166,6 +166,14 @@ pub static ROUTES: &[Route] = &[
         post("repair", "Repairs the replicas that differ from the primary")
             .gives(Json("CheckStarted")).under(&[202, 409]).called("repair"),
     ]),
+    row("/admin/v1/agreement", ADMIN, Database(Checks), &[
+        post("find_agreement", "Finds out which nodes hold the same rows, where a check has found a difference")
+            .takes(Json("Comparison")).gives(Json("Agreements")),
+    ]),
+    row("/admin/v1/repair-from", ADMIN, Database(Checks), &[
+        post("repair_from", "Repairs every node that differs from the one that is named")
+            .takes(Json("RepairFrom")).gives(Json("Repaired")),
+    ]),
     row("/admin/v1/history", ADMIN, Database(Engine), &[
         get("get_history", "Lists the epochs and the quarantined changes").gives(Json("History")),
     ]),

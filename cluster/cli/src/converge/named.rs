@@ -2,25 +2,24 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::address::Node;
 use crate::{Exit, Failure};
 
 const PERIOD: Duration = Duration::from_millis(100);
 
-/// Runs `converge` or `repair` below `/admin/v1/{path}`. What has not ended at the deadline is inconclusive.
-pub(super) async fn inspect(
+/// Follows a check or a repair below `/admin/v1/{path}`. What has not ended at the deadline is inconclusive.
+pub(super) async fn follow(
     node: &Node,
     path: &str,
-    action: &str,
+    started: &Value,
     deadline: Instant,
 ) -> Result<Vec<Value>, Failure> {
     let unknown = |message| Failure {
         exit: Exit::Inconclusive,
         message,
     };
-    let (_, started) = node.order(&format!("{path}{action}"), &json!({})).await?;
     let why = started["message"]
         .as_str()
         .unwrap_or("the check was not started");
@@ -40,9 +39,4 @@ pub(super) async fn inspect(
         }
         tokio::time::sleep(PERIOD).await;
     }
-}
-
-/// A copy that cannot be opened or cannot follow is repaired too.
-pub(super) fn is_repairable(verdict: &Value) -> bool {
-    verdict["database"].is_string() && verdict["repair"].is_string()
 }

@@ -1,20 +1,17 @@
 //! The part of `tidegate converge` that asks the primary of every shard.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 use tidegate_databases::shards::ShardReport;
 use tidegate_databases::shards::map::FIRST;
 
-use super::{BROKEN_OFF, ConvergeArgs, Found, check, report};
+use super::{BROKEN_OFF, ConvergeArgs, Found, GRACE, check, report};
 use crate::address::Node;
 use crate::answers;
 use crate::moving::spinner;
 use crate::{Exit, Failure, Output};
-
-/// After the deadline, a shard gets so long to say what it has found.
-const GRACE: Duration = Duration::from_secs(5);
 
 /// The reports of the shards to check. `None` if the check concerns only the node that is asked.
 pub(super) async fn chosen(
@@ -42,6 +39,11 @@ pub(super) async fn chosen(
         });
     }
     all.retain(|it| !is_of_default || it.name == *FIRST);
+    if args.from.is_some() && all.len() > 1 {
+        return Err(Failure::usage(
+            "--from concerns one shard: add --database NAME, or ask a node of that shard with --local",
+        ));
+    }
     Ok(Some(all))
 }
 
@@ -56,18 +58,18 @@ pub(super) async fn check_each(
     let bar = spinner(output).with_message(format!("comparing in {} shards", all.len()));
     let one = async |shard: &ShardReport| {
         let primary = node.in_shard(shard.name.as_str());
-        let label = |mut verdicts: Vec<Value>| {
-            for verdict in &mut verdicts {
-                verdict["shard"] = json!(shard.name);
+        let label = |mut found: Found| {
+            for entry in found.verdicts.iter_mut().chain(&mut found.agreement) {
+                entry["shard"] = json!(shard.name);
             }
-            verdicts
+            found
         };
         let checking = async {
             if shard.capacity.is_none() {
                 return Ok(Found::default());
             }
             let status = primary.get_json("/status").await?;
-            let tell = |found: &[Value]| bar.suspend(|| report(&label(found.to_vec()), output, ""));
+            let tell = |found: &Found| bar.suspend(|| report(&label(found.clone()), output));
             // Without a progress bar of its own.
             check(&primary, &status, args, deadline, Output::Json, tell).await
         };
@@ -87,12 +89,14 @@ pub(super) async fn check_each(
                 json!({"node": null, "database": "*", "verdict": "inconclusive", "detail": why}),
             );
         }
-        label(found.verdicts)
+        label(found)
     };
-    let verdicts = join_all(all.iter().map(one)).await.concat();
-    Found {
-        expected: verdicts.len(),
-        verdicts,
-        note: String::new(),
+    let mut whole = Found::default();
+    for found in join_all(all.iter().map(one)).await {
+        whole.expected += found.verdicts.len();
+        whole.verdicts.extend(found.verdicts);
+        whole.agreement.extend(found.agreement);
+        whole.kept.extend(found.kept);
     }
+    whole
 }

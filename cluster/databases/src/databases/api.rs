@@ -160,6 +160,18 @@ impl Databases {
         self.replication.differing_tables(number, node)
     }
 
+    /// Returns the copies that a repair would replace, with their nodes. A replica knows only its own.
+    #[doc(hidden)]
+    pub fn differing_copies(&self) -> Vec<(Id, String)> {
+        self.replication.differing_copies()
+    }
+
+    /// Returns this node's copy of any database, or of the catalog. It is not opened.
+    #[doc(hidden)]
+    pub fn copy(&self, id: Id) -> Arc<Database> {
+        self.local.get(id)
+    }
+
     /// Whether the named databases let this node be ready; `None` until they are enabled. It names none of them, because
     /// probes have no token.
     pub fn readiness(&self) -> Option<Result<String, String>> {

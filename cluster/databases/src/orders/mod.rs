@@ -113,6 +113,17 @@ impl Orders {
         if !self.host.is_enabled() && !matches!(order, Order::Enable) {
             return Err(not_enabled());
         }
+        // Building a database may take hours, and only its next commit would notice that the term is over.
+        let builds_here = (is_dispatched || self.catalog.shard().is_none())
+            && matches!(
+                order,
+                Order::Fork { .. } | Order::Restore(..) | Order::Import { .. } | Order::Undrop(_)
+            );
+        let began_in = term.clone();
+        let deposed = async {
+            self.host.ended(&began_in).await;
+            tokio::time::sleep(ANSWER_MAX).await;
+        };
         let ((answer, answered), this) = (tokio::sync::oneshot::channel(), self.clone());
         self.host.spawn_until_stop("database order", async move {
             let done = if is_dispatched {
@@ -122,8 +133,9 @@ impl Orders {
             };
             answer.send(done).ok();
         });
-        answered
-            .await
-            .map_err(|_| in_doubt("the primary is stopping"))?
+        tokio::select! {
+            done = answered => done.map_err(|_| in_doubt("the primary is stopping"))?,
+            () = deposed, if builds_here => Err(in_doubt("the primary has changed")),
+        }
     }
 }

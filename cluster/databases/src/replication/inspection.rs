@@ -3,6 +3,7 @@
 //! The replica does the work and judges it. Its primary passes the request on with the inventory, because a copy that
 //! cannot be opened has no stream.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -27,6 +28,8 @@ const NAMES_BYTES_MAX: usize = 64 << 10;
 const ASK_EVERY: Duration = Duration::from_millis(200);
 /// A check or a repair of one database that has failed so often is given up.
 const FAILURES_MAX: u64 = 5;
+/// The queue gets so long to compare a database, and a second more for each 16 MiB.
+const QUEUED_MAX: Duration = Duration::from_secs(5);
 
 impl Replication {
     /// Has one database or all compared anew: on the primary by every replica, and on a replica by itself. Gives the
@@ -91,6 +94,31 @@ impl Replication {
         self.host.ledger().inspections.differing(number, node)
     }
 
+    pub(crate) fn differing_copies(&self) -> Vec<(Id, String)> {
+        let (leads, ledger) = (self.host.term().leading.is_some(), self.host.ledger());
+        if !leads {
+            let own = ledger
+                .faults
+                .iter()
+                .filter(|(id, it)| stops(it) && ledger.upstream.offers(**id));
+            return own
+                .map(|(id, _)| (*id, self.host.parts().node.to_string()))
+                .collect();
+        }
+        let mut all = Vec::new();
+        for replica in ledger.replicas.all.values() {
+            let is_stopped = |id: &&Id| replica.mirror.get(**id).fault.as_ref().is_some_and(stops);
+            all.extend(
+                replica
+                    .wrong
+                    .iter()
+                    .filter(is_stopped)
+                    .map(|id| (*id, replica.node.clone())),
+            );
+        }
+        all
+    }
+
     /// On a replica: does it, and keeps the primary at this address informed.
     pub(super) fn take_on(self: &Arc<Self>, asked: Inspection, url: Option<&str>) {
         let (this, url, began) = (self.clone(), url.map(str::to_owned), Instant::now());
@@ -101,7 +129,9 @@ impl Replication {
         ) {
             return;
         }
+        let upstream = self.host.ledger().upstream.term;
         self.host.spawn_until_stop("database inspection", async move {
+            let is_lost = |it: &Ledger| (it.upstream.url.is_none() || it.upstream.term != upstream).then_some(());
             let tell = |finding| {
                 let differing = asked.only.and_then(|id| this.differing_since(id, began));
                 this.tell(asked.number, url.as_deref(), Found { finding, differing })
@@ -113,7 +143,7 @@ impl Replication {
             };
             let outcome = tokio::select! {
                 outcome = this.examine(asked, began) => outcome,
-                () = this.host.until(|it| it.upstream.url.is_none().then_some(())) => Err(not_ready("the primary does not answer").into()),
+                () = this.host.until(is_lost) => Err(not_ready("the primary does not answer, or has changed").into()),
                 () = report => return,
             };
             let finding = outcome.unwrap_or_else(|error| Finding { problem: Some(error.message), ..this.finding(asked.only, began) });
@@ -146,29 +176,46 @@ impl Replication {
         // Every database that was live at the request is known afterwards.
         self.catalog.refresh().await?;
         if let Some(id) = asked.only {
-            for _ in 0..FAILURES_MAX {
-                if !self.host.view().admits(id) {
-                    return Err(unknown(self.catalog.label(id)).into());
-                }
-                if is_decided(&self.host.ledger(), id, began) {
-                    break;
-                }
-                self.verify(id).await;
-            }
+            self.decide(id, began).await?;
             self.compare_diverged(id, began).await;
-            return Ok(self.finding(asked.only, began));
+        } else {
+            self.decide_all(began).await;
         }
+        Ok(self.finding(asked.only, began))
+    }
+
+    /// Compares one database until it has a verdict, or has failed too often.
+    async fn decide(&self, id: Id, began: Instant) -> Result<()> {
+        for _ in 0..FAILURES_MAX {
+            if !self.host.view().admits(id) {
+                return Err(unknown(self.catalog.label(id)).into());
+            }
+            if is_decided(&self.host.ledger(), id, began) {
+                break;
+            }
+            self.verify(id).await;
+        }
+        Ok(())
+    }
+
+    /// The queue of checks never gives up. So a database that stays at its front is tried here, and then left undecided.
+    async fn decide_all(&self, began: Instant) {
         self.verify_all();
+        let (mut tried, mut front) = (HashSet::new(), (None, began));
         loop {
-            {
+            let next = {
                 let ledger = self.host.ledger();
-                if ledger
-                    .checks
-                    .iter()
-                    .all(|(_, id)| is_decided(&ledger, id, began))
-                {
-                    return Ok(finding_in(&ledger, None, began));
-                }
+                let mut ids = ledger.checks.iter().map(|(_, id)| id);
+                ids.find(|id| !tried.contains(id) && !is_decided(&ledger, *id, began))
+            };
+            let Some(id) = next else { return };
+            if front.0 != next {
+                front = (next, Instant::now());
+            } else if front.1.elapsed()
+                > QUEUED_MAX + Duration::from_secs(self.host.files().bytes(id) >> 24)
+            {
+                self.decide(id, began).await.ok();
+                tried.insert(id);
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
@@ -241,6 +288,7 @@ impl Replication {
             let is_sound = !ledger.faults.contains_key(&id) && ledger.checks.verified(id).is_some();
             if is_sound
                 || differs_again
+                || now.proof.passes.inconclusive > before.proof.passes.inconclusive + FAILURES_MAX
                 || now.failures > before.failures + FAILURES_MAX
                 || !ledger.upstream.offers(id)
             {

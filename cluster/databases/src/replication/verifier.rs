@@ -121,9 +121,10 @@ impl Replication {
         let _stream = database.stream().await.ok()?;
         let follower = database.follower.borrow().clone()?;
         let mut state = follower.state.clone();
-        let failures = state.borrow().failures;
+        let setbacks = |it: &FollowerState| it.failures + it.proof.passes.inconclusive;
+        let failures = setbacks(&state.borrow());
         let fails = |it: &FollowerState| {
-            it.failures >= failures + FAILURES_MAX
+            setbacks(it) >= failures + FAILURES_MAX
                 || matches!(
                     it.phase,
                     Phase::Stalled | Phase::IoError | Phase::Forked | Phase::Stopped

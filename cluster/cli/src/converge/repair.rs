@@ -1,0 +1,130 @@
+//! `tidegate converge --repair`. The nodes decide whether a repair is allowed.
+
+use std::time::Instant;
+
+use serde_json::{Value, json};
+use tidegate_node::convergence::{BROKEN_OFF, Passes};
+
+use super::{Found, GRACE, agreement, compare_default, list_of, merge, named, order, wait};
+use crate::address::Node;
+use crate::{Exit, Failure, Output};
+
+/// A copy that cannot be opened or cannot follow is repaired too.
+pub(super) fn is_due(verdict: &Value) -> bool {
+    verdict["verdict"] == "diverged" || verdict["repair"].is_string()
+}
+
+/// Overwrites replicas with the primary's rows, and enters the new verdicts. `path` leads to the named databases.
+pub(super) async fn from_primary(
+    node: &Node,
+    found: &mut Found,
+    path: &str,
+    deadline: Instant,
+    output: Output,
+) -> Result<(), Failure> {
+    let all = std::mem::take(&mut found.verdicts).into_iter();
+    let (mut others, mut verdicts): (Vec<_>, Vec<_>) =
+        all.partition(|it| it["database"].is_string());
+    if verdicts.iter().any(is_due) {
+        let asked = Instant::now();
+        let started = start(node, "repair", found, deadline).await?;
+        let newer = wait(node, &Passes::of_repair(&started, asked), deadline, output).await?;
+        merge(&mut verdicts, newer);
+        if verdicts.iter().any(|it| it["detail"] == BROKEN_OFF) && Instant::now() < deadline {
+            merge(
+                &mut verdicts,
+                compare_default(node, deadline, output).await?.verdicts,
+            );
+        }
+    }
+    if others.iter().any(is_due) {
+        let started = start(node, &format!("{path}repair"), found, deadline).await?;
+        found.expected -= others.len();
+        others = named::follow(node, path, &started, deadline).await?;
+        found.expected += others.len();
+    }
+    found.verdicts = [verdicts, others].concat();
+    found.agreement.clear();
+    Ok(())
+}
+
+async fn start(
+    node: &Node,
+    call: &str,
+    found: &mut Found,
+    deadline: Instant,
+) -> Result<Value, Failure> {
+    let (status, started) = order(node, call, &json!({}), deadline).await?;
+    if status != 202 {
+        return Err(refusal(status, &started));
+    }
+    eprintln!("repairing: replicas copy the primary's rows");
+    found.kept.extend(list_of(&started["kept"]));
+    Ok(started)
+}
+
+/// Overwrites every copy that differs from those of `source`.
+pub(super) async fn from_node(
+    node: &Node,
+    source: &str,
+    all: bool,
+    deadline: Instant,
+) -> Result<Found, Failure> {
+    eprintln!("repairing from {source}");
+    let left = deadline.saturating_duration_since(Instant::now());
+    let body = json!({"node": source, "all": all, "timeout_ms": left.as_millis()});
+    let (status, done) = order(node, "repair-from", &body, deadline + GRACE / 2).await?;
+    if status != 200 {
+        return Err(refusal(status, &done));
+    }
+    eprintln!(
+        "{} is the primary",
+        done["primary"].as_str().unwrap_or(source)
+    );
+    let verdicts = list_of(&done["nodes"]);
+    Ok(Found {
+        expected: verdicts.len(),
+        verdicts,
+        kept: list_of(&done["kept"]),
+        ..Found::default()
+    })
+}
+
+fn refusal(status: u16, answer: &Value) -> Failure {
+    match answer["message"].as_str() {
+        Some(why) if status == 409 => Failure::failed(why),
+        why => Failure {
+            exit: Exit::Inconclusive,
+            message: why
+                .unwrap_or("no replica could be repaired: no diverged replica is attached")
+                .to_owned(),
+        },
+    }
+}
+
+/// Says what a repair would do.
+pub(super) fn preview(found: &Found, source: Option<&str>) -> String {
+    let differing = Vec::from_iter(found.verdicts.iter().filter(|it| is_due(it)));
+    let line = |verdict: &&Value| {
+        let (node, what) = (verdict["node"].as_str()?, verdict["repair"].as_str()?);
+        Some(format!("a repair of {node} {what}"))
+    };
+    match source {
+        Some(source) => format!(
+            "a repair would overwrite every copy that differs from {source}'s. If the primary's does, {source} would \
+             become the primary first"
+        ),
+        None if differing.is_empty() => "a repair would change nothing".to_owned(),
+        None if agreement::needs_from(&found.agreement) => {
+            "a repair would be refused without --from".to_owned()
+        }
+        None => Vec::from_iter(differing.iter().filter_map(line)).join("\n"),
+    }
+}
+
+/// Says where a node has put what was overwritten.
+pub(super) fn kept_text(kept: &Value) -> String {
+    let [node, database, dir] =
+        ["node", "database", "dir"].map(|it| kept[it].as_str().unwrap_or_default());
+    format!("{node} keeps what was overwritten of `{database}` in its data directory, under {dir}/")
+}

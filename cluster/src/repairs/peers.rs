@@ -1,0 +1,211 @@
+//! The service `Repairs` of the peer protocol.
+//!
+//! A question has no deadline of its own. Its work ends when the caller goes away, or when the role ends that it needs.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::BoxFuture;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tidegate_proto::MESSAGE_BYTES_MAX;
+use tidegate_proto::peer::v1::ControlMessage;
+use tidegate_proto::peer::v1::repairs_client::RepairsClient;
+use tidegate_proto::peer::v1::repairs_server::{self, RepairsServer};
+use tidegate_replica::dial;
+use tidegate_replica::source::caller::Caller;
+use tonic::service::Routes;
+use tonic::{Code, Request, Response, Status};
+
+use super::{Repairs, Result, Scope, Target};
+use crate::status::Role;
+
+/// Each stands for the method of [`Repairs`] that answers it.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Question {
+    Agreement(Scope),
+    Digest(Target, Option<BTreeSet<String>>),
+    Consent(BTreeSet<Target>),
+    Scrub(Target),
+    Lead(Scope),
+    HandOver(String),
+    Overwrite(Scope, BTreeSet<Target>),
+}
+
+pub(super) enum Unanswered {
+    /// The node at this address lacks the service.
+    EarlierRelease(String),
+    Failed(String),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Envelope {
+    cluster: String,
+    /// The node that is meant, unless that is whichever is the primary.
+    to: Option<String>,
+    question: Question,
+}
+
+type Answer<T> = std::result::Result<T, Unanswered>;
+
+impl From<Unanswered> for String {
+    fn from(unanswered: Unanswered) -> Self {
+        match unanswered {
+            Unanswered::EarlierRelease(url) => {
+                format!("the node at {url} runs an earlier release: upgrade it")
+            }
+            Unanswered::Failed(why) => why,
+        }
+    }
+}
+
+fn failed(why: impl ToString) -> Unanswered {
+    Unanswered::Failed(why.to_string())
+}
+
+impl Repairs {
+    /// Adds the service to those of the peer listener.
+    pub(crate) fn serve_peers(self, others: Routes) -> Routes {
+        others.add_service(RepairsServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX))
+    }
+
+    /// Asks a node, which may be this one.
+    pub(super) async fn ask<T: DeserializeOwned>(
+        &self,
+        node: &str,
+        question: Question,
+    ) -> Answer<T> {
+        let answer = match node == self.node() {
+            true => self.answer(question).await.map_err(failed)?,
+            false => {
+                let url = self.url_of(node).map_err(failed)?;
+                self.send(url, Some(node.to_owned()), question).await?
+            }
+        };
+        serde_json::from_value(answer).map_err(failed)
+    }
+
+    pub(super) async fn ask_primary<T: DeserializeOwned>(&self, question: Question) -> Answer<T> {
+        if self.is_primary() {
+            return self.ask(&self.node(), question).await;
+        }
+        let url = self.databases.parts().primary.borrow().clone();
+        let url =
+            url.ok_or_else(|| failed(format!("{} follows no primary at the moment", self.node())))?;
+        serde_json::from_value(self.send(url, None, question).await?).map_err(failed)
+    }
+
+    pub(super) fn url_of(&self, node: &str) -> Result<String> {
+        let status = self.status();
+        let members = status.control.into_iter().flat_map(|it| it.members);
+        let peers = status
+            .peers
+            .into_iter()
+            .filter_map(|it| Some((it.node?, it.url)));
+        let mut all = members.map(|it| (it.node, it.url)).chain(peers);
+        let url = all.find_map(|(name, url)| (name == node).then_some(url));
+        url.ok_or_else(|| {
+            format!(
+                "{node} is not among the peers of {}: check the name, and cluster.peers",
+                status.node
+            )
+        })
+    }
+
+    async fn send(&self, url: String, to: Option<String>, question: Question) -> Answer<Value> {
+        let (settings, cluster) = (&self.databases.parts().settings, self.status().cluster_id);
+        let envelope = Envelope {
+            cluster,
+            to,
+            question,
+        };
+        let message = ControlMessage {
+            body: serde_json::to_vec(&envelope).map_err(failed)?,
+            node: self.node(),
+        };
+        let endpoint = dial::endpoint(&url, settings).map_err(failed)?;
+        let endpoint = endpoint.connect_timeout(settings.dial_deadline);
+        let mut client = RepairsClient::new(dial::connect_lazy(&endpoint, settings));
+        match client.ask(dial::request(message)).await {
+            Ok(answer) => {
+                let answer = serde_json::from_slice::<Result<Value>>(&answer.get_ref().body);
+                answer.map_err(failed)?.map_err(failed)
+            }
+            Err(status) if status.code() == Code::Unimplemented => {
+                Err(Unanswered::EarlierRelease(url))
+            }
+            Err(status) => Err(failed(format!(
+                "{url} does not answer: {}",
+                status.message()
+            ))),
+        }
+    }
+
+    /// The future is boxed because an answer may need further questions.
+    fn answer(&self, question: Question) -> BoxFuture<'_, Result<Value>> {
+        let stopping = self.databases.parts().frontend.stopping.clone();
+        let role = match question {
+            Question::Lead(_) | Question::HandOver(_) => None,
+            Question::Agreement(_) | Question::Overwrite(..) => Some(Role::Primary),
+            _ => Some(self.status().role),
+        };
+        let mut status = self.admin.status.clone();
+        let ended = async move {
+            status
+                .wait_for(|it| role.is_some_and(|role| role != it.role))
+                .await
+                .ok();
+        };
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                () = ended => Err(format!("{} has changed its role; try again", self.node())),
+                () = stopping.cancelled() => Err(format!("{} is stopping", self.node())),
+                answer = self.work(question) => answer,
+            }
+        })
+    }
+
+    async fn work(&self, question: Question) -> Result<Value> {
+        let done = |()| Value::Null;
+        match question {
+            Question::Agreement(scope) => self.agreement(scope).await,
+            Question::Digest(target, tables) => {
+                self.digest(target, tables).await.map(|it| json!(it))
+            }
+            Question::Consent(targets) => self.consent(targets).await.map(done),
+            Question::Scrub(target) => self.require_sound(target).await.map(done),
+            Question::Lead(scope) => self.lead(scope).await.map(|it| json!(it)),
+            Question::HandOver(to) => self.hand_over(&to).await.map(done),
+            Question::Overwrite(scope, sound) => self.overwrite(scope, sound).await,
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl repairs_server::Repairs for Repairs {
+    async fn ask(
+        &self,
+        request: Request<ControlMessage>,
+    ) -> std::result::Result<Response<ControlMessage>, Status> {
+        Caller::of(&request).check(&request.get_ref().node)?;
+        let Envelope {
+            cluster,
+            to,
+            question,
+        } = serde_json::from_slice(&request.get_ref().body)
+            .map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let (node, own) = (self.node(), self.status().cluster_id);
+        // A node that cannot open its database does not know its cluster.
+        let is_foreign = cluster != own && !cluster.is_empty() && !own.is_empty();
+        let answer = match to.filter(|to| *to != node) {
+            Some(to) => Err(format!("the node at the address of {to} is {node}")),
+            None if is_foreign => Err(format!("{node} belongs to another cluster")),
+            None => self.answer(question).await,
+        };
+        Ok(Response::new(ControlMessage {
+            body: json!(answer).to_string().into_bytes(),
+            node: String::new(),
+        }))
+    }
+}

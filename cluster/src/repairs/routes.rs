@@ -1,0 +1,102 @@
+//! `POST /admin/v1/agreement` and `/admin/v1/repair-from`, for `default` and for named databases.
+//!
+//! The source is not an argument of `/admin/v1/repair`, because earlier releases would ignore it, and repair in the
+//! other direction.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use axum::{Extension, Json, Router};
+use serde::Deserialize;
+use serde_json::Value;
+use tidegate_databases::Database;
+use tidegate_front::routes::Mount;
+
+use super::peers::Question;
+use super::{Repairs, Result, Scope, Target};
+use crate::admin::{read_body, told};
+
+const TIMEOUT_MS: u64 = 600_000;
+/// No repair is waited for longer than a day.
+const TIMEOUT_MS_MAX: u64 = 86_400_000;
+
+type Selected = Option<Extension<Arc<Database>>>;
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct Comparison {
+    all: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct Repair {
+    node: String,
+    all: bool,
+    timeout_ms: Option<u64>,
+}
+
+pub(crate) fn router(repairs: Repairs) -> Router {
+    Router::new()
+        .mount("/admin/v1/agreement", post(agreement))
+        .mount("/admin/v1/repair-from", post(repair_from))
+        .with_state(repairs)
+}
+
+/// Also logs the reason, because commands of earlier releases do not show it.
+pub(crate) fn refuse(why: String) -> Response {
+    tracing::warn!("{why}");
+    told(StatusCode::CONFLICT, why)
+}
+
+async fn agreement(State(repairs): State<Repairs>, selected: Selected, body: String) -> Response {
+    let scope = match read_body(&body).and_then(|Comparison { all }| scope_of(selected, all)) {
+        Ok(scope) => scope,
+        Err(bad) => return *bad,
+    };
+    let found = repairs.ask_primary(Question::Agreement(scope)).await;
+    answer(found.map_err(String::from))
+}
+
+async fn repair_from(State(repairs): State<Repairs>, selected: Selected, body: String) -> Response {
+    let read = read_body(&body).and_then(|it: Repair| Ok((scope_of(selected, it.all)?, it)));
+    let (scope, asked) = match read {
+        Ok(read) => read,
+        Err(bad) => return *bad,
+    };
+    let ms = asked.timeout_ms.unwrap_or(TIMEOUT_MS);
+    if asked.node.is_empty() || ms > TIMEOUT_MS_MAX {
+        let why = "`node` must name the source, and the timeout may not exceed a day";
+        return told(StatusCode::BAD_REQUEST, why.to_owned());
+    }
+    // It goes on if the client goes away, so that a handover is followed by its repair.
+    let work = async move { repairs.repair_from(&asked.node, scope).await };
+    match tokio::spawn(tokio::time::timeout(Duration::from_millis(ms), work)).await {
+        Ok(Ok(outcome)) => answer(outcome),
+        Ok(Err(_)) => {
+            let why = "the repair has not ended in time: see `tidegate status`, and run it again";
+            told(StatusCode::SERVICE_UNAVAILABLE, why.to_owned())
+        }
+        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+    }
+}
+
+fn scope_of(selected: Selected, all: bool) -> std::result::Result<Scope, Box<Response>> {
+    match (selected, all) {
+        (None, true) => Ok(Scope::All),
+        (None, false) => Ok(Scope::One(Target::Default)),
+        (Some(database), false) => Ok(Scope::One(Target::Named(database.id))),
+        (Some(_), true) => {
+            let why = "`all` concerns every database, so select none";
+            Err(Box::new(told(StatusCode::BAD_REQUEST, why.to_owned())))
+        }
+    }
+}
+
+fn answer(outcome: Result<Value>) -> Response {
+    outcome.map_or_else(refuse, |body| Json(body).into_response())
+}
