@@ -69,11 +69,16 @@ impl Client {
 
     /// The same client, showing this token.
     pub fn with_token(&self, token: &str) -> Self {
+        self.with_token_and_patience(token, Duration::from_secs(60))
+    }
+
+    /// The same client, showing this token and waiting for no answer longer than this.
+    pub fn with_token_and_patience(&self, token: &str, patience: Duration) -> Self {
         let mut headers = HeaderMap::new();
         let value = format!("Bearer {token}").parse().expect("a token");
         headers.insert("authorization", value);
         Self {
-            http: http(headers, Duration::from_secs(60)),
+            http: http(headers, patience),
             ..self.clone()
         }
     }

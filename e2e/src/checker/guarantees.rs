@@ -7,6 +7,7 @@ use std::fmt;
 use std::ops::Range;
 use std::time::Duration;
 
+use super::canary;
 use crate::history::{Fate, Record};
 
 /// A node's recoverable time is in whole seconds, and a replica that is cut off stays ready for five.
@@ -66,6 +67,14 @@ pub struct Epoch {
 /// What must hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rule {
+    /// No client, peer, feed or restore sees a value that nobody wrote.
+    OnlyWritten,
+    /// A node whose disk is sound never reports damage, whatever crashes.
+    NoFalseDamage,
+    /// One tenant's damage stops no other database's writes.
+    OthersGoOn,
+    /// Three managed data members with `ack` 1 or more lose nothing to one damaged copy, and heal without an operator.
+    Heals,
     /// No two primaries acknowledge that could know of each other (G21).
     OnePrimary,
     /// An acknowledged write is live, or recorded as lost; a failed one is not there (G19, G22).
@@ -145,6 +154,29 @@ impl Checker {
     /// Notes a violation. The first of each rule is kept.
     pub fn violated(&mut self, rule: Rule, what: String) {
         self.violations.entry(rule).or_insert(what);
+    }
+
+    /// Somebody has read these rows of the canary.
+    pub fn saw(&mut self, who: &str, rows: &[canary::Row]) {
+        if let Err(what) = canary::judge(rows) {
+            self.invented(who, &what);
+        }
+    }
+
+    /// Somebody got what nobody wrote. The first case of each reader is kept, to show how far it has spread.
+    pub fn invented(&mut self, who: &str, what: &str) {
+        let all = self.violations.entry(Rule::OnlyWritten).or_default();
+        if !all.contains(who) {
+            *all += &format!("{who} got {what}. ");
+        }
+    }
+
+    /// The beginning of each violation, in one line.
+    pub fn causes(&self) -> String {
+        let cause = |(rule, what): (&Rule, &String)| {
+            format!("{rule:?}: {:.300}", what.lines().next().unwrap_or_default())
+        };
+        Vec::from_iter(self.violations.iter().map(cause)).join(" | ")
     }
 
     /// True while nothing was violated.

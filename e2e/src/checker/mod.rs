@@ -7,6 +7,7 @@
 
 mod bank;
 mod blobs;
+pub mod canary;
 mod churn;
 pub mod condition;
 pub mod databases;

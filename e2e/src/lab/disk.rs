@@ -1,4 +1,4 @@
-//! A small disk that can be full.
+//! A small disk that can be full, or lose power.
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Write};
@@ -11,10 +11,14 @@ use crate::paths::text;
 
 /// Name of the file that fills it.
 const BALLAST: &str = "ballast";
+/// Neither ordered data nor a timer makes up for a missing sync.
+const EXT4: &str = "loop,data=writeback,noauto_da_alloc,noinit_itable,commit=600";
 
 /// A file system in memory, of a fixed size.
 pub struct Disk {
     path: PathBuf,
+    /// The file that has what was synced, if the disk has a cache.
+    image: Option<PathBuf>,
 }
 
 impl Disk {
@@ -29,7 +33,42 @@ impl Disk {
         )?;
         Ok(Self {
             path: path.to_owned(),
+            image: None,
         })
+    }
+
+    /// Mounts one that has a cache to lose: ext4 on a loop device. Only root can do that.
+    pub fn mount_with_cache(path: &Path, mebibytes: u32) -> Result<Self> {
+        let device = Self::mount(&path.with_extension("device"), 2 * mebibytes)?;
+        let (image, size) = (device.path.join("image"), format!("{mebibytes}M"));
+        let format = ["-q", "-b4096", "-m0", "-Jsize=4", text(&image)?, &size];
+        tool("mkfs.ext4", &format, "")?;
+        std::fs::create_dir_all(path)?;
+        tool("mount", &["-o", EXT4, text(&image)?, text(path)?], "")?;
+        Ok(Self {
+            path: path.to_owned(),
+            image: Some(image),
+        })
+    }
+
+    /// Loses what was not synced, except in the `written` files, which the kernel happened to write back. Nobody may have a
+    /// file open. The result is false for a disk without a cache.
+    pub fn cut_power(&self, written: &[PathBuf]) -> Result<bool> {
+        let Some(image) = &self.image else {
+            return Ok(false);
+        };
+        for file in written.iter().flat_map(|it| File::open(self.path.join(it))) {
+            file.sync_all()?;
+        }
+        let (copy, mut copied) = (image.with_extension("cut"), None);
+        // A copy during which the kernel wrote is no state that the disk ever had.
+        while copied != Some(image.metadata()?.modified()?) {
+            copied = Some(image.metadata()?.modified()?);
+            tool("cp", &["--sparse=always", text(image)?, text(&copy)?], "")?;
+        }
+        tool("umount", &[text(&self.path)?], "")?;
+        std::fs::rename(copy, image)?;
+        tool("mount", &["-o", EXT4, text(image)?, text(&self.path)?], "").map(|_| true)
     }
 
     /// Takes all the space that is left.

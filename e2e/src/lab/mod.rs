@@ -13,6 +13,8 @@
 mod disk;
 mod enter;
 mod tool;
+mod tracer;
+mod wound;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -23,6 +25,8 @@ use anyhow::{Context, Result};
 
 pub use disk::Disk;
 pub use enter::{Entered, enter, enter_with, run};
+pub use tracer::Tracer;
+pub use wound::{Aim, Harm, Part, Wound};
 
 use crate::place::{Place, network};
 use tool::tool;

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::Drill;
 use super::faults::Kind;
+use super::plan::Offer;
 use crate::checker::guarantees::Rule;
 use crate::client::Outcome;
 use crate::paths::{files, text};
@@ -58,7 +59,13 @@ impl Drill {
         }
         self.repair()?;
         self.site.start(&new)?;
-        let (url, deadline) = (self.site.url(&new), Instant::now() + MEETING_MAX * 4);
+        self.promote(&new).await?;
+        self.pause(3_000).await;
+        self.site.start(&old)
+    }
+
+    pub(super) async fn promote(&mut self, new: &str) -> Result<()> {
+        let (url, deadline) = (self.site.url(new), Instant::now() + MEETING_MAX * 4);
         while self.command(&["promote", &url]).await?.0 != 0
             && self
                 .command(&["promote", &url, "--accept-loss", "any"])
@@ -69,8 +76,7 @@ impl Drill {
             ensure!(Instant::now() < deadline, "{new} cannot be promoted");
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
-        self.pause(3_000).await;
-        self.site.start(&old)
+        Ok(())
     }
 
     /// "Recover from a lost quorum", by the command or by hand. The lost machines may return.
@@ -85,11 +91,7 @@ impl Drill {
         self.step(format!("lost for good: {}", lost.join(", ")));
         // Releases without the command have the steps by hand.
         let (way, returns) = (self.rng.below(10), self.rng.percent(65));
-        let by_command = way < 6
-            && crate::node::tidegate(&["help", "recover"], MEETING_MAX)
-                .await?
-                .0
-                == 0;
+        let by_command = way < 6 && self.site.shape.offer >= Offer::Db;
         if by_command && way < 2 {
             return self.lose_quorum_of_disks(&lost, &keeps).await;
         }

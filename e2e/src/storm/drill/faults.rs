@@ -279,12 +279,7 @@ impl Drill {
 
     fn signal(&mut self, node: &str, name: &str) -> Result<()> {
         self.require_alive(node)?;
-        let pid = self
-            .site
-            .machine(node)
-            .node
-            .as_ref()
-            .and_then(|process| process.pid());
+        let pid = self.site.pid(node);
         pid.map_or(Ok(()), |pid| signal(pid, name))
     }
 

@@ -8,9 +8,10 @@ use rusqlite::Connection;
 use serde_json::Value;
 
 use super::faults::Kind;
-use super::{Drill, load, receipts};
+use super::plan::Offer;
+use super::{Drill, canaries, load, receipts};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
-use crate::client::Outcome;
+use crate::client::{Outcome, as_integer, integer};
 use crate::node::tidegate;
 use crate::paths::text;
 use crate::wire::Wire;
@@ -48,29 +49,15 @@ impl Drill {
         self.checker
             .missed(&self.load.readers.take_misses(), &rows.ledger);
         self.checker.live(&writes, &rows.all, &history);
-        let deadline = Instant::now() + ARCHIVING_MAX;
-        while !self.load.consumer.keys().is_superset(&rows.ledger) && Instant::now() < deadline {
-            tokio::time::sleep(PERIOD).await;
+        self.check_alarms();
+        if self.site.shape.offer >= Offer::Changes {
+            self.check_consumer(&rows).await?;
+            self.check_staging().await?;
         }
-        // A write that its client gave up on may still arrive.
-        let copy = self.load.consumer.keys();
-        if copy != rows.ledger
-            && (!copy.is_superset(&rows.ledger) || copy != self.read_cluster().await?.0.ledger)
-        {
-            let (has, live) = (copy.len(), rows.ledger.len());
-            self.checker.violated(
-                Rule::CommittedState,
-                format!("the feed's consumer has {has} rows of {live}"),
-            );
-        }
-        self.check_staging().await?;
         self.check_keyed().await?;
         self.check_pusher().await?;
-        for node in [self.site.with_rows(), self.site.others.clone()].concat() {
-            for what in self.over_mysql(Some(&node), receipts::violations).await? {
-                self.checker
-                    .violated(Rule::CommittedState, format!("on {node}, {what}"));
-            }
+        if self.site.shape.offer >= Offer::Db {
+            self.check_receipts().await?;
         }
         if self.site.shape.has_archive {
             self.check_archive(&rows.all).await?;
@@ -110,7 +97,7 @@ impl Drill {
         }
     }
 
-    async fn unwell(&self, primary: &str) -> Option<String> {
+    pub(super) async fn unwell(&self, primary: &str) -> Option<String> {
         let status = self.site.status(primary).await;
         for name in &self.site.members {
             let own = self.site.status(name).await;
@@ -123,7 +110,7 @@ impl Drill {
                 .flatten();
             let mut members = members.filter(|member| member["node"] == **name);
             let lags = |member: &Value| member["in_sync"] != true && member["is_witness"] != true;
-            if members.any(|member| lags(member) || member["votes"] != true) {
+            if members.any(|member| lags(member) || member["votes"] == false) {
                 return Some(format!("{name} is not in sync, or has no vote"));
             }
         }
@@ -132,7 +119,7 @@ impl Drill {
     }
 
     /// "No primary is elected", and a switchover of a static pair that broke off.
-    async fn help_election(&mut self) -> Result<()> {
+    pub(super) async fn help_election(&mut self) -> Result<()> {
         let mut furthest = None;
         for name in self.site.with_rows() {
             let status = self.site.status(&name).await;
@@ -149,15 +136,42 @@ impl Drill {
         }
     }
 
+    /// The feed's consumer must come to hold the ledger.
+    async fn check_consumer(&mut self, rows: &Rows) -> Result<()> {
+        let deadline = Instant::now() + ARCHIVING_MAX;
+        while !self.load.consumer.keys().is_superset(&rows.ledger) && Instant::now() < deadline {
+            tokio::time::sleep(PERIOD).await;
+        }
+        // A write that its client gave up on may still arrive.
+        let copy = self.load.consumer.keys();
+        if copy != rows.ledger
+            && (!copy.is_superset(&rows.ledger) || copy != self.read_cluster().await?.0.ledger)
+        {
+            let (has, live) = (copy.len(), rows.ledger.len());
+            self.checker.violated(
+                Rule::CommittedState,
+                format!("the feed's consumer has {has} rows of {live}"),
+            );
+        }
+        Ok(())
+    }
+
+    async fn check_receipts(&mut self) -> Result<()> {
+        for node in [self.site.with_rows(), self.site.others.clone()].concat() {
+            for what in self.over_mysql(Some(&node), receipts::violations).await? {
+                self.checker
+                    .violated(Rule::CommittedState, format!("on {node}, {what}"));
+            }
+        }
+        Ok(())
+    }
+
     /// The feed's consumer of the table that is cleared must come to hold its rows.
     async fn check_staging(&mut self) -> Result<()> {
         let deadline = Instant::now() + ARCHIVING_MAX;
         while Instant::now() < deadline {
             let rows = self.execute("SELECT id FROM staging").await?;
-            let live: Keys = rows
-                .iter()
-                .filter_map(|row| crate::client::as_integer(&row[0]))
-                .collect();
+            let live: Keys = rows.iter().filter_map(|row| as_integer(&row[0])).collect();
             if live == self.load.staging_consumer.keys() {
                 return Ok(());
             }
@@ -217,19 +231,40 @@ impl Drill {
             };
             ensure!(equal.0 != 1, "the nodes differ: {}", equal.1);
             std::fs::remove_file(&file).ok();
-            let copied = tidegate(&["backup", &url, "--file", text(&file)?], WELL_MAX).await?;
+            let can_copy = self.site.shape.offer >= Offer::Changes;
+            let copied = match can_copy {
+                true => tidegate(&["backup", &url, "--file", text(&file)?], WELL_MAX).await?,
+                false => (0, String::new()),
+            };
             let history = tidegate(&["history", &url, "--output", "json"], WELL_MAX).await?;
             match [&equal, &copied, &history]
                 .into_iter()
                 .find(|(code, _)| *code != 0)
             {
-                None => return Ok((self.rows_of(&file)?, epochs(&history.1)?)),
+                None if can_copy => return Ok((self.rows_of(&file)?, epochs(&history.1)?)),
+                None => return Ok((self.select_rows().await?, epochs(&history.1)?)),
                 Some((_, said)) if Instant::now() > deadline => {
                     bail!("the cluster cannot be read: {said}")
                 }
                 Some(_) => tokio::time::sleep(PERIOD).await,
             }
         }
+    }
+
+    /// Reads a release that cannot give a copy of its database.
+    async fn select_rows(&mut self) -> Result<Rows> {
+        let mut keys = async |sql: &str| -> Result<Keys> {
+            let rows = self.execute(sql).await?;
+            Ok(rows.iter().filter_map(|row| as_integer(&row[0])).collect())
+        };
+        let ledger = keys("SELECT id FROM ledger").await?;
+        let all = &ledger | &keys("SELECT id FROM bank_transfers").await?;
+        let balanced = BALANCED.replace('?', &BALANCE.to_string());
+        if self.execute(&balanced).await? != [[integer(1)]] {
+            let what = "the balances are not what the transfers make".to_owned();
+            self.checker.violated(Rule::CommittedState, what);
+        }
+        Ok(Rows { ledger, all })
     }
 
     /// The archive must reach these rows, be whole, and give what it gave before.
@@ -379,6 +414,10 @@ impl Drill {
 
     fn rows_of(&mut self, file: &Path) -> Result<Rows> {
         let database = Connection::open(file)?;
+        let canary = canaries::stored(&database)?;
+        if !canary.is_empty() {
+            self.checker.saw("a restore", &canary);
+        }
         // The first states of an archive are from before the tables.
         let keys = |table: &str| -> Result<Keys> {
             let Ok(mut rows) = database.prepare(&format!("SELECT id FROM {table}")) else {

@@ -6,6 +6,7 @@ use anyhow::Result;
 
 use super::Drill;
 use super::consumer::Consumer;
+use super::plan::Offer;
 use crate::checker::guarantees::{Keys, Rule};
 use crate::client::as_integer;
 use crate::rng::Rng;
@@ -26,15 +27,11 @@ pub(super) struct Keyed {
 
 impl Keyed {
     /// Two seeds in three have one, unless the daemon is a release without keys. Their other choices stay as they are.
-    pub fn choose(seed: u64) -> Result<Option<Self>> {
-        let help = std::process::Command::new(crate::node::binary()?)
-            .args(["changes", "--help"])
-            .output()?;
-        let is_known = String::from_utf8_lossy(&help.stdout).contains("--keys");
-        Ok((is_known && !seed.is_multiple_of(3)).then(|| Self {
+    pub fn choose(seed: u64, offer: Offer) -> Option<Self> {
+        (offer >= Offer::Db && !seed.is_multiple_of(3)).then(|| Self {
             consumer: Consumer::keyed(),
             seed,
-        }))
+        })
     }
 }
 

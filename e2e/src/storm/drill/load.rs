@@ -7,8 +7,10 @@ use anyhow::Result;
 use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
 
 use super::consumer::Consumer;
+use super::plan::Offer;
 use super::readers::Readers;
 use super::receipts;
+use super::shape::Shape;
 use super::site::{MYSQL_PORT, Targets};
 use super::syncers::Syncers;
 use crate::checker::guarantees::{Position, Write};
@@ -76,17 +78,11 @@ impl Load {
     }
 
     /// Writes until the runtime ends. A write that waits holds up no other.
-    pub fn start(&self, seed: u64, is_light: bool) {
+    pub fn start(&self, seed: u64, shape: Shape) {
+        let (offer, is_light) = (shape.offer, shape.has_shards || shape.dense.is_some());
         let (writes, targets, turn) =
             (self.writes.clone(), self.targets.clone(), self.turn.clone());
-        tokio::spawn(
-            self.consumer
-                .clone()
-                .follow(String::new(), "ledger", targets.clone(), seed),
-        );
-        let consumer = self.staging_consumer.clone();
-        tokio::spawn(consumer.follow(String::new(), "staging", targets.clone(), !seed));
-        tokio::spawn(fill_and_clear(targets.clone(), turn.clone(), seed));
+        self.start_beside(seed, shape);
         let readers = self.readers.clone();
         tokio::spawn(async move {
             let mut rng = Rng::new(seed);
@@ -101,10 +97,10 @@ impl Load {
                 let (readers, targets) = (readers.clone(), targets.clone());
                 tokio::spawn(async move {
                     let started = Instant::now();
-                    let (outcome, position) = write(key, &via, &client, rng).await;
+                    let (outcome, position) = write(key, &via, &client, shape, rng).await;
                     let fate = Fate::from(&outcome);
                     // Only a row of the ledger has a position.
-                    if fate == Fate::Acknowledged && position.is_some() {
+                    if fate == Fate::Acknowledged && position.is_some() && offer >= Offer::Db {
                         readers.look_for(key, &targets);
                     }
                     let error = outcome
@@ -126,6 +122,25 @@ impl Load {
                 });
             }
         });
+    }
+
+    /// Starts the consumers of the feed, and the writer of `staging`.
+    fn start_beside(&self, seed: u64, shape: Shape) {
+        let follow = |consumer: &Consumer, table: &'static str, seed| {
+            if shape.offer >= Offer::Changes {
+                let targets = self.targets.clone();
+                tokio::spawn(consumer.clone().follow(String::new(), table, targets, seed));
+            }
+        };
+        follow(&self.consumer, "ledger", seed);
+        if shape.dense.is_none() {
+            follow(&self.staging_consumer, "staging", !seed);
+            tokio::spawn(fill_and_clear(
+                self.targets.clone(),
+                self.turn.clone(),
+                seed,
+            ));
+        }
     }
 
     /// Waits for the writes that are under way. No other begins until the result is dropped.
@@ -153,7 +168,13 @@ async fn fill_and_clear(targets: Targets, turn: Arc<RwLock<()>>, seed: u64) {
     }
 }
 
-async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Outcome, Option<Position>) {
+async fn write(
+    key: i64,
+    via: &str,
+    client: &Client,
+    shape: Shape,
+    mut rng: Rng,
+) -> (Outcome, Option<Position>) {
     let source = rng.integer_below(ACCOUNTS);
     let transfer = Transfer {
         id: key,
@@ -163,7 +184,9 @@ async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Outcome, 
     };
     match rng.below(6) {
         0 => (client.transaction(&bank::statements(&transfer)).await, None),
-        1 | 2 => (over_mysql(via, &transfer, rng).await, None),
+        1 | 2 if shape.offer >= Offer::Backup && shape.dense.is_none() => {
+            (over_mysql(via, &transfer, shape.offer, rng).await, None)
+        }
         _ => {
             let (outcome, at) = client
                 .execute_at(&format!("INSERT INTO ledger VALUES ({key})"))
@@ -173,8 +196,9 @@ async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Outcome, 
     }
 }
 
-async fn over_mysql(host: &str, transfer: &Transfer, rng: Rng) -> Outcome {
-    let Ok(Ok(mut wire)) = tokio::time::timeout(MYSQL_PATIENCE, begin(host, transfer, rng)).await
+async fn over_mysql(host: &str, transfer: &Transfer, offer: Offer, rng: Rng) -> Outcome {
+    let Ok(Ok(mut wire)) =
+        tokio::time::timeout(MYSQL_PATIENCE, begin(host, transfer, offer, rng)).await
     else {
         return Outcome::Failed("MySQL".to_owned(), "no COMMIT was sent".to_owned());
     };
@@ -189,7 +213,7 @@ async fn over_mysql(host: &str, transfer: &Transfer, rng: Rng) -> Outcome {
 }
 
 /// A connection on which only the COMMIT of a transfer is missing.
-async fn begin(host: &str, transfer: &Transfer, mut rng: Rng) -> Result<Wire> {
+async fn begin(host: &str, transfer: &Transfer, offer: Offer, mut rng: Rng) -> Result<Wire> {
     let mut wire = connect(host).await?;
     for sql in BEGINNINGS[rng.below(BEGINNINGS.len() as u64) as usize] {
         wire.run(sql).await?;
@@ -207,7 +231,9 @@ async fn begin(host: &str, transfer: &Transfer, mut rng: Rng) -> Result<Wire> {
         }
         wire.run(&sql).await?;
     }
-    wire.run(&receipts::of_transfer(transfer.id)).await?;
+    if offer >= Offer::Db {
+        wire.run(&receipts::of_transfer(transfer.id)).await?;
+    }
     // So that others meet its locks, and have it replayed.
     tokio::time::sleep(PERIOD * rng.below(3) as u32).await;
     Ok(wire)

@@ -7,28 +7,39 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `site` | machines, processes and the store |
+//! | `shape`, `site`, `security` | the kind of cluster, its machines, processes and the store |
 //! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
 //! | `faults` | what strikes, and how it ends |
+//! | `damage`, `canaries` | damaged files, and the rows that show whether the damage has spread |
+//! | `dense`, `tally` | many damages or crashes in a row, and their outcomes |
+//! | `plan`, `update` | what is to be played, what an earlier release lacks, and the update from it |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
 
+mod canaries;
 mod consumer;
+mod damage;
+mod dense;
 mod emergencies;
 mod faults;
 mod inspection;
 mod keyed;
 mod load;
+mod plan;
 mod procedures;
 mod pusher;
 mod readers;
 mod receipts;
+mod security;
+mod shape;
 mod shards;
 mod site;
 mod syncers;
+mod tally;
 mod tenants;
+mod update;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -42,7 +53,12 @@ use crate::rng::Rng;
 use crate::sizes::number;
 use faults::Fault;
 use load::Load;
-use site::{Shape, Site};
+use plan::Offer;
+pub use plan::{Dense, Plan};
+use procedures::Procedure;
+use shape::Shape;
+use site::Site;
+pub use tally::Tally;
 use tenants::Tenants;
 
 const EPISODES: u64 = 5;
@@ -71,63 +87,33 @@ struct Drill {
     has_lost_disk: bool,
     /// An object of the archive was destroyed.
     is_damaged: bool,
+    /// What the daemon under test offers.
+    newest: Offer,
+    tally: Tally,
+    /// The latest damage, crash or procedure.
+    latest: String,
+    /// So many bytes of each node's log may report damage.
+    alarms_read: BTreeMap<String, usize>,
 }
 
 /// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
-/// `keep_in` gets the steps of any, and the logs and the archive of a failed one.
-pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
-    play_as(dir, seed, keep_in, |rng| Shape::choose(rng, false))
-}
-
-/// The same, with named databases beside `default`.
-pub fn play_with_databases(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
-    play_as(dir, seed, keep_in, |rng| Shape::choose(rng, true))
-}
-
-/// The same on two shards, between which the databases move.
-pub fn play_with_shards(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
-    play_as(dir, seed, keep_in, Shape::of_shards)
-}
-
-fn play_as(
-    dir: &Path,
-    seed: u64,
-    keep_in: Option<&Path>,
-    choose: fn(&mut Rng) -> Shape,
-) -> Result<()> {
+/// The outcomes are added to `tally`.
+pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
+    let (seed, keep_in) = (plan.seed, plan.keep_in.as_deref());
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(2).enable_all().build()?;
     let mut seeds = Rng::new(seed);
-    let shape = choose(&mut seeds).with_options(seed)?;
-    let mut drill = runtime.block_on(Drill::new(dir, shape))?;
-    drill.keyed = keyed::Keyed::choose(seed)?;
-    if let Err(error) = runtime.block_on(drill.run(&mut seeds)) {
-        let account = runtime.block_on(drill.site.account());
-        drill
-            .checker
-            .violated(Rule::WayOut, format!("{error:#}\n{account}"));
+    let shape = Shape::of(plan, &mut seeds)?;
+    let mut drill = runtime.block_on(Drill::new(dir, shape, plan))?;
+    drill.tally = std::mem::take(tally);
+    let ran = runtime.block_on(drill.run(&mut seeds));
+    drill.check_alarms();
+    if let Err(error) = ran {
+        drill.checker.violated(Rule::WayOut, format!("{error:#}"));
     }
-    let (writes, lost) = (drill.load.writes.tally(), drill.checker.lost());
-    let mut summary = format!(
-        "seed {seed}, {shape}: {} steps in {} s, {} writes acknowledged, {lost} of them lost",
-        drill.steps.len(),
-        drill.now().as_secs(),
-        writes.acknowledged
-    );
-    summary += &format!(
-        "\n  faults and procedures: {}",
-        serde_json::json!(drill.counts)
-    );
-    summary += &format!(
-        "\n  {}; {}",
-        drill.load.readers.summary(),
-        drill.load.syncers.summary()
-    );
-    summary += &format!("\n  {}", drill.site.summary());
-    if let Some(tenants) = &drill.tenants {
-        summary += &format!("\n  {}", tenants.summary());
-        drill.step("the end");
-    }
+    drill.step("the end");
+    let summary = format!("seed {seed}, {}", drill.summary());
+    *tally = std::mem::take(&mut drill.tally);
     if let Some(keep_in) = keep_in {
         std::fs::create_dir_all(keep_in)?;
         std::fs::write(
@@ -139,27 +125,31 @@ fn play_as(
         println!("{summary}");
         return Ok(());
     }
+    let (latest, causes) = (&drill.latest, drill.checker.causes());
+    (tally.failures).push(format!("FAILED seed {seed} after {latest}: {causes}"));
+    let (steps, account) = (
+        drill.steps.join("\n"),
+        runtime.block_on(drill.site.account()),
+    );
+    let report = format!("FAILED {summary}\n{steps}\n{}{account}", drill.checker);
     if let Some(keep_in) = keep_in {
         drill.site.keep(&keep_in.join(seed.to_string()))?;
+        std::fs::write(keep_in.join(format!("{seed}.steps")), &report)?;
     }
-    bail!(
-        "FAILED {summary}\n{}\n{}",
-        drill.steps.join("\n"),
-        drill.checker
-    )
+    bail!(report)
 }
 
 impl Drill {
-    async fn new(dir: &Path, shape: Shape) -> Result<Self> {
+    async fn new(dir: &Path, shape: Shape, plan: &Plan) -> Result<Self> {
         let began = Instant::now();
-        let tenants = match shape.has_databases {
+        let tenants = match shape.has_databases && shape.dense.is_none() {
             true => Some(Tenants::new(dir, shape.has_shards, began).await?),
             false => None,
         };
-        let site = Site::new(dir, shape)?;
+        let site = Site::new(dir, shape, plan.from.as_deref()).await?;
         Ok(Self {
             load: Load::new(site.targets(), began),
-            keyed: None,
+            keyed: keyed::Keyed::choose(plan.seed, shape.offer).filter(|_| shape.dense.is_none()),
             pusher: pusher::Pusher::default(),
             tenants,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
@@ -172,12 +162,17 @@ impl Drill {
             calm: Duration::ZERO,
             has_lost_disk: false,
             is_damaged: false,
+            newest: Offer::of(&crate::node::binary()?)?,
+            tally: Tally::default(),
+            latest: "the start".to_owned(),
+            alarms_read: BTreeMap::new(),
             site,
         })
     }
 
     async fn run(&mut self, seeds: &mut Rng) -> Result<()> {
-        for sql in receipts::SETUP {
+        let shape = self.site.shape;
+        for sql in receipts::SETUP.iter().filter(|_| shape.offer >= Offer::Db) {
             self.over_mysql(None, async |wire| wire.run(sql).await)
                 .await?;
         }
@@ -186,7 +181,35 @@ impl Drill {
             self.execute(&sql).await?;
         }
         let seed = seeds.next_u64();
-        self.load.start(seed, self.site.shape.has_shards);
+        self.load.start(seed, shape);
+        if let Some(dense) = shape.dense {
+            return self.run_densely(dense, seeds).await;
+        }
+        self.start_other_clients(seed).await?;
+        self.settle().await?;
+        let episodes = number("TIDEGATE_DRILL_EPISODES", EPISODES);
+        for episode in 1..=episodes {
+            self.rng = Rng::new(seeds.next_u64());
+            let is_updated = self.site.outdated().is_empty();
+            if shape.has_damage && is_updated {
+                self.damage().await?;
+                if !self.checker.is_content() {
+                    break;
+                }
+                self.settle().await?;
+                self.rng = Rng::new(seeds.next_u64());
+            }
+            let procedure = match is_updated || episode % 2 == 0 {
+                true => self.choose_procedure(),
+                false => Procedure::RollingUpdate,
+            };
+            self.episode(procedure, episode == episodes || shape.has_damage)
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn start_other_clients(&mut self, seed: u64) -> Result<()> {
         if let Some(tenants) = self.tenants.clone() {
             // Until it is added, the second cluster has a `default` of its own.
             let held = match self.site.shape.has_shards {
@@ -214,18 +237,12 @@ impl Drill {
                     .start(&tenants.readers, &self.site.targets(), seed)?;
             }
         }
-        self.settle().await?;
-        let episodes = number("TIDEGATE_DRILL_EPISODES", EPISODES);
-        for episode in 1..=episodes {
-            self.rng = Rng::new(seeds.next_u64());
-            self.episode(episode == episodes).await?;
-        }
         Ok(())
     }
 
-    async fn episode(&mut self, is_last: bool) -> Result<()> {
-        let procedure = self.choose_procedure();
-        let settles = self.rng.percent(70) || is_last || procedure.needs_settling();
+    async fn episode(&mut self, procedure: Procedure, must_settle: bool) -> Result<()> {
+        self.latest = format!("{procedure:?}");
+        let settles = self.rng.percent(70) || must_settle || procedure.needs_settling();
         // Named databases need some time without faults, for forks and restores to succeed.
         self.pause(if self.tenants.is_some() {
             10_000
@@ -249,6 +266,31 @@ impl Drill {
             true => self.settle().await,
             false => Ok(()),
         }
+    }
+
+    fn summary(&self) -> String {
+        let shape = self.site.shape;
+        let (writes, lost) = (self.load.writes.tally(), self.checker.lost());
+        let mut summary = format!(
+            "{shape}: {} steps in {} s, {} writes acknowledged, {lost} of them lost",
+            self.steps.len(),
+            self.now().as_secs(),
+            writes.acknowledged
+        );
+        summary += &format!(
+            "\n  faults and procedures: {}",
+            serde_json::json!(self.counts)
+        );
+        summary += &format!(
+            "\n  {}; {}",
+            self.load.readers.summary(),
+            self.load.syncers.summary()
+        );
+        summary += &format!("\n  {}", self.site.summary());
+        if let Some(tenants) = &self.tenants {
+            summary += &format!("\n  {}", tenants.summary());
+        }
+        summary
     }
 
     fn now(&self) -> Duration {

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
+use super::plan::Offer;
 use super::site::SHARDS;
 use super::{Drill, load};
 use crate::checker::guarantees::Rule;
-use crate::node::tidegate;
 use crate::paths::text;
 
 /// Longer than any command waits by itself.
@@ -40,9 +40,21 @@ pub(super) enum Procedure {
     FillWithRows,
     DisturbMoves,
     Reclaim,
+    RollingUpdate,
 }
 
 impl Procedure {
+    /// The first release that has its commands.
+    fn since(self) -> Offer {
+        match self {
+            Self::Restart | Self::Switchover | Self::ReplaceDisk | Self::ManualFailover => {
+                Offer::Serve
+            }
+            Self::OnDemandBackup | Self::LoseObject | Self::ReplaceCluster => Offer::Backup,
+            _ => Offer::Changes,
+        }
+    }
+
     /// It concerns the first shard only.
     pub fn needs_default(self) -> bool {
         matches!(self, Self::RecoverTable | Self::LoseObject)
@@ -70,7 +82,7 @@ impl Drill {
         .map(u64::from);
         let shards = u64::from(shape.has_shards);
         let spare_holder = u64::from(shape.is_managed() && !shape.has_witness);
-        self.weighted(&[
+        let mut choices = vec![
             (Procedure::Restart, 2),
             (Procedure::Switchover, 2 * (pair + managed)),
             (Procedure::PauseFailover, managed),
@@ -90,7 +102,13 @@ impl Drill {
             (Procedure::FillWithRows, 3 * lone + pair),
             (Procedure::DisturbMoves, 12 * shards),
             (Procedure::Reclaim, 4 * shards),
-        ])
+        ];
+        // An earlier release need not open what this one has restored.
+        let may_restore = self.site.outdated().is_empty();
+        choices.retain(|(it, _)| {
+            it.since() <= shape.offer && (may_restore || *it != Procedure::ReplaceCluster)
+        });
+        self.weighted(&choices)
     }
 
     pub(super) async fn carry_out(&mut self, procedure: Procedure) -> Result<()> {
@@ -142,6 +160,7 @@ impl Drill {
             Procedure::FillWithRows => self.fill_with_rows().await,
             Procedure::DisturbMoves => self.disturb_moves().await,
             Procedure::Reclaim => self.reclaim().await,
+            Procedure::RollingUpdate => self.update().await,
         }
     }
 
@@ -159,7 +178,7 @@ impl Drill {
         Ok(())
     }
 
-    async fn restart(&mut self, node: &str) -> Result<()> {
+    pub(super) async fn restart(&mut self, node: &str) -> Result<()> {
         self.attempt(&["drain", &self.site.url(node), "--wait", "1s"])
             .await?;
         self.terminate(node)?;
@@ -167,7 +186,7 @@ impl Drill {
     }
 
     /// Makes this node the primary.
-    async fn switch_over(&mut self, to: &str) -> Result<()> {
+    pub(super) async fn switch_over(&mut self, to: &str) -> Result<()> {
         let deadline = Instant::now() + REPEAT_MAX;
         loop {
             let primary = self.site.primary().await;
@@ -259,16 +278,13 @@ impl Drill {
 
     /// Runs a command once. Now and then a fault strikes while it runs.
     pub(super) async fn attempt(&mut self, command: &[&str]) -> Result<(i32, String)> {
-        let words: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
         let is_interrupted = self.rng.percent(25);
         let limit = if is_interrupted || !self.faults.is_empty() {
             PATIENCE
         } else {
             COMMAND_MAX
         };
-        let running = tokio::spawn(async move {
-            tidegate(&words.iter().map(String::as_str).collect::<Vec<_>>(), limit).await
-        });
+        let running = tokio::spawn(self.site.run(command, limit));
         if is_interrupted {
             self.pause(300).await;
             self.strike().await?;
@@ -301,7 +317,7 @@ impl Drill {
         self.end_faults()?;
         let deadline = Instant::now() + REPEAT_MAX;
         loop {
-            let ran = tidegate(command, COMMAND_MAX).await?;
+            let ran = self.site.run(command, COMMAND_MAX).await?;
             let is_done = ran.0 == 0 || done.iter().any(|text| ran.1.contains(text));
             if is_done || Instant::now() > deadline {
                 self.note_command(command, &ran);
@@ -318,12 +334,12 @@ impl Drill {
 
     /// Runs a command once, and nothing interrupts it.
     pub(super) async fn command(&mut self, command: &[&str]) -> Result<(i32, String)> {
-        let ran = tidegate(command, COMMAND_MAX).await?;
+        let ran = self.site.run(command, COMMAND_MAX).await?;
         self.note_command(command, &ran);
         Ok(ran)
     }
 
-    fn note_command(&mut self, command: &[&str], (code, said): &(i32, String)) {
+    pub(super) fn note_command(&mut self, command: &[&str], (code, said): &(i32, String)) {
         let said: String = said
             .split_whitespace()
             .collect::<Vec<_>>()

@@ -1,7 +1,6 @@
 //! The machines of a drill, their processes, and the store that they archive to.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -10,9 +9,12 @@ use anyhow::Result;
 use serde_json::Value;
 use tokio::sync::watch;
 
+use super::plan::{Dense, Offer};
+use super::security::Security;
+use super::shape::Shape;
 use crate::client::Client;
 use crate::lab::{Disk, Family, Lab};
-use crate::node::{Node, NodeOptions};
+use crate::node::{Node, NodeOptions, tidegate};
 use crate::paths::files;
 use crate::rng::Rng;
 use crate::s3::{self, Store};
@@ -26,27 +28,6 @@ const PATIENCE: Duration = Duration::from_millis(1_500);
 
 /// The nodes with rows that clients can reach, by name.
 pub(super) type Targets = watch::Receiver<BTreeMap<String, Client>>;
-
-/// What kind of cluster it is.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Shape {
-    /// One, a static pair, or the members of a managed cluster.
-    pub nodes: usize,
-    pub has_witness: bool,
-    pub ack: u64,
-    pub has_archive: bool,
-    pub is_store_slow: bool,
-    pub is_concurrent: bool,
-    pub has_databases: bool,
-    /// There are two such clusters.
-    pub has_shards: bool,
-    /// Members have priorities, and switch back.
-    pub has_priorities: bool,
-    /// Nodes compact by themselves.
-    pub compacts: bool,
-    /// Embedded replicas sync.
-    pub syncs: bool,
-}
 
 /// How the store treats requests: so many in a hundred get a fault.
 pub(super) struct Mood {
@@ -79,89 +60,9 @@ pub(super) struct Site {
     pub others: Vec<String>,
     /// With shards: the ids of their clusters when they were last well.
     pub clusters: [Option<String>; 2],
+    security: Option<Security>,
     machines: BTreeMap<String, Machine>,
     targets: watch::Sender<BTreeMap<String, Client>>,
-}
-
-impl Shape {
-    pub fn choose(rng: &mut Rng, has_databases: bool) -> Self {
-        let nodes = [1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 5][rng.below(12) as usize];
-        let ack = match nodes {
-            1 => 0,
-            5 => 1 + rng.below(2),
-            _ => u64::from(rng.percent(80)),
-        };
-        Self {
-            nodes,
-            ack,
-            has_witness: nodes == 3 && rng.percent(20),
-            has_archive: nodes == 1 || rng.percent(85),
-            is_store_slow: rng.percent(30),
-            is_concurrent: rng.percent(50),
-            has_databases,
-            has_shards: false,
-            has_priorities: false,
-            compacts: false,
-            syncs: false,
-        }
-    }
-
-    pub fn of_shards(rng: &mut Rng) -> Self {
-        Self {
-            nodes: 3,
-            ack: 1,
-            has_witness: false,
-            has_archive: true,
-            has_shards: true,
-            ..Self::choose(rng, true)
-        }
-    }
-
-    /// Turns options on, unless the daemon is a release without them. The seed's other choices stay as they are.
-    pub fn with_options(self, seed: u64) -> Result<Self> {
-        let defaults = std::process::Command::new(crate::node::binary()?)
-            .args(["config", "default"])
-            .output()?;
-        let are_known = String::from_utf8_lossy(&defaults.stdout).contains("switch_back_after");
-        Ok(Self {
-            has_priorities: are_known && self.is_managed() && seed % 2 == 1,
-            syncs: String::from_utf8_lossy(&defaults.stdout).contains("[sync]"),
-            compacts: are_known && seed % 4 >= 2,
-            ..self
-        })
-    }
-
-    pub fn is_managed(self) -> bool {
-        self.nodes > 2
-    }
-}
-
-impl fmt::Display for Shape {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.has_shards {
-            write!(f, "two shards of ")?;
-        }
-        match (self.nodes, self.has_witness) {
-            (1, _) => write!(f, "one node")?,
-            (2, _) => write!(f, "static pair, ack {}", self.ack)?,
-            (_, true) => write!(f, "two nodes and a witness, ack {}", self.ack)?,
-            (nodes, false) => write!(f, "{nodes} members, ack {}", self.ack)?,
-        }
-        if self.is_concurrent {
-            write!(f, ", concurrent")?;
-        }
-        if self.has_priorities {
-            write!(f, ", priorities")?;
-        }
-        if self.compacts {
-            write!(f, ", automatic compaction")?;
-        }
-        match (self.has_archive, self.is_store_slow) {
-            (false, _) => write!(f, ", no archive"),
-            (true, true) => write!(f, ", slow store"),
-            (true, false) => Ok(()),
-        }
-    }
 }
 
 impl Mood {
@@ -185,8 +86,8 @@ impl Mood {
 }
 
 impl Site {
-    /// With its members starting.
-    pub fn new(dir: &Path, shape: Shape) -> Result<Self> {
+    /// With its members starting, on the release `from` if there is one.
+    pub async fn new(dir: &Path, shape: Shape, from: Option<&Path>) -> Result<Self> {
         let lab = Lab::new(dir, Family::V4)?;
         let (percent, rng) = (0, Rng::new(1));
         let mood = Arc::new(Mutex::new(Mood { percent, rng }));
@@ -199,6 +100,10 @@ impl Site {
             shard: 0,
             others: Vec::new(),
             clusters: [None, None],
+            security: match shape.is_secure {
+                true => Some(Security::new(dir, &dir.join(TOKENS_FILE)).await?),
+                false => None,
+            },
             machines: BTreeMap::new(),
             targets: watch::Sender::default(),
             shape,
@@ -221,6 +126,7 @@ impl Site {
             site.turn_to(0);
         }
         for name in site.everyone() {
+            site.machine(&name).options.program = from.map(Path::to_owned);
             site.start(&name)?;
         }
         Ok(site)
@@ -259,9 +165,19 @@ impl Site {
         if self.shape.is_managed() {
             options.role = if is_witness { "witness" } else { "data" }.to_owned();
         }
+        let cached = matches!(self.shape.dense, Some(Dense::Crashes(_)))
+            .then(|| Disk::mount_with_cache(&data_dir, DISK_MIB));
+        let disk = match cached {
+            Some(Ok(disk)) => disk,
+            Some(Err(why)) => {
+                println!("{name} cannot lose power: {why:#}");
+                Disk::mount(&data_dir, DISK_MIB)?
+            }
+            None => Disk::mount(&data_dir, DISK_MIB)?,
+        };
         let machine = Machine {
             shard: self.shard,
-            disk: Disk::mount(&data_dir, DISK_MIB)?,
+            disk,
             options,
             node: None,
             peers: Vec::new(),
@@ -323,12 +239,12 @@ impl Site {
         }
         let mut options = self.machines[name].options.clone();
         options.extra = self.settings(name)?;
-        if self.shape.is_concurrent {
-            options.extra.push("--transactions=concurrent".to_owned());
-        }
         let node = Node::start(options)?;
         if !self.is_witness(name) {
-            let client = node.client().with_patience(PATIENCE * 2);
+            let client = match &self.security {
+                Some(it) => (node.client()).with_token_and_patience(&it.token, PATIENCE * 2),
+                None => node.client().with_patience(PATIENCE * 2),
+            };
             self.targets
                 .send_modify(|targets| drop(targets.insert(name.to_owned(), client)));
         }
@@ -342,51 +258,51 @@ impl Site {
             format!("--ack={}", shape.ack),
             "--log-format=text".to_owned(),
         ];
-        settings.push(format!("--mysql-addr=0.0.0.0:{MYSQL_PORT}"));
+        if shape.offer >= Offer::Backup {
+            settings.push(format!("--mysql-addr=0.0.0.0:{MYSQL_PORT}"));
+        }
         let peers = self.machines[name].peers.iter();
         settings.extend(peers.map(|peer| format!("--peer={peer}=http://{peer}:9070")));
         if shape.has_databases {
-            settings.extend(database_settings(&self.dir, shape));
+            settings.extend(database_settings(shape).map(str::to_owned));
         }
-        let mut words = Vec::new();
-        if shape.has_priorities {
-            words.extend([
-                "--priority=n2=2",
-                "--priority=n3=1",
-                "--priority=n5=3",
-                "--switch-back-after=3s",
-            ]);
+        let tokens = self.dir.join(TOKENS_FILE);
+        if tokens.exists() {
+            // Some of the drill's clients have no token.
+            settings.push("--auth-mode=prefer".to_owned());
+            settings.push(format!("--tokens-file={}", tokens.display()));
         }
-        if shape.syncs {
-            words.push("--sync-enabled");
-        }
-        if shape.compacts {
-            words.extend(["--compaction-free-percent=1", "--compaction-free-min=4KiB"]);
-        }
-        if shape.is_managed() {
-            words.push("--mode=managed");
-        }
-        if shape.has_shards {
-            // Twice as many nodes share the processors.
-            words.push("--lease=3s");
-        }
-        if shape.has_witness {
-            words.push("--ack-when-alone=go_on");
-        }
-        if shape.nodes == 1 {
-            words.push("--backup-restore-if-empty");
-        }
+        settings.extend(self.security.iter().flat_map(Security::settings));
         if shape.has_archive {
-            words.extend([
-                "--backup-to",
-                s3::PLACE,
-                "--backup-every=1s",
-                "--backup-base-every=8s",
-            ]);
+            settings.push(format!("--backup-to={}", s3::PLACE));
             settings.extend(self.store.flags()?);
         }
-        settings.extend(words.into_iter().map(str::to_owned));
+        settings.extend(shape.flags().into_iter().map(str::to_owned));
         Ok(settings)
+    }
+
+    /// Runs a command of the operator.
+    pub fn run(
+        &self,
+        command: &[&str],
+        limit: Duration,
+    ) -> impl Future<Output = Result<(i32, String)>> + use<> {
+        let mut words = Vec::from_iter(command.iter().map(|word| (*word).to_owned()));
+        if let Some(security) = &self.security {
+            security.secure(&mut words);
+        }
+        async move { tidegate(&Vec::from_iter(words.iter().map(String::as_str)), limit).await }
+    }
+
+    /// The members that still run an earlier release.
+    pub fn outdated(&self) -> Vec<String> {
+        let mut all = self.everyone();
+        all.retain(|name| self.machines[name].options.program.is_some());
+        all
+    }
+
+    pub fn pid(&self, name: &str) -> Option<u32> {
+        self.machines[name].node.as_ref()?.pid()
     }
 
     /// Takes a node's process from the site. Dropping it kills it.
@@ -481,9 +397,9 @@ impl Site {
     }
 }
 
-/// Fewer places than databases, and times short enough to pass. The drill's other clients have no token.
-fn database_settings(dir: &Path, shape: Shape) -> Vec<String> {
-    let fixed = [
+/// Fewer places than databases, and times short enough to pass.
+fn database_settings(shape: Shape) -> [&'static str; 3] {
+    [
         "--databases-open-max=4",
         "--databases-idle=2s",
         match shape.has_shards {
@@ -491,12 +407,5 @@ fn database_settings(dir: &Path, shape: Shape) -> Vec<String> {
             true => "--databases-keep-dropped=180s",
             false => "--databases-keep-dropped=30s",
         },
-        "--auth-mode=prefer",
-    ];
-    let tokens = format!("--tokens-file={}", dir.join(TOKENS_FILE).display());
-    fixed
-        .map(str::to_owned)
-        .into_iter()
-        .chain([tokens])
-        .collect()
+    ]
 }

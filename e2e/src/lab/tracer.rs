@@ -1,0 +1,32 @@
+//! Makes the system calls of a running process fail, or end it, with `strace`.
+
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use crate::node::signal;
+
+/// The injection lasts until this is dropped.
+pub struct Tracer(Child);
+
+impl Tracer {
+    /// Gives these calls on one file an effect, such as `error=EIO`. The result is `None` where `strace` is missing or
+    /// may not attach.
+    pub fn attach(pid: u32, file: &Path, calls: &str, effect: &str) -> Option<Self> {
+        let mut command = Command::new("strace");
+        command.args(["-f", "-o", "/dev/null", "-p", &pid.to_string(), "-P"]);
+        command.arg(file).arg(format!("--trace={calls}"));
+        command.arg(format!("--inject={calls}:{effect}"));
+        let mut tracer = Self(command.stderr(Stdio::piped()).spawn().ok()?);
+        let lines = BufReader::new(tracer.0.stderr.as_mut()?).lines();
+        let is_attached = (lines.map_while(Result::ok)).any(|line| line.contains("attached"));
+        is_attached.then_some(tracer)
+    }
+}
+
+impl Drop for Tracer {
+    fn drop(&mut self) {
+        signal(self.0.id(), "TERM").ok();
+        self.0.wait().ok();
+    }
+}

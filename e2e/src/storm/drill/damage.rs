@@ -1,0 +1,324 @@
+//! One copy of one database is damaged, and clients, peers and the archive meet the damage.
+//!
+//! `choice` says what a seed damages, and `healing` what must happen afterwards.
+
+mod choice;
+mod healing;
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+
+use super::Drill;
+use super::canaries::Database;
+use super::faults::Kind;
+use super::plan::Offer;
+use super::tally::FAILED;
+use crate::checker::canary::{MARK, PAD};
+use crate::checker::guarantees::Rule;
+use crate::checker::stored::DATABASE_FILE;
+use crate::lab::{Aim, Harm, Part, Tracer, Wound};
+use crate::paths::files;
+use choice::{Choice, Meeting, Moment};
+
+pub(super) const LOG_FILE: &str = "tidegate.db-wal";
+pub(super) const SUMS_FILE: &str = "incoming-sums/pages";
+/// A node logs one of these when it finds that its bytes are not those that it wrote.
+const ALARMS: [&str; 2] = ["the database is damaged:", "another program has changed"];
+/// A checkpoint that a reader holds up is given up after so many writes.
+const WRITES_TO_CHECKPOINT: usize = 10;
+const COMMAND_MAX: Duration = Duration::from_secs(15);
+const ELECTION_MAX: Duration = Duration::from_secs(25);
+const PERIOD: Duration = Duration::from_millis(200);
+
+/// One damage, from its injection until the cluster is well.
+struct Case {
+    choice: Choice,
+    node: String,
+    is_primary: bool,
+    /// The directory of the damaged copy.
+    dir: PathBuf,
+    /// The canary must keep so many updates.
+    updates: i64,
+    wound: Option<Wound>,
+    tracer: Option<Tracer>,
+}
+
+impl Drill {
+    /// Damages a cluster that is well, and counts the outcome. Nothing is counted if the chosen part does not exist.
+    pub(super) async fn damage(&mut self) -> Result<()> {
+        let mut case = self.open_case().await?;
+        self.check_alarms();
+        let is_done = self.inflict(&mut case).await?;
+        self.site.start(&case.node)?;
+        if !is_done {
+            return Ok(());
+        }
+        let role = ["replica", "primary"][usize::from(case.is_primary)];
+        let (choice, at) = (&case.choice, case.wound.as_ref().map_or(0, |it| it.at));
+        self.latest = format!("{choice} at byte {at} on the {role} {}", case.node);
+        self.step(format!("damage: {}", self.latest));
+        let timer = tokio::spawn(healing::time(self.site.client(&case.node), case.record()));
+        let outcome = self.follow(&mut case).await;
+        self.alarms_read
+            .insert(case.node.clone(), self.site.log(&case.node).len());
+        self.check_alarms();
+        if let Err(error) = &outcome {
+            let rule = [Rule::WayOut, Rule::Heals][usize::from(self.must_heal(&case))];
+            self.checker.violated(rule, format!("{error:#}"));
+        }
+        let word = outcome.as_ref().ok().filter(|_| self.checker.is_content());
+        let word = *word.unwrap_or(&FAILED);
+        self.step(format!("outcome: {word}"));
+        self.tally.note(&case.choice.circumstances(role), word);
+        self.disturbed = self.now();
+        timer.abort();
+        if let Ok(time) = timer.await
+            && word == healing::HEALED
+            && !case.choice.has_second_fault
+        {
+            self.tally.note_healing(role, time.as_secs_f64());
+        }
+        Ok(())
+    }
+
+    /// No node may report damage that the drill has not done to it.
+    pub(super) fn check_alarms(&mut self) {
+        for node in self.site.everyone() {
+            if let Some(line) = self.alarm_of(&node) {
+                let what = format!("{node} has a sound disk, and logs {line}");
+                self.checker.violated(Rule::NoFalseDamage, what);
+            }
+        }
+    }
+
+    /// The node's first report since its last damage has healed.
+    fn alarm_of(&self, node: &str) -> Option<String> {
+        let (log, read) = (self.site.log(node), self.alarms_read.get(node));
+        let lines = log.get(*read.unwrap_or(&0)..)?.lines();
+        // A line without a directory may quote another node.
+        let mut lines = lines.filter(|line| line.contains(" dir="));
+        let line = lines.find(|line| ALARMS.iter().any(|text| line.contains(text)));
+        line.map(str::to_owned)
+    }
+
+    async fn open_case(&mut self) -> Result<Case> {
+        let mut choice = self.choose_damage();
+        let primary = self.wait_until_well().await?;
+        let folder = self.folder_of(&primary, choice.database).await;
+        if folder.is_err() {
+            choice.database = Database::Default;
+        }
+        let updates = self.agreed_canary(choice.database).await?;
+        let mut replicas = self.site.with_rows();
+        replicas.retain(|node| *node != primary);
+        let replica = self.rng.choose(&replicas).filter(|_| !choice.hits_primary);
+        let mut node = replica.unwrap_or(&primary).clone();
+        if choice.meeting == Meeting::Base {
+            // Only the uploader's damage can reach the archive.
+            let status = self.site.status(&primary).await;
+            let mut members = self.site.with_rows().into_iter();
+            node = members
+                .find(|it| status["backup"]["uploader"] == **it)
+                .unwrap_or(node);
+        }
+        Ok(Case {
+            dir: self.site.dir.join(&node).join(folder.unwrap_or_default()),
+            is_primary: node == primary,
+            node,
+            choice,
+            updates,
+            wound: None,
+            tracer: None,
+        })
+    }
+
+    async fn inflict(&mut self, case: &mut Case) -> Result<bool> {
+        let Choice { harm, part, .. } = case.choice;
+        if part == Part::Mirror {
+            self.sync_canary(&case.node).await.ok();
+        }
+        let Some(file) = case.file() else {
+            return Ok(false);
+        };
+        let earlier = std::fs::read(&file).unwrap_or_default();
+        let root = match (part, case.choice.database) {
+            (Part::Log | Part::Sums | Part::Mirror, _) | (_, Database::Catalog) => None,
+            (Part::Table, database) => self.root_of(&case.node, database, "canary").await,
+            (Part::Index, database) => self.root_of(&case.node, database, "canary_memo").await,
+        };
+        self.stir(case).await;
+        match case.choice.moment {
+            Moment::Running => {}
+            Moment::Stopped => self.terminate(&case.node)?,
+            Moment::Killed => self.kill(&case.node)?,
+        }
+        if harm == Harm::Eio {
+            let pid = self.site.pid(&case.node).context("the node runs")?;
+            case.tracer = Tracer::attach(pid, &file, "read,pread64,preadv", "error=EIO");
+            return Ok(case.tracer.is_some());
+        }
+        let aim = Aim {
+            harm,
+            part,
+            root,
+            mark: MARK.as_bytes(),
+            earlier: &earlier,
+        };
+        case.wound = aim.inflict(&file, &mut self.rng)?;
+        case.choice.harm = case.wound.as_ref().map_or(harm, |it| it.harm);
+        Ok(case.wound.is_some())
+    }
+
+    /// Writes the canary, until its newest pages are in the file that is to be damaged.
+    async fn stir(&mut self, case: &mut Case) {
+        if case.choice.database != Database::Catalog {
+            case.updates += self.update_canary(&case.node, case.choice.database).await;
+        }
+        match case.choice.part {
+            Part::Log => {}
+            Part::Mirror => drop(self.sync_canary(&case.node).await),
+            _ => self.provoke_checkpoint(case).await,
+        }
+    }
+
+    async fn provoke_checkpoint(&self, case: &Case) {
+        if case.choice.database == Database::Catalog {
+            return;
+        }
+        let file = case.dir.join(DATABASE_FILE);
+        let modified = || file.metadata().and_then(|it| it.modified()).ok();
+        let (before, client) = (modified(), self.client_of(&case.node, case.choice.database));
+        for _ in 0..WRITES_TO_CHECKPOINT {
+            if modified() != before {
+                break;
+            }
+            client.execute(PAD, &[]).await;
+            tokio::time::sleep(PERIOD / 4).await;
+        }
+        // The log restarts only with the write that follows.
+        client.execute("DELETE FROM padding", &[]).await;
+    }
+
+    /// Gives the outcome.
+    async fn follow(&mut self, case: &mut Case) -> Result<&'static str> {
+        if !self.must_heal(case) {
+            // The damaged copy may have been the only one of some writes.
+            self.note_destroyed(Duration::MAX, self.site.shape.nodes == 1);
+            self.has_lost_disk = true;
+        }
+        self.disturbed = self.now();
+        self.wait_for_start(case).await;
+        for meeting in [case.choice.meeting, Meeting::Query] {
+            if let Err(error) = self.meet(case, meeting).await {
+                self.step(format!("  {meeting:?}: {:.200}", format!("{error:#}")));
+            }
+        }
+        if let Some(_tracer) = case.tracer.take() {
+            self.scrub(&case.node, case.choice.database != Database::Default)
+                .await;
+        }
+        if case.choice.has_second_fault {
+            self.add_second_fault(case).await?;
+        }
+        match self.checker.is_content() {
+            true => self.heal(case).await,
+            false => Ok(FAILED),
+        }
+    }
+
+    async fn wait_for_start(&self, case: &Case) {
+        let (client, deadline) = (self.site.client(&case.node), Instant::now() + COMMAND_MAX);
+        while !client.is_ready().await && !case.record().exists() && Instant::now() < deadline {
+            tokio::time::sleep(PERIOD).await;
+        }
+    }
+
+    /// Each of these may fail, but must not pass a wrong value on.
+    async fn meet(&mut self, case: &mut Case, meeting: Meeting) -> Result<()> {
+        let (node, database) = (&case.node, case.choice.database);
+        let url = self.site.url(node);
+        match meeting {
+            Meeting::Query => self.query_canary(node, database).await?,
+            Meeting::Update => case.updates += self.update_canary(node, database).await,
+            Meeting::Feed => self.follow_canary(node, database).await?,
+            Meeting::Sync => self.sync_canary(node).await?,
+            Meeting::Converge => self.try_command(&["converge", "--url", &url]).await,
+            Meeting::Compact => self.try_command(&["compact", &url]).await,
+            Meeting::Base => {
+                self.try_command(&["backup", "base", &url]).await;
+                self.inspect_archive().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The command stands in for the daily scrub. A node that has found damage needs none.
+    pub(super) async fn scrub(&mut self, node: &str, is_of_all: bool) {
+        if self.newest >= Offer::Scrub && self.alarm_of(node).is_none() {
+            let command = ["scrub", "--url", &self.site.url(node), "--all"];
+            self.try_command(&command[..3 + usize::from(is_of_all)])
+                .await;
+        }
+    }
+
+    async fn try_command(&mut self, command: &[&str]) {
+        let ran = self.site.run(command, COMMAND_MAX).await;
+        self.note_command(command, &ran.unwrap_or_else(|it| (-1, it.to_string())));
+    }
+
+    /// Any fault strikes. If a tenant's copy is damaged, a member is killed, and `default` must go on taking writes.
+    async fn add_second_fault(&mut self, case: &mut Case) -> Result<()> {
+        if case.choice.database != Database::Named || !self.site.shape.has_spare_copy() {
+            self.strike().await?;
+            self.pause(4_000).await;
+            return self.end_faults();
+        }
+        self.meet(case, Meeting::Converge).await?;
+        let primary = self.site.primary().await;
+        let mut members = self.site.members.clone().into_iter();
+        let third = members.find(|it| *it != case.node && Some(it) != primary.as_ref());
+        let killed = third.filter(|_| primary.as_ref() != Some(&case.node));
+        let killed = killed.unwrap_or(case.node.clone());
+        self.strike_with(Kind::Killed, &killed).await?;
+        // The answer to an earlier write may still be on its way.
+        tokio::time::sleep(PERIOD * 5).await;
+        let (before, began) = (self.load.writes.tally().acknowledged, Instant::now());
+        while self.load.writes.tally().acknowledged == before {
+            if began.elapsed() > ELECTION_MAX {
+                let what = format!("without {killed}, `default` takes no writes");
+                self.checker.violated(Rule::OthersGoOn, what);
+                break;
+            }
+            tokio::time::sleep(PERIOD).await;
+        }
+        self.end_faults()
+    }
+
+    fn must_heal(&self, case: &Case) -> bool {
+        self.site.shape.has_spare_copy() && !case.choice.has_second_fault
+    }
+}
+
+impl Case {
+    fn file(&self) -> Option<PathBuf> {
+        let is_database = |path: &PathBuf| {
+            std::fs::read(path).is_ok_and(|bytes| bytes.starts_with(b"SQLite format 3"))
+        };
+        let file = match self.choice.part {
+            Part::Table | Part::Index => self.dir.join(DATABASE_FILE),
+            Part::Log => self.dir.join(LOG_FILE),
+            Part::Sums => self.dir.join(SUMS_FILE),
+            Part::Mirror => {
+                (files(&self.dir.join("mirrors")).ok()?.into_iter()).find(is_database)?
+            }
+        };
+        file.exists().then_some(file)
+    }
+
+    /// This file exists while the node knows that the copy is damaged.
+    fn record(&self) -> PathBuf {
+        self.dir.join("tidegate.db-damaged")
+    }
+}

@@ -1,0 +1,139 @@
+//! Waits until a damaged copy is sound again, and helps only where no guarantee promises that.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+
+use super::{Case, PERIOD};
+use crate::client::Client;
+use crate::lab::{Part, Wound};
+use crate::storm::drill::Drill;
+use crate::storm::drill::canaries::Database;
+
+pub(super) const HEALED: &str = "healed";
+const HEALING_MAX: Duration = Duration::from_secs(45);
+/// Where the operator may help, the cluster gets so long by itself.
+const UNHELPED: Duration = Duration::from_secs(15);
+const TIMER_PERIOD: Duration = Duration::from_millis(25);
+
+/// Measures from the moment that damage is recorded until the record is gone and the node is ready.
+pub(super) async fn time(node: Client, record: PathBuf) -> Duration {
+    while !record.exists() {
+        tokio::time::sleep(TIMER_PERIOD).await;
+    }
+    let found = Instant::now();
+    while record.exists() || !node.is_ready().await {
+        tokio::time::sleep(TIMER_PERIOD * 4).await;
+    }
+    found.elapsed()
+}
+
+impl Drill {
+    /// Gives the outcome. No damage is left that a node could find later, so the next one is again the only one.
+    pub(super) async fn heal(&mut self, case: &Case) -> Result<&'static str> {
+        let database = case.choice.database;
+        self.scrub(&case.node, database != Database::Default).await;
+        let mut was_helped = self.wait_until_sound(case).await?;
+        if self.lurks(case) {
+            self.provoke_checkpoint(case).await;
+        }
+        if self.lurks(case) {
+            self.step(format!(
+                "nothing has met the damage; {} restarts",
+                case.node
+            ));
+            self.terminate(&case.node)?;
+            self.site.start(&case.node)?;
+        }
+        was_helped |= self.wait_until_sound(case).await?;
+        let (kept, due) = (self.agreed_canary(database).await?, case.updates);
+        ensure!(
+            kept >= due || !self.must_heal(case),
+            "the canary has {kept} of {due} acknowledged updates"
+        );
+        Ok(match self.alarm_of(&case.node) {
+            _ if was_helped => "healed by the operator",
+            Some(_) => HEALED,
+            None if case.wound.is_none() => "harmless (not needed)",
+            None if self.lurks(case) => "harmless (in unused bytes)",
+            None => "harmless (written anew)",
+        })
+    }
+
+    fn lurks(&self, case: &Case) -> bool {
+        case.wound.as_ref().is_some_and(Wound::remains) && self.alarm_of(&case.node).is_none()
+    }
+
+    /// Tells whether the operator had to help.
+    async fn wait_until_sound(&mut self, case: &Case) -> Result<bool> {
+        let (mut began, mut was_helped) = (Instant::now(), false);
+        while let Err(why) = self.require_sound(case).await {
+            if self.must_heal(case) {
+                self.require_alive(&case.node)?;
+            } else if !was_helped && began.elapsed() > UNHELPED && self.help(case).await? {
+                (began, was_helped) = (Instant::now(), true);
+            }
+            if began.elapsed() > HEALING_MAX {
+                let status = self.site.status(&case.node).await;
+                bail!(
+                    "{} has not healed (ready: {}, alarms: {}): {why:#}",
+                    case.node,
+                    status["ready"],
+                    status["alarms"]
+                );
+            }
+            tokio::time::sleep(PERIOD + began.elapsed() / 10).await;
+        }
+        Ok(was_helped)
+    }
+
+    async fn require_sound(&mut self, case: &Case) -> Result<()> {
+        let database = case.choice.database;
+        // The damaged node is asked first, because it must serve no wrong value at any step of its healing.
+        self.query_canary(&case.node, database).await?;
+        let primary = self.site.primary().await.context("there is no primary")?;
+        if let Some(why) = self.unwell(&primary).await {
+            bail!(why);
+        }
+        for node in self.site.with_rows().iter().filter(|it| **it != case.node) {
+            self.query_canary(node, database).await?;
+        }
+        self.folder_of(&case.node, database).await?;
+        if case.choice.part == Part::Mirror {
+            self.sync_canary(&case.node).await?;
+        }
+        if let Ok(record) = std::fs::read_to_string(case.record()) {
+            bail!("its record says: {}", record.trim());
+        }
+        Ok(())
+    }
+
+    /// Takes the manual's way out, if it has one for this cluster. A replica gets no help.
+    async fn help(&mut self, case: &Case) -> Result<bool> {
+        let (shape, primary) = (self.site.shape, self.site.primary().await);
+        let other = (self.site.with_rows().into_iter()).find(|it| *it != case.node);
+        match (other, primary) {
+            (None, _) => {
+                drop(self.site.take(&case.node));
+                self.replace_cluster().await?;
+                self.end_faults()?;
+            }
+            (Some(_), None) if shape.is_managed() => self.help_election().await?,
+            (Some(other), None) if case.is_primary => {
+                drop(self.site.take(&case.node));
+                self.promote(&other).await?;
+                self.site.start(&case.node)?;
+            }
+            (Some(other), Some(primary)) if primary == case.node && !shape.is_managed() => {
+                let url = self.site.url(&primary);
+                let switchover = ["switchover", "--to", &other, "--url", &url];
+                if self.command(&switchover).await?.0 != 0 {
+                    self.fail_over_by_hand(false).await?;
+                }
+            }
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+}

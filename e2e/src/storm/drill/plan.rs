@@ -1,0 +1,56 @@
+//! What is to be played, and what the daemon offers for it.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+/// What is to be played.
+#[derive(Debug, Clone, Default)]
+pub struct Plan {
+    /// All choices are made from this number.
+    pub seed: u64,
+    /// There are named databases beside `default`.
+    pub has_databases: bool,
+    /// There are two shards, between which named databases move.
+    pub has_shards: bool,
+    /// The nodes begin with this daemon, and are updated.
+    pub from: Option<PathBuf>,
+    /// These faults take the place of the episodes.
+    pub dense: Option<Dense>,
+    /// This directory gets the steps of any seed, and the logs and the archive of a failed one.
+    pub keep_in: Option<PathBuf>,
+}
+
+/// So many faults of one kind in a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Dense {
+    /// Files are damaged.
+    Damages(u64),
+    /// Nodes are killed, or lose power.
+    Crashes(u64),
+}
+
+/// A release, named after a command that it added. The drill leaves out what came later.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Offer {
+    Serve,
+    /// This release also added TLS, tokens and the MySQL listener.
+    Backup,
+    /// This release also added compaction, changes of members and concurrent transactions.
+    Changes,
+    /// This release also added freshness, embedded replicas, priorities, `recover` and MySQL's exact constraints.
+    Db,
+    Scrub,
+}
+
+impl Offer {
+    pub fn of(program: &Path) -> Result<Self> {
+        let help = Command::new(program).arg("--help").output();
+        let help = help.with_context(|| format!("running {}", program.display()))?;
+        let help = String::from_utf8_lossy(&help.stdout);
+        let is_listed = |it: &Self| help.contains(&format!("\n  {it:?} ").to_lowercase());
+        let later = [Self::Scrub, Self::Db, Self::Changes, Self::Backup];
+        Ok(later.into_iter().find(is_listed).unwrap_or(Self::Serve))
+    }
+}

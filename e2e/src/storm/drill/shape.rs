@@ -1,0 +1,195 @@
+//! The kind of cluster that a seed chooses.
+
+use std::fmt;
+
+use anyhow::{Result, ensure};
+
+use super::plan::{Dense, Offer, Plan};
+use crate::node::binary;
+use crate::rng::Rng;
+
+/// What kind of cluster it is.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Shape {
+    /// One, a static pair, or the members of a managed cluster.
+    pub nodes: usize,
+    pub has_witness: bool,
+    pub ack: u64,
+    pub has_archive: bool,
+    pub is_store_slow: bool,
+    pub is_concurrent: bool,
+    pub has_databases: bool,
+    /// There are two such clusters.
+    pub has_shards: bool,
+    /// Members have priorities, and switch back.
+    pub has_priorities: bool,
+    /// Nodes compact by themselves.
+    pub compacts: bool,
+    /// Embedded replicas sync.
+    pub syncs: bool,
+    /// Nodes have certificates and a token.
+    pub is_secure: bool,
+    /// Disks damage files.
+    pub has_damage: bool,
+    pub dense: Option<Dense>,
+    /// What the release offers with which the nodes begin.
+    pub offer: Offer,
+}
+
+impl Shape {
+    pub fn of(plan: &Plan, rng: &mut Rng) -> Result<Self> {
+        let offer = Offer::of(&plan.from.clone().map_or_else(binary, Ok)?)?;
+        ensure!(
+            offer >= Offer::Db || !plan.has_shards,
+            "this release has no shards"
+        );
+        let shape = match plan.dense {
+            Some(dense) => Self::of_dense(rng, dense, plan.has_databases),
+            None if plan.has_shards => Self::of_shards(rng),
+            None => Self::choose(rng, plan.has_databases),
+        };
+        Ok(shape.with_options(plan.seed, offer))
+    }
+
+    fn choose(rng: &mut Rng, has_databases: bool) -> Self {
+        let nodes = [1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 5][rng.below(12) as usize];
+        let ack = match nodes {
+            1 => 0,
+            5 => 1 + rng.below(2),
+            _ => u64::from(rng.percent(80)),
+        };
+        Self {
+            nodes,
+            ack,
+            has_witness: nodes == 3 && rng.percent(20),
+            has_archive: nodes == 1 || rng.percent(85),
+            is_store_slow: rng.percent(30),
+            is_concurrent: rng.percent(50),
+            has_databases,
+            has_shards: false,
+            has_priorities: false,
+            compacts: false,
+            syncs: false,
+            is_secure: false,
+            has_damage: false,
+            dense: None,
+            offer: Offer::Serve,
+        }
+    }
+
+    fn of_shards(rng: &mut Rng) -> Self {
+        Self {
+            nodes: 3,
+            ack: 1,
+            has_witness: false,
+            has_archive: true,
+            has_shards: true,
+            ..Self::choose(rng, true)
+        }
+    }
+
+    fn of_dense(rng: &mut Rng, dense: Dense, has_databases: bool) -> Self {
+        let any = Self::choose(rng, has_databases);
+        let nodes = match dense {
+            Dense::Damages(_) => 3,
+            Dense::Crashes(_) => any.nodes.min(3),
+        };
+        Self {
+            nodes,
+            ack: u64::from(nodes > 1),
+            has_witness: false,
+            has_archive: rng.percent(40),
+            is_store_slow: false,
+            dense: Some(dense),
+            ..any
+        }
+    }
+
+    /// Turns options on, and leaves out what the release lacks. The seed's other choices stay as they are.
+    fn with_options(self, seed: u64, offer: Offer) -> Self {
+        let acts_alone = offer >= Offer::Db && self.dense.is_none();
+        let has_archive = self.has_archive && offer >= Offer::Backup;
+        Self {
+            has_archive,
+            has_witness: self.has_witness && offer >= Offer::Backup,
+            is_concurrent: self.is_concurrent && offer >= Offer::Changes,
+            has_databases: self.has_databases && offer >= Offer::Db,
+            has_priorities: acts_alone && self.is_managed() && seed % 2 == 1,
+            syncs: offer >= Offer::Db,
+            compacts: acts_alone && seed % 4 >= 2,
+            is_secure: offer >= Offer::Backup && seed % 5 == 4,
+            has_damage: self.dense.is_none() && seed % 10 >= 6 && (has_archive || self.nodes > 1),
+            offer,
+            ..self
+        }
+    }
+
+    /// The flags that all nodes have, apart from those that name files and addresses.
+    pub fn flags(self) -> Vec<&'static str> {
+        let is_dense = self.dense.is_some();
+        let restores = self.nodes == 1 && self.has_archive && self.offer >= Offer::Changes;
+        let all = [
+            (self.is_concurrent, "--transactions=concurrent"),
+            (self.has_priorities, "--priority=n2=2 --priority=n3=1"),
+            (self.has_priorities, "--priority=n5=3"),
+            (self.has_priorities, "--switch-back-after=3s"),
+            (self.syncs, "--sync-enabled"),
+            (self.compacts, "--compaction-free-percent=1"),
+            (self.compacts, "--compaction-free-min=4KiB"),
+            (self.is_managed(), "--mode=managed"),
+            // Twice as many nodes share the processors.
+            (self.has_shards, "--lease=3s"),
+            (is_dense, "--lease=1s"),
+            (is_dense || self.has_damage, "--checkpoint-bytes=160KiB"),
+            (self.has_witness, "--ack-when-alone=go_on"),
+            (restores, "--backup-restore-if-empty"),
+            (self.has_archive, "--backup-every=1s"),
+            (self.has_archive && !is_dense, "--backup-base-every=8s"),
+        ];
+        let chosen = all.into_iter().filter(|(is_on, _)| *is_on);
+        chosen.flat_map(|(_, flags)| flags.split(' ')).collect()
+    }
+
+    /// The cluster must survive one damaged copy by itself.
+    pub fn has_spare_copy(self) -> bool {
+        self.is_managed() && !self.has_witness && self.ack > 0
+    }
+
+    pub fn is_managed(self) -> bool {
+        self.nodes > 2
+    }
+}
+
+impl fmt::Display for Shape {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.has_shards {
+            write!(f, "two shards of ")?;
+        }
+        match (self.nodes, self.has_witness) {
+            (1, _) => write!(f, "one node")?,
+            (2, _) => write!(f, "static pair, ack {}", self.ack)?,
+            (_, true) => write!(f, "two nodes and a witness, ack {}", self.ack)?,
+            (nodes, false) => write!(f, "{nodes} members, ack {}", self.ack)?,
+        }
+        if self.is_concurrent {
+            write!(f, ", concurrent")?;
+        }
+        if self.has_priorities {
+            write!(f, ", priorities")?;
+        }
+        if self.is_secure {
+            write!(f, ", TLS and tokens")?;
+        }
+        if self.has_damage {
+            write!(f, ", damage")?;
+        }
+        if self.compacts {
+            write!(f, ", automatic compaction")?;
+        }
+        match (self.has_archive, self.is_store_slow) {
+            (false, _) => write!(f, ", no archive"),
+            (true, true) => write!(f, ", slow store"),
+            (true, false) => Ok(()),
+        }
+    }
+}

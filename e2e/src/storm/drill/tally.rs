@@ -1,0 +1,61 @@
+//! What became of the damages and crashes of one seed or of many.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// The outcome of a fault after which a rule was violated.
+pub(super) const FAILED: &str = "FAILED";
+
+/// The counts that the drill reports at its end.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Tally {
+    /// The number of damages and crashes.
+    pub injected: u64,
+    /// One line for each failed seed.
+    pub failures: Vec<String>,
+    /// For each circumstance, how often each outcome followed.
+    outcomes: BTreeMap<String, BTreeMap<String, u64>>,
+    /// For each role, the seconds from finding damage until the node was sound and ready.
+    healings: BTreeMap<String, Vec<f64>>,
+}
+
+impl Tally {
+    pub(super) fn note(&mut self, circumstances: &[String], outcome: &str) {
+        self.injected += 1;
+        for circumstance in circumstances.iter().cloned().chain(["all".to_owned()]) {
+            let counts = self.outcomes.entry(circumstance).or_default();
+            *counts.entry(outcome.to_owned()).or_default() += 1;
+        }
+    }
+
+    pub(super) fn note_healing(&mut self, role: &str, seconds: f64) {
+        for role in [role, "all"] {
+            let times = self.healings.entry(role.to_owned()).or_default();
+            times.push(seconds);
+        }
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (circumstance, counts) in &self.outcomes {
+            let counts = Vec::from_iter(counts.iter().map(|(what, it)| format!("{it} {what}")));
+            writeln!(f, "{circumstance:24}{}", counts.join(", "))?;
+        }
+        for (role, mut times) in self.healings.clone() {
+            times.sort_by(f64::total_cmp);
+            let [median, p90, longest] = [50, 90, 100].map(|it| (times.len() - 1) * it / 100);
+            writeln!(
+                f,
+                "time to heal, {role}: median {:.1} s, p90 {:.1} s, longest {:.1} s, of {}",
+                times[median],
+                times[p90],
+                times[longest],
+                times.len()
+            )?;
+        }
+        (self.failures.iter()).try_for_each(|line| writeln!(f, "{line}"))
+    }
+}
