@@ -125,12 +125,25 @@ pub fn scrub_due(dir: &Path, schedule: &Schedule) -> Option<Depth> {
 /// Does what [`Engine::accept_damage`] does, for a closed database.
 pub fn accept(dir: &Path) -> Result<()> {
     let _lock = disk::lock_dir(dir)?;
+    note_accepted(dir)?;
     table::remove(dir)?;
     let mark = dir.join(HIGH_WATER_FILE);
     if mark.exists() {
         std::fs::remove_file(mark)?;
     }
-    Record::remove_all(dir)
+    Record::Edited.remove(dir).and(Record::Damaged.remove(dir))
+}
+
+/// The last event that may have changed rows without the change log: an edit, accepted or not, or accepted damage.
+/// Backups from before it do not lead to the present rows.
+pub fn unlogged_change(dir: &Path) -> Option<Damage> {
+    let records = edited(dir).into_iter().chain(Record::Accepted.read(dir));
+    records.max_by_key(|it| it.found_ms)
+}
+
+fn note_accepted(dir: &Path) -> Result<()> {
+    let detail = "an operator has accepted the database as it is".to_owned();
+    Record::Accepted.write(dir, &Damage::new(Kind::Edited, detail, false))
 }
 
 impl Engine {
@@ -158,7 +171,11 @@ impl Engine {
 
     /// The edited file is right. Blocks.
     pub fn accept_edit(&self) -> Result<()> {
-        Record::Edited.remove(self.store().dir())
+        let dir = self.store().dir();
+        if let Some(change) = self.edit().and_then(|_| unlogged_change(dir)) {
+            Record::Accepted.write(dir, &change)?;
+        }
+        Record::Edited.remove(dir)
     }
 
     /// The edited file counts as damaged, for this reason. Blocks.
@@ -178,6 +195,7 @@ impl Engine {
             ));
         }
         let damage = self.damage();
+        note_accepted(self.store().dir())?;
         guard.abandon()?;
         if let Some(rolled_back) = self.rolled_back() {
             let mark = self.shared().high_water.lock();

@@ -382,10 +382,17 @@ impl Engine {
     /// Moves the head of a primary by a record that says nothing, so that there is a batch to it.
     /// Blocks.
     pub fn tick(&self) -> Result<()> {
+        self.tick_by(1)
+    }
+
+    /// Does the same with so many records in one transaction.
+    #[doc(hidden)]
+    pub fn tick_by(&self, records: u64) -> Result<()> {
         let shared = self.shared.clone();
         let head = self.with_permit(move |_| {
             let mut connection = shared.store.capturing(false)?;
-            connection.in_transaction(logged::tick)?;
+            connection
+                .in_transaction(|it| (0..records).try_for_each(|_| logged::tick(it).map(drop)))?;
             let head = logged::head(&mut connection)?;
             connection.close()?;
             Ok(head)

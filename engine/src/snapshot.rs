@@ -21,13 +21,14 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::adapter::{Connection, Reads};
 use crate::change::Seq;
-use crate::checks::file_check;
 use crate::checks::integrity::Integrity;
+use crate::checks::{file_check, live_check};
 use crate::corrections::local::check_for_replica;
 use crate::disk::{self, EarlySync};
 use crate::error::{Error, Result};
@@ -234,6 +235,25 @@ pub fn copy_pages(
         bytes: u64::from(pages) * page_size as u64,
         hash: hash.digest128(),
     })
+}
+
+/// Checks the trees and the indexes that [`copy_pages`] would copy from a view of this store. A finding is
+/// [`Error::Corrupt`]. The check ends with [`Error::Closed`] when `stop` says so.
+pub fn check_pages(
+    view: &mut ReadView<'_>,
+    store: &Store,
+    stop: impl Fn() -> bool + Send + Sync + 'static,
+) -> Result<()> {
+    let pace = move |_| if stop() { Err(Error::Closed) } else { Ok(()) };
+    // The check must own its connection, so the view holds a spare one meanwhile.
+    let lent = Arc::new(Mutex::new(store.reader()?));
+    let wrong = view.with(|connection| {
+        std::mem::swap(connection, &mut *lent.lock());
+        let wrong = live_check::check_snapshot(&lent, &Progress::default(), pace);
+        std::mem::swap(connection, &mut *lent.lock());
+        wrong
+    })?;
+    wrong.map_or(Ok(()), |wrong| Err(Error::Corrupt(wrong)))
 }
 
 impl Installer {

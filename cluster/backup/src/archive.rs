@@ -16,24 +16,25 @@
 mod audit;
 mod capture;
 mod chain;
+mod doubts;
 mod find;
 mod making;
 mod repair;
 mod rotation;
+mod states;
 mod tip;
 mod visit;
 mod work;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use tidegate_engine::{Error as EngineError, Seq, Store};
+use tidegate_engine::Seq;
 pub use tidegate_node::config::backup::Pace;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::State;
 use tidegate_replica::archive::line::Place;
-use tidegate_replica::archive::reading::{self, Also};
 use tidegate_replica::history::Standing;
 
 use super::base::Maker;
@@ -45,7 +46,7 @@ use super::turn::{OVERLAP, Part, Turn};
 use super::verification::Verifier;
 use crate::Error;
 use audit::Auditor;
-use capture::{Capture, Database};
+use capture::Capture;
 use chain::{Step, follow};
 use making::{Making, make};
 use repair::Repair;
@@ -53,11 +54,6 @@ use work::Work;
 
 pub use tip::Tip;
 pub use work::Beside;
-
-/// Of its time a node spends one part in so many on reading digests.
-const PROOF_SHARE: u32 = 100;
-/// For what digests take in the archive: a table more makes them rarer by this.
-const PROOF_PAUSE_EACH: Duration = Duration::from_millis(20);
 
 /// See the module's head.
 pub struct Archive {
@@ -89,6 +85,12 @@ pub struct Archive {
     loose_end: Option<u64>,
     /// An operator waits for a new base backup of a named database.
     is_renewing: bool,
+    /// Why this node's copy gives no base backup.
+    copy_damage: Option<String>,
+    /// The nodes that were seen diverged since the last look.
+    distrusted: BTreeSet<String>,
+    /// How many of this node's convergence passes are known to have found a difference.
+    diverged_passes: u64,
 }
 
 /// What is to be done next.
@@ -134,6 +136,9 @@ impl Archive {
             shared: None,
             loose_end: None,
             is_renewing: false,
+            copy_damage: None,
+            distrusted: BTreeSet::new(),
+            diverged_passes: 0,
         }
     }
 
@@ -271,100 +276,6 @@ impl Archive {
         Ok(())
     }
 
-    /// Reads the next state, if there is one, with what is due beside it. `head`: the newest position. What is
-    /// written next is synced here first: an archive must not know of more than the disks do.
-    pub fn read(
-        &mut self,
-        store: &Store,
-        head: Seq,
-        now: Instant,
-        stop: &dyn Fn() -> bool,
-    ) -> Result<(), String> {
-        let is_due = self.is_due(now);
-        let proof_due = self.proof_due.is_none_or(|due| now >= due);
-        let may_make = is_due && self.is_well && self.making.is_free(now);
-        let shared = self.shared.clone();
-        let database = Database {
-            store,
-            stop,
-            shared: shared.as_ref(),
-        };
-        let work = match &mut self.course {
-            Course::GoOn(work) => work,
-            Course::Begin(first) if first.is_none() => {
-                let read = database.whole().and_then(|read| {
-                    reading::sync(store.dir())?;
-                    Ok(read)
-                });
-                *first = Some(Box::new(read.map_err(|error| error.to_string())?));
-                return Ok(());
-            }
-            Course::Begin(_) | Course::Look | Course::Wait(_) => return Ok(()),
-        };
-        let is_wanted = self.repair.is_wanted() || self.is_renewing;
-        let is_wanted = is_wanted && is_due && self.making.is_free(now);
-        if is_wanted && work.is_level(head) {
-            self.repair.begun(&work.tip, self.pace.every, now);
-            let tip = work.tip.clone();
-            return self.renew_at(&tip, database);
-        }
-        let makes = may_make && (is_wanted || work.wants_base(self.pace));
-        let also = match (makes, proof_due) {
-            (true, _) => Also::Copy,
-            (false, true) => Also::Digests,
-            (false, false) => Also::Nothing,
-        };
-        let began = Instant::now();
-        let outcome = work.read(database, head, also, is_due);
-        if matches!(outcome, Ok(true)) && also != Also::Nothing {
-            let tables = u32::try_from(work.tip.base.holds.tables.len()).unwrap_or(u32::MAX);
-            let pause = began.elapsed() * PROOF_SHARE + PROOF_PAUSE_EACH * tables;
-            self.proof_due = Some(now + pause);
-            if also == Also::Copy {
-                self.repair.begun(&work.tip, self.pace.every, now);
-            }
-        }
-        self.after_reading(outcome)
-    }
-
-    fn after_reading(&mut self, outcome: Result<bool, EngineError>) -> Result<(), String> {
-        match outcome {
-            Ok(_) => Ok(()),
-            // It closes, or its schema was changed that moment: the next turn reads.
-            Err(error) if matches!(error, EngineError::Closed) || error.is_schema_change() => {
-                Ok(())
-            }
-            Err(EngineError::SnapshotRequired(why)) => {
-                self.course = self.begin_anew(&why);
-                Ok(())
-            }
-            Err(error) => {
-                // This node may have given up what it had: the archive says what is on its history.
-                (self.course, self.looked) = (Course::Look, None);
-                Err(error.to_string())
-            }
-        }
-    }
-
-    /// Begins a base backup of the state where the archive ends, without waiting for a commit.
-    fn renew_at(&mut self, tip: &Tip, database: Database<'_>) -> Result<(), String> {
-        let mut capture = match database.whole() {
-            Ok(capture) => capture,
-            Err(error) if matches!(error, EngineError::Closed) || error.is_schema_change() => {
-                return Ok(());
-            }
-            Err(error) => return Err(error.to_string()),
-        };
-        // After a commit in between it is taken with the next log segment instead.
-        let reading = &mut capture.reading;
-        if reading.mark == tip.mark && reading.opening == tip.opening {
-            reading.committed_ms = tip.committed_ms;
-            self.making
-                .begin(&self.folder, &self.maker, capture, &tip.way);
-        }
-        Ok(())
-    }
-
     /// Writes a log segment of what was read, and begins a base if one was read with it.
     pub fn write(&mut self, now: Instant) -> Result<(), String> {
         if !self.is_due(now) {
@@ -400,7 +311,12 @@ impl Archive {
             self.is_well = was_well;
             return Ok(());
         };
-        let Some(segment) = self.folder.write_segment(segment, batches)? else {
+        let written = self.folder.write_segment(segment, batches);
+        if matches!(written, Err(Error::Failed(_))) {
+            // The local disk has lost what was read.
+            **work = Work::from(work.tip.clone());
+        }
+        let Some(segment) = written? else {
             // Another node was faster: the next turn sees how far it went.
             self.looked = None;
             return Ok(());
@@ -438,7 +354,7 @@ impl Archive {
 
     /// Why the last base backup failed, while log segments go on from an earlier one.
     pub fn base_problem(&self) -> Option<String> {
-        let why = self.making.problem()?;
+        let why = self.copy_damage.as_deref().or(self.making.problem())?;
         Some(format!(
             "base_backup_failed: {why}; log segments continue from the previous one"
         ))
@@ -460,6 +376,7 @@ impl Archive {
             self.looked = Some(now);
         }
         self.making.forget_problem();
+        self.copy_damage = None;
         match &mut self.course {
             Course::Begin(_) => self.course = Course::Look,
             Course::GoOn(work) if !work.is_empty() => {

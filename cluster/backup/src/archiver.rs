@@ -270,6 +270,7 @@ impl Archiver {
                 Err(why) => return (None, Err(why.into())),
             },
         };
+        archive.distrust_diverged(&status);
         let (now, only) = (Instant::now(), self.uploader.as_deref());
         let mut part = archive.take_part(turn::is_ours(&status, only), status.state, now);
         if is_last {
@@ -287,6 +288,9 @@ impl Archiver {
         let looked = match archive.is_due(now) {
             true => {
                 let looked = self.look(archive, now);
+                let serves = writes || self.status.borrow().state == State::Ready;
+                let looked =
+                    looked.and_then(|()| Ok(archive.review(&self.engine, writes, serves)?));
                 let looked = looked.map(|()| archive.audit(now, writes));
                 looked.and_then(|()| archive.examine(now, writes))
             }

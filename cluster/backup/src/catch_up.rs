@@ -59,10 +59,11 @@ pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<(u64, Point)>
     if (plan.end().epoch, plan.end().at) <= (own.history.epoch(), own.seq) {
         return store.close().map(|()| None).map_err(Error::failed);
     }
-    let (restoring, _) = restore::stage(folder, &plan, data_dir)?;
-    let exchange = || {
+    let (archived, checked) = restore::in_node(folder, &plan, data_dir, |restoring| {
         let (archived, _) = reading::standing(restoring.store())?;
-        let checked = restoring.into_replica()?;
+        Ok((archived, restoring.into_replica()?))
+    })?;
+    let exchange = || {
         set_aside(&store, shared_up_to(&archived, &own))?;
         store.close()?;
         checked.install()

@@ -11,18 +11,21 @@ use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Response, header};
 use serde::Serialize;
 use serde_json::{Value, json};
-use tidegate_engine::snapshot::CHUNK_BYTES;
+use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::snapshot::{CHUNK_BYTES, Snapshot};
+use tidegate_engine::{Engine, ReadView};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::{NodeStatus, State, Verdict};
-use tidegate_replica::archive::reading::{Reader, Reading};
+use tidegate_replica::archive::reading::Reading;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
+use xxhash_rust::xxh3::Xxh3;
 
 use super::base::{Base, Maker};
 use super::destination::{self, Access};
-use super::folder::{COPIES, Folder};
+use super::folder::{COPIES, Folder, SPOOL_CHANGED};
 use super::found::Found;
-use crate::Error;
+use crate::{Error, soundness};
 
 #[doc(hidden)]
 pub use crate::released::answer;
@@ -100,7 +103,7 @@ async fn stream_with(
     let snapshot = Arc::new(snapshot);
     tokio::spawn(async move {
         let _permit = permit;
-        let mut offset = 0;
+        let (mut offset, mut hash) = (0, Xxh3::new());
         while offset < content.bytes {
             let source = snapshot.clone();
             let reading = move || {
@@ -113,6 +116,11 @@ async fn stream_with(
             let read = read.map_err(std::io::Error::other);
             let chunk = read.and_then(|chunk| chunk.map_err(std::io::Error::other));
             let length = chunk.as_ref().map_or(0, Vec::len) as u64;
+            hash.update(chunk.as_deref().unwrap_or_default());
+            // Without its last chunk, no client takes it for a backup.
+            if offset + length == content.bytes && hash.digest128() != content.hash {
+                return tracing::error!("{SPOOL_CHANGED}");
+            }
             if chunks.send(chunk.map(Bytes::from)).await.is_err() || length == 0 {
                 return;
             }
@@ -147,6 +155,10 @@ pub async fn put(
             .await
             .map_err(|error| Refused::ByPlace(error.into()))?;
         require_ready(&status).map_err(|error| Refused::Now(error.into()))?;
+        let sound = slot
+            .get()
+            .map_or(Ok(()), |it| soundness::require_undamaged(it.store().dir()));
+        sound.map_err(|error| Refused::Now(error.to_string()))?;
         let (permit, reading) = take(&slot)
             .await
             .map_err(|error| Refused::Now(error.into()))?;
@@ -199,6 +211,18 @@ fn require_ready(status: &NodeStatus) -> Result<(), Error> {
     Ok(())
 }
 
+fn read_checked(engine: &Engine, slot: &EngineSlot) -> tidegate_engine::Result<Reading> {
+    // A caller that wants to close the database waits for its holders.
+    let (store, is_closing) = (engine.store(), || slot.get().is_none());
+    let mut connection = store.reader()?;
+    let mut view = ReadView::begin_long(&mut connection, store.gate())?;
+    let mut reading = Reading::of_view(&mut view, store)?;
+    reading.copy = Some(Snapshot::take_in(&mut view, store, &is_closing)?);
+    soundness::check(&mut view, engine, slot)?;
+    reading.holds = Some(Fingerprint::read(&mut view, &is_closing)?);
+    Ok(reading)
+}
+
 /// Reads pages and rows of what is committed now.
 async fn take(slot: &EngineSlot) -> Result<(SemaphorePermit<'static>, Reading), Error> {
     let unavailable = |why: &str| Error::Unavailable(why.to_owned());
@@ -211,11 +235,8 @@ async fn take(slot: &EngineSlot) -> Result<(SemaphorePermit<'static>, Reading), 
         .get()
         .ok_or_else(|| unavailable("this node has no database open at the moment"))?;
     let open = slot.clone();
-    // A caller that wants to close the database waits for its holders.
-    let is_closing = move || open.get().is_none();
     // It goes on if the client leaves, so it holds the permit.
-    let taking =
-        move || Reader::first(engine.store(), &is_closing).map(|reading| (permit, reading));
+    let taking = move || read_checked(&engine, &open).map(|reading| (permit, reading));
     let taken = tokio::task::spawn_blocking(taking).await;
     taken
         .map_err(Error::failed)?

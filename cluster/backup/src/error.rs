@@ -14,7 +14,7 @@ pub enum Error {
     /// The destination or the node did not answer, or refused. The object may be intact: try again.
     #[error("{0}")]
     Unavailable(String),
-    /// An object is missing or was changed. Use another backup, and take a new base backup.
+    /// An object is missing or was changed, or what it holds fails a check. Use another backup, and take a new base backup.
     #[error("{0}")]
     Damaged(String),
     /// An object exists, but none of the keys decrypts it.
@@ -29,7 +29,7 @@ pub enum Error {
     /// The URL, credentials, CA file or key file of a destination cannot be used. Correct the settings.
     #[error("{0}")]
     Misconfigured(String),
-    /// Any other failure: of the database, the local disk, or a comparison of restored rows.
+    /// Any other failure: of the database or the local disk.
     #[error("{0}")]
     Failed(String),
 }

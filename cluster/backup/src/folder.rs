@@ -15,11 +15,13 @@
 //! Nothing is ever overwritten. So two nodes that write at a time do no harm, and what is there never changes.
 
 use std::collections::BTreeSet;
+use std::io::Read;
 
 use tidegate_engine::{Seq, Spool};
 use tidegate_replica::archive::line::Mark;
 use tidegate_replica::archive::reading::Reading;
 use tidegate_replica::ids::ClusterId;
+use xxhash_rust::xxh3::Xxh3;
 
 use super::base::{Base, Maker};
 use super::destination::{Destination, HEADS, exists, fresh, read_ahead};
@@ -42,6 +44,10 @@ pub const KEPT: &str = "kept";
 pub(super) const RENEW: &str = "renew";
 /// Where recoveries and restores are noted.
 pub(super) const NOTES: &str = "note";
+
+/// What waits for its upload lies in a file that has no page checksums.
+pub(super) const SPOOL_CHANGED: &str =
+    "a temporary file of the backup has changed on this node's disk: check the disk";
 
 /// The part of a place that belongs to one cluster.
 #[derive(Clone)]
@@ -214,12 +220,16 @@ impl Folder {
         let Some(mut writer) = Writer::start(&self.destination, kind, base.clone())? else {
             return self.base_backup(kind, base.mark());
         };
-        let (mut offset, mut chunk) = (0, vec![0; 1 << 20]);
+        let (mut offset, mut chunk, mut hash) = (0, vec![0; 1 << 20], Xxh3::new());
         while offset < base.bytes {
             let length = copy.read_at(offset, &mut chunk);
             let length = length.map_err(Error::failed)?;
             writer.append(&chunk[..length])?;
+            hash.update(&chunk[..length]);
             offset += length as u64;
+        }
+        if hash.digest128() != copy.content().hash {
+            return Err(Error::failed(SPOOL_CHANGED));
         }
         writer.complete()
     }
@@ -246,7 +256,7 @@ impl Folder {
         );
         let mut packer = Packer::new(&self.destination, format!("{name}.{word}-"));
         for batch in batches {
-            packer.copy(batch.reader())?;
+            pack(batch, &mut packer)?;
         }
         let (segment, contents) = match packer.small() {
             Some(small) => {
@@ -268,5 +278,20 @@ impl Folder {
             Ok(None) | Err(_) => {}
         }
         Ok(None)
+    }
+}
+
+/// Appends a batch. [`Error::Failed`] says that it must be read from the database again.
+fn pack(batch: &Spool, packer: &mut Packer) -> Result<(), Error> {
+    let (mut reader, mut chunk, mut hash) = (batch.reader(), vec![0; 256 << 10], Xxh3::new());
+    loop {
+        match reader.read(&mut chunk).map_err(Error::failed)? {
+            0 if hash.digest128() == batch.hash() => return Ok(()),
+            0 => return Err(Error::failed(SPOOL_CHANGED)),
+            length => {
+                hash.update(&chunk[..length]);
+                packer.write(&chunk[..length])?;
+            }
+        }
     }
 }

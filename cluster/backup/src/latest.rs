@@ -84,9 +84,10 @@ pub fn restore_with(
         )));
     }
     let has_catalog = named(folder.cluster()).map_err(by_hand)?;
+    let (into, mut warnings) = (Becomes::Node(data_dir.to_owned()), Vec::new());
     let (proven, has_databases) =
-        restore::restore_once(folder, plan, &Becomes::Node(data_dir.to_owned()))
-            .map_err(by_hand)?;
+        restore::with_detours(folder, plan, &into, &mut warnings).map_err(by_hand)?;
+    warnings.iter().for_each(|it| tracing::warn!("{it}"));
     if has_databases && !has_catalog {
         tracing::error!(
             "named databases were enabled, but the archive lacks their catalog: only `default` was restored"

@@ -9,6 +9,7 @@
 //! | `folder`, `found`, `heads`, `pieces` | object names; reading and writing objects |
 //! | `archive`, `archiver`, `turn` | continuous archiving, its task, and which node does it |
 //! | `clock`, `stall`, `sharing` | alarms for wrong commit times, and for an archive that does not advance or is not shared |
+//! | `soundness` | what a node's copy must pass before a backup of it is published |
 //! | `renewal`, `copy` | requests for a new base backup; on-demand backups |
 //! | `plan`, `restore`, `scratch` | choosing the objects for a recovery target; restoring them; temporary copies |
 //! | `verification`, `survey` | restore verification; listing and checking a destination |
@@ -56,6 +57,7 @@ pub mod schema_changes;
 pub mod scratch;
 pub mod segment;
 mod sharing;
+mod soundness;
 mod stall;
 mod succession;
 pub mod survey;
@@ -63,6 +65,8 @@ pub mod turn;
 pub mod verification;
 
 pub use error::Error;
+#[doc(hidden)]
+pub use soundness::COPY_DAMAGED;
 
 // Released name.
 #[doc(hidden)]

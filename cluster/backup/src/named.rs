@@ -10,7 +10,7 @@ use crate::archive::Pace;
 use crate::destination::Destination;
 use crate::folder::{BASES, Folder};
 use crate::plan::{Plan, Target};
-use crate::{Error, gaps, removal, retention, verification};
+use crate::{Error, gaps, removal, renewal, retention, verification};
 
 const CLUSTERS: &str = "clusters";
 
@@ -52,6 +52,9 @@ pub fn tend(folder: &Folder, position: u64, pace: Pace, scratch: &Path) -> Resul
         return Err(Error::missing(folder.site(), &folder.link_name(plan.end())));
     }
     plan.base.require_pieces()?;
+    if let Some(why) = renewal::doubt(folder, &plan.base.base) {
+        return Err(Error::Damaged(why));
+    }
     let since_ms = u128::try_from(clock::now_ms() - verification::last(folder)?).unwrap_or(0);
     if !pace.exam_every.is_zero() && since_ms >= pace.exam_every.as_millis() {
         verification::verify_latest(folder, scratch)?;

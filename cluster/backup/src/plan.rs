@@ -9,6 +9,8 @@
 //! A failover or a recovery may go on from an earlier state than the archive's last. What lies beyond is **abandoned**:
 //! no position leads there any more, but it was live in its time, so its seconds still do.
 
+mod obstacles;
+
 use std::collections::BTreeSet;
 
 use serde::Serialize;
@@ -225,7 +227,7 @@ impl Plan {
             }
         };
         (plan.later, plan.unreadable) = (later, unreadable);
-        if plan.next.is_none() && target != Target::Position(plan.reached().position) {
+        if plan.next.is_none() && !plan.ends_at(target) {
             plan.require_no_hole(folder, (&all, &(&bases | &copies)), line_end)?;
         }
         Ok(plan)
@@ -373,39 +375,6 @@ impl Plan {
             .is_some_and(|next| clock::is_future(next.committed_ms))
     }
 
-    /// Another way to the same state after this one has failed with `error`: from a copy of that very state, or from an
-    /// earlier base backup if this one is damaged. The base backup is read to find that out.
-    pub fn detour(&self, folder: &Folder, error: &Error) -> Option<Self> {
-        self.detour_if(folder, error, || self.base.check().is_err())
-    }
-
-    /// Like [`Self::detour`], for a caller that can tell whether the base backup has caused the error.
-    pub(crate) fn detour_if(
-        &self,
-        folder: &Folder,
-        error: &Error,
-        is_in_base: impl FnOnce() -> bool,
-    ) -> Option<Self> {
-        if !matches!(error, Error::Damaged(_) | Error::WrongKey(_)) {
-            return None;
-        }
-        let (end, own) = (self.end(), self.base.dir());
-        let copy = folder
-            .base_backup(COPIES, end)
-            .ok()
-            .filter(|copy| copy.dir() != own);
-        let other = copy.map(Self::of_base).or_else(|| {
-            let bases = folder.list_bases(BASES).ok().filter(|_| is_in_base())?;
-            let before = bases.range(..self.base.base.mark()).next_back()?;
-            Self::spanning(folder, *before, end).ok()
-        })?;
-        (other.end() == end).then(|| Self {
-            base: other.base,
-            stages: other.stages,
-            ..self.clone()
-        })
-    }
-
     /// Ends it at the last state whose digests are there.
     pub fn end_proven(&mut self) {
         while let Some(Stage {
@@ -425,38 +394,6 @@ impl Plan {
             }
             self.stages.pop();
         }
-    }
-
-    /// What lies behind the last state that was found, and before something that the archive has later, is unknown.
-    /// `starts`: where a restore can begin. `line_end`: how far log segments lead from a base backup.
-    fn require_no_hole(
-        &self,
-        folder: &Folder,
-        (all, starts): (&BTreeSet<Mark>, &BTreeSet<Mark>),
-        line_end: Option<Mark>,
-    ) -> Result<(), Error> {
-        let at = self.reached().position;
-        let is_beyond = |mark: &&Mark| mark.at.get() > at && !mark.is_left(all);
-        let why = match (&self.broken, all.iter().find(is_beyond), line_end) {
-            (None, None, _) => return Ok(()),
-            (Some(why), ..) => why.to_string(),
-            (None, Some(mark), Some(end)) => {
-                let missing = Mark::new(end.at.get(), mark.epoch.get());
-                format!("{} is missing", folder.link_place(missing))
-            }
-            (None, Some(_), None) => {
-                "no log segment continues from the preceding backup".to_owned()
-            }
-        };
-        let later = starts
-            .iter()
-            .find(is_beyond)
-            .map_or_else(String::new, |mark| {
-                format!(", or a state from position {} on", mark.at)
-            });
-        Err(Error::NotRecoverable(format!(
-            "not_recoverable: {why}. Restore an earlier state with --at {at}{later}"
-        )))
     }
 }
 

@@ -21,6 +21,14 @@ pub const WAIT_MAX: Duration = Duration::from_secs(600);
 /// Pauses between looks grow up to this.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
+/// Begins the reason of a request if the objects are whole, but may hold other rows than the database.
+pub(super) const IN_DOUBT: &str = "rows_in_doubt";
+
+/// Why this base backup, or the log after it, may hold wrong rows.
+pub(super) fn doubt(folder: &Folder, base: &Base) -> Option<String> {
+    read(folder, &name(folder, base)).filter(|why| why.starts_with(IN_DOUBT))
+}
+
 /// The name of the request that concerns this base backup.
 pub(super) fn name(folder: &Folder, base: &Base) -> String {
     format!("{}/{}.{}", folder.below(RENEW), base.mark(), base.seal)

@@ -3,31 +3,25 @@
 //! It goes the way of a replica: a snapshot, then batches. On the way it is compared with digests that were read from
 //! live rows, at the last place where there are some. All of it happens beside the target; one step puts it in place.
 
+mod attempt;
+
 use std::path::{Path, PathBuf};
 
-use tidegate_engine::Seq;
+use tidegate_engine::Result as EngineResult;
 use tidegate_engine::log::meta;
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
-use tidegate_node::autosize::Limits;
-use tidegate_replica::archive::replay::Replay;
 
 use super::base::{Base, Holds};
-use super::destination::{PIECES, read_ahead};
 use super::folder::Folder;
-use super::plan::{Plan, Point, Stage};
+use super::plan::{Plan, Point};
 use super::scratch::Scratch;
-use super::segment::{State, Stored};
-use crate::Error;
+use crate::{Error, renewal};
+pub(crate) use attempt::Attempt;
+use attempt::{Obstacle, of_engine};
 
 #[doc(hidden)]
 pub use crate::released::{replay, run};
-
-/// Of the memory that this process may use, for changed pages. A commit takes as much again, and it may be a node that
-/// serves.
-const CACHE_SHARE: u64 = 16;
-/// Other ways to the same state that are tried when one meets a damaged object.
-const DETOURS_MAX: usize = 3;
 
 /// What is to become of it.
 #[derive(Debug, Clone)]
@@ -54,13 +48,6 @@ pub struct Export {
     installer: Installer,
     file: PathBuf,
     _scratch: Scratch,
-}
-
-/// Why one way to a state has failed.
-struct Failure {
-    error: Error,
-    /// The error arose while the base backup was read, so an earlier base backup may avoid it.
-    is_in_base: bool,
 }
 
 impl Export {
@@ -94,9 +81,33 @@ impl Export {
     }
 }
 
+impl Becomes {
+    /// The directory in which it is prepared. That of a file lasts as long as the [`Scratch`].
+    fn workplace(&self) -> Result<(PathBuf, Option<Scratch>), Error> {
+        match self {
+            Self::Node(dir) | Self::Replica(dir) => Ok((dir.clone(), None)),
+            Self::File(file) => Scratch::beside(file).map(|it| (it.dir().to_owned(), Some(it))),
+        }
+    }
+
+    /// Checks a copy and puts it in place. Returns whether it is the `default` of a cluster with named databases.
+    fn install(&self, restoring: Restoring, plan: &Plan) -> EngineResult<bool> {
+        let has_databases = meta::has_databases(&mut restoring.store().reader()?)?;
+        match self {
+            Self::Node(_) => restoring.into_cluster(plan.archived)?.install()?,
+            Self::Replica(_) => restoring.into_replica()?.install()?,
+            Self::File(file) => restoring.into_file(file)?,
+        }
+        Ok(has_databases)
+    }
+}
+
 /// Goes it, and says what was proven last.
 pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, Error> {
-    restore_once(folder, plan, into).map(|(proven, _)| proven)
+    let (dir, _scratch) = into.workplace()?;
+    let mut attempt = Attempt::new(folder, &dir);
+    attempt.is_hurried = true;
+    Ok(attempt.run(plan, |it| into.install(it, plan))?.1)
 }
 
 /// Restores by the plan, or by another way to the same state. If none works, the error is that of the first.
@@ -107,168 +118,61 @@ pub fn with_detours(
     into: &Becomes,
     warnings: &mut Vec<String>,
 ) -> Result<(Proven, bool), Error> {
-    let (mut plan, mut failures) = (plan.clone(), Vec::new());
-    loop {
-        let Failure { error, is_in_base } = match attempt(folder, &plan, into) {
-            Ok(proven) => {
-                let told =
-                    |why| format!("the archive is damaged, and another backup was used: {why}");
-                warnings.extend(failures.into_iter().map(told));
-                return Ok(proven);
-            }
-            Err(failure) => failure,
-        };
-        let detour = plan.detour_if(folder, &error, || is_in_base);
-        failures.push(error);
-        match detour.filter(|_| failures.len() <= DETOURS_MAX) {
-            Some(other) => plan = other,
-            None => return Err(failures.swap_remove(0)),
-        }
-    }
+    let (dir, _scratch) = into.workplace()?;
+    let mut attempt = Attempt::new(folder, &dir);
+    attempt.is_hurried = true;
+    let (has_databases, proven) =
+        by_any_way(&attempt, plan, |it| into.install(it, plan), warnings)?;
+    Ok((proven, has_databases))
 }
 
-pub(crate) fn restore_once(
+/// Does the same within a node, which logs the warnings. `finish` makes something of the copy below `dir`.
+#[doc(hidden)]
+pub fn in_node<T>(
     folder: &Folder,
     plan: &Plan,
-    into: &Becomes,
-) -> Result<(Proven, bool), Error> {
-    attempt(folder, plan, into).map_err(|failure| failure.error)
-}
-
-fn attempt(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<(Proven, bool), Failure> {
-    let failed = |is_in_base| move |error| Failure { error, is_in_base };
-    let scratch;
-    let dir = match into {
-        Becomes::Node(dir) | Becomes::Replica(dir) => dir.as_path(),
-        Becomes::File(file) => {
-            scratch = Scratch::beside(file).map_err(failed(false))?;
-            scratch.dir()
-        }
-    };
-    let restoring = fetch_base(plan, dir).map_err(failed(true))?;
-    complete(folder, plan, restoring.hurried(), into).map_err(failed(false))
-}
-
-/// Applies the log to a base backup, and puts the result in place.
-fn complete(
-    folder: &Folder,
-    plan: &Plan,
-    restoring: Restoring,
-    into: &Becomes,
-) -> Result<(Proven, bool), Error> {
-    let proven = follow_segments(folder, plan, &restoring)?;
-    let has_databases = restoring
-        .store()
-        .reader()
-        .and_then(|mut it| meta::has_databases(&mut it))
-        .map_err(of_engine)?;
-    let installed = match into {
-        Becomes::Node(_) => restoring
-            .into_cluster(plan.archived)
-            .and_then(|c| c.install()),
-        Becomes::Replica(_) => restoring.into_replica().and_then(|c| c.install()),
-        Becomes::File(file) => restoring.into_file(file),
-    };
-    installed
-        .map(|()| (proven, has_databases))
-        .map_err(of_engine)
+    dir: &Path,
+    finish: impl Fn(Restoring) -> EngineResult<T>,
+) -> Result<T, Error> {
+    let mut warnings = Vec::new();
+    let (made, _) = by_any_way(&Attempt::new(folder, dir), plan, finish, &mut warnings)?;
+    warnings.iter().for_each(|it| tracing::warn!("{it}"));
+    Ok(made)
 }
 
 /// Goes it in a directory of its own, up to where a caller can make something of it.
 pub fn stage(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Proven), Error> {
-    let restoring = fetch_base(plan, dir)?;
-    let proven = follow_segments(folder, plan, &restoring)?;
-    Ok((restoring, proven))
+    Attempt::new(folder, dir).run(plan, Ok)
 }
 
-fn fetch_base(plan: &Plan, dir: &Path) -> Result<Restoring, Error> {
-    let base = &plan.base.base;
-    let mut installer = Installer::begin(dir, base.bytes).map_err(of_engine)?;
-    plan.base
-        .stream(&mut |chunk| installer.write(chunk).map_err(of_engine))?;
-    installer
-        .finish_restored(base.content().map_err(Error::Failed)?)
-        .map_err(of_engine)
-}
-
-fn follow_segments(folder: &Folder, plan: &Plan, restoring: &Restoring) -> Result<Proven, Error> {
-    let base = &plan.base.base;
-    let cache_bytes = Limits::read().memory / CACHE_SHARE;
-    let mut copy = Replay::begin(restoring.store(), cache_bytes).map_err(of_engine)?;
-    let last = last_proof(plan);
-    // A later proof would cover it.
-    if last.is_none() {
-        copy.prove(&base.fingerprint().map_err(Error::Failed)?)
-            .map_err(of_engine)?;
-    }
-    let mut proven = Proven {
-        at: Point::of(&plan.base),
-        holds: base.holds.clone(),
+fn by_any_way<T>(
+    attempt: &Attempt<'_>,
+    plan: &Plan,
+    finish: impl Fn(Restoring) -> EngineResult<T>,
+    warnings: &mut Vec<String>,
+) -> Result<(T, Proven), Error> {
+    let folder = attempt.folder;
+    let mut go = |way: &Plan| {
+        let done = attempt.run_or_rebuild(way, &finish, warnings)?;
+        let doubt = renewal::doubt(folder, &way.base.base);
+        warnings.extend(
+            doubt.map(|why| format!("{why}: the restored rows may differ from the cluster's")),
+        );
+        Ok(done)
     };
-    let mut stages = plan.stages.iter();
-    read_ahead(
-        PIECES,
-        &plan.stages,
-        |stage| open(folder, stage),
-        |stored| {
-            let (mut stored, passed) = (stored?, stages.next().map_or(0, |stage| stage.states));
-            for state in &stored.link.states.clone()[..passed] {
-                let mut batch = stored.next_batch(state, restoring.store().dir())?;
-                let reached = copy.apply(&mut batch).map_err(of_engine)?;
-                if reached != Seq::new(state.position) {
-                    return Err(Error::Failed(format!(
-                        "{} does not end at the position that it declares",
-                        stored.at()
-                    )));
-                }
-                if let Some(holds) = state
-                    .holds
-                    .as_ref()
-                    .filter(|_| last == Some(state.position))
-                {
-                    let expected = holds
-                        .fingerprint(state.position, state.committed_ms)
-                        .map_err(Error::Failed)?;
-                    copy.prove(&expected).map_err(of_engine)?;
-                    (proven.at, proven.holds) = (Point::from(state), holds.clone());
-                }
-            }
-            Ok(())
-        },
-    )?;
-    copy.end().map_err(of_engine)?;
-    Ok(proven)
-}
-
-/// It may have been exchanged since the way was planned.
-fn open(folder: &Folder, stage: &Stage) -> Result<Stored, Error> {
-    let mark = stage.link.mark();
-    match folder.segment(mark)? {
-        Some(mut stored) if stored.link.seal == stage.link.seal => {
-            stored.reader()?;
-            Ok(stored)
-        }
-        _ => Err(Error::Unavailable(format!(
-            "{} is gone",
-            folder.link_place(mark)
-        ))),
-    }
-}
-
-fn last_proof(plan: &Plan) -> Option<u64> {
-    let states = plan.stages.iter().rev();
-    let mut states = states.flat_map(|stage| stage.link.states[..stage.states].iter().rev());
-    let proven = states.find(|state: &&State| state.holds.is_some());
-    proven.map(|state| state.position)
-}
-
-fn of_engine(error: tidegate_engine::Error) -> Error {
-    Error::Failed(match error {
-        // Only the size of the base is known beforehand.
-        tidegate_engine::Error::NoSpace(_) => format!(
-            "{error}. The target needs disk space for the base backup and the changes after it: free some, or \
-             choose another disk"
-        ),
-        _ => error.to_string(),
-    })
+    let error = match go(plan) {
+        Err(error @ (Error::Damaged(_) | Error::WrongKey(_))) => error,
+        outcome => return outcome,
+    };
+    let earlier =
+        (attempt.obstacle.get() != Obstacle::Other).then(|| plan.by_earlier_bases(folder));
+    let mut others = plan
+        .by_copy(folder)
+        .into_iter()
+        .chain(earlier.into_iter().flatten());
+    let Some((done, used)) = others.find_map(|way| Some((go(&way).ok()?, way.base.dir()))) else {
+        return Err(error);
+    };
+    warnings.push(format!("the archive is damaged, and another backup was used: {error}. The restore began with {used}"));
+    Ok(done)
 }

@@ -2,7 +2,8 @@
 //!
 //! A base is made from live pages, and log segments lead to the same state from the base before. So a caller that
 //! restores the older one and goes all the way must find exactly what the newer one holds. It is a restore like any
-//! other, and finds whatever would have been in the way of one: parts, keys, rights.
+//! other, and finds whatever would have been in the way of one: parts, keys, rights, rows and indexes. Unlike a
+//! restore it takes no other way and rebuilds nothing, because it is there to report such things.
 //!
 //! The node that writes the archive does it now and then. That it went well is written there, by the time, so that
 //! every node knows when that was last.
@@ -12,13 +13,15 @@ use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::{Seq, clock};
 use tidegate_replica::archive::line::Mark;
 
 use super::destination::fresh;
-use super::folder::{BASES, EXAMS, Folder};
+use super::folder::{BASES, COPIES, EXAMS, Folder};
 use super::plan::{Plan, Target};
-use super::restore::stage;
+use super::restore::Attempt;
+use super::survey::Survey;
 use crate::Error;
 
 #[doc(hidden)]
@@ -146,19 +149,20 @@ pub(crate) fn last(folder: &Folder) -> Result<i64, Error> {
     Ok(0)
 }
 
-/// Examines the newest base, and writes that it went well.
+/// Restores the newest state and the way to the newest base, and writes that it went well.
 fn newest(folder: &Folder, scratch: &Path) -> Result<Passed, Error> {
     let base = line(folder)?.pop_last();
     let base = base.ok_or_else(|| Error::NotRecoverable("there is no base backup".to_owned()))?;
     let began = Instant::now();
-    let damage = match verify_base(folder, base, scratch) {
-        Ok(()) => None,
+    verify_latest(folder, scratch)?;
+    let is_linked = !folder.base_backup(BASES, base)?.base.follows.is_empty();
+    let damage = match is_linked
+        .then(|| verify_base(folder, base, scratch))
+        .transpose()
+    {
+        Ok(_) => None,
         // This base backup may be the repair of that very damage.
-        Err(Error::Damaged(why)) => {
-            let alone = Plan::of_base(folder.base_backup(BASES, base)?);
-            beside(scratch, |dir| stage(folder, &alone, dir).map(drop))?;
-            Some(why)
-        }
+        Err(Error::Damaged(why)) => Some(why),
         Err(error) => return Err(error),
     };
     let seconds = began.elapsed().as_secs();
@@ -203,25 +207,49 @@ pub fn verify_base(folder: &Folder, mark: Mark, scratch: &Path) -> Result<(), Er
         None => Plan::of_base(base),
         Some(before) => Plan::spanning(folder, *before, mark)?,
     };
-    let compared = beside(scratch, |dir| {
-        let (copy, _) = stage(folder, &plan, dir)?;
-        copy.prove(&expected).map_err(Error::failed)
-    });
+    let compared = rehearse(folder, &plan, Some(&expected), scratch);
     compared.map_err(|error| error.within(&folder.base_place(mark)))
 }
 
 /// Restores the newest state, which no base holds yet.
 pub fn verify_latest(folder: &Folder, scratch: &Path) -> Result<(), Error> {
-    let plan = Plan::to(folder, Target::End)?;
-    beside(scratch, |dir| stage(folder, &plan, dir).map(drop))
+    rehearse(folder, &Plan::to(folder, Target::End)?, None, scratch)
 }
 
-/// In a directory that is gone afterwards.
-fn beside(scratch: &Path, restore: impl FnOnce(&Path) -> Result<(), Error>) -> Result<(), Error> {
+/// Restores every backup of a surveyed archive, and applies every log segment of its periods. Returns what has failed.
+#[doc(hidden)]
+pub fn verify_all(folder: &Folder, survey: &Survey, scratch: &Path) -> Result<Vec<Error>, Error> {
+    let mut failed = Vec::new();
+    for base in folder.list_bases(BASES)? {
+        failed.extend(verify_base(folder, base, scratch).err());
+    }
+    let before_gaps = survey.stretches.iter().rev().skip(1);
+    let ends = before_gaps.map(|it| Plan::to(folder, Target::Position(it.to.position)));
+    let copies = folder.list_bases(COPIES)?.into_iter();
+    for plan in ends.chain(copies.map(|it| folder.base_backup(COPIES, it).map(Plan::of_base))) {
+        let go = |plan: Plan| {
+            rehearse(folder, &plan, None, scratch).map_err(|it| it.within(&plan.base.dir()))
+        };
+        failed.extend(plan.and_then(go).err());
+    }
+    failed.extend(verify_latest(folder, scratch).err());
+    Ok(failed)
+}
+
+/// Does all that a restore does but the last rename, in a directory that is gone afterwards.
+fn rehearse(
+    folder: &Folder,
+    plan: &Plan,
+    expected: Option<&Fingerprint>,
+    scratch: &Path,
+) -> Result<(), Error> {
     let dir = scratch.join(format!("incoming-exam-{}", fresh()?));
-    let outcome = restore(&dir);
+    let outcome = Attempt::new(folder, &dir).run(plan, |copy| {
+        expected.map_or(Ok(()), |it| copy.prove(it))?;
+        copy.into_cluster(plan.archived).map(drop)
+    });
     std::fs::remove_dir_all(&dir).ok();
-    outcome
+    outcome.map(drop)
 }
 
 // Released name.

@@ -3,6 +3,7 @@
 //! It concerns `default`, with `?database=NAME` one database of this shard, and with `?all` all of them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::body::Body;
@@ -16,7 +17,7 @@ use tidegate_databases::{Databases, Id, Name};
 
 use super::{Admin, told};
 use crate::auth::Role;
-use crate::backup::renewal;
+use crate::backup::{COPY_DAMAGED, renewal};
 use crate::config::BackupConfig;
 use crate::front::authentication::authorize_in;
 use crate::front::error::WireError;
@@ -26,6 +27,8 @@ use crate::status::State as NodeState;
 const AT_ONCE: usize = 2;
 /// `?all` gives up after so many databases have failed.
 const FAILURES_MAX: usize = 5;
+/// The alarm `backup` may take so long to end after its cause.
+const ALARM_DELAY: Duration = Duration::from_secs(3);
 
 type Answer = (StatusCode, Json<Value>);
 
@@ -91,6 +94,7 @@ async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
     });
     let forced = tokio::select! {
         forced = renewal::force(place, status.cluster_id.clone(), head) => forced,
+        why = own_damage(admin) => return message(StatusCode::INTERNAL_SERVER_ERROR, &why),
         true = async { discarded.await.is_ok() } => {
             let why = "a failover has discarded the state that was to be backed up; try again";
             return message(StatusCode::SERVICE_UNAVAILABLE, why);
@@ -99,6 +103,21 @@ async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
     match forced {
         Ok(found) => answer(found.as_ref().map(renewal::report)),
         Err(error) => message(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
+    }
+}
+
+/// Returns the alarm once this node is the uploader, and its copy is unfit for a base backup.
+async fn own_damage(admin: &Admin) -> String {
+    loop {
+        tokio::time::sleep(ALARM_DELAY).await;
+        let backup = admin.status.borrow().backup.clone();
+        let problem = backup.filter(|it| it.writes).and_then(|it| it.problem);
+        // The alarm also shows the problems of named databases.
+        if let Some(why) =
+            problem.filter(|it| it.contains(COPY_DAMAGED) && !it.starts_with("database "))
+        {
+            return why;
+        }
     }
 }
 

@@ -108,9 +108,11 @@ impl Keeper {
         })
     }
 
-    /// The state that was last given out.
+    /// The state that was last given out, unless its files have failed since.
     pub fn last(&self) -> Option<State> {
-        lock(&self.acknowledged).clone()
+        lock(&self.acknowledged)
+            .clone()
+            .filter(|it| it.files.damage.get().is_none())
     }
 
     /// An acknowledged state with every write that was acknowledged before this call. A client that gives up does not end
@@ -210,6 +212,7 @@ impl Keeper {
                 self.keep(work, None);
             }
         }
+        self.discard_damaged(work);
         let (is_due, engine, began) = (
             compares || self.is_behind(work)?,
             work.engine()?,
@@ -245,6 +248,17 @@ impl Keeper {
             work.compared = began;
         }
         Ok(())
+    }
+
+    fn discard_damaged(&self, work: &mut Work) {
+        if let Some(why) = work
+            .mirror
+            .as_ref()
+            .and_then(|it| it.state.files.damage.get())
+        {
+            tracing::warn!(database = self.source.name, "{why}: it is replaced");
+            self.keep(work, None);
+        }
     }
 
     async fn build(self: &Arc<Self>, work: &mut Work) -> Result<(), Error> {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `mirror` | a SQLite file with the rows of a database: how it is built, advanced and compared |
 //! | `pages` | that file and its write-ahead log, as clients get them |
+//! | `twins` | the checksums of those pages, from two files that are written alike |
 //! | `keeper`, `lineage` | the mirror of one database: when it is advanced or replaced, and what of it may be sent |
 //! | `mirrors`, `node`, `report` | all mirrors of a node, what they share, and their figures |
 //! | `routes` | their place on the client listener of any node |
@@ -28,6 +29,7 @@ mod pages;
 mod report;
 mod rounds;
 mod routes;
+mod twins;
 mod updates;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
 //! A mirror: a SQLite file that has only ever held the users' rows. All of this blocks.
 //!
 //! SQLite itself writes it, so its indexes are those that clients would compute. Each step is one transaction in its
-//! write-ahead log, and leads to the state of one read view.
+//! write-ahead log, and leads to the state of one read view. All work is repeated in the mirror's [twin](crate::twins).
 
 mod counters;
 mod rows;
@@ -17,13 +17,14 @@ use tidegate_engine::{Error, ReadView, Result, Seq, disk};
 
 use crate::columns::Columns;
 use crate::node::{Job, check_space};
-use crate::pages::{BASE_FILE, Files, State};
-use rows::{Copying, Rows};
+use crate::pages::{Files, State};
+use crate::twins::BASE_FILES;
+use rows::{Copying, Range, Rows};
 use sqlite::{Sqlite, failed};
 
-/// The page cache while it is built, and afterwards.
-const BUILDING_CACHE_BYTES: usize = 8 << 20;
-const CACHE_BYTES: usize = 512 << 10;
+/// The page cache of each file while it is built, and afterwards.
+const BUILDING_CACHE_BYTES: usize = 4 << 20;
+const CACHE_BYTES: usize = 256 << 10;
 
 /// It is replaced when its log has outgrown both this, 64 MiB, and the base.
 const LOG_FRAMES_MIN: u32 = 16_384;
@@ -35,7 +36,7 @@ const STEP_MAX: u64 = 2_000_000;
 /// See the module's head.
 pub(crate) struct Mirror {
     /// Closed while it is idle.
-    sqlite: Option<Sqlite>,
+    sqlite: Option<[Sqlite; 2]>,
     /// The newest, which may not be acknowledged yet.
     pub state: State,
     pub position: Seq,
@@ -59,18 +60,18 @@ impl Mirror {
         disk::create_dir(&settings.dir)?;
         check_space(
             settings,
-            engine.stats().database_bytes.min(settings.bytes_max),
+            2 * engine.stats().database_bytes.min(settings.bytes_max),
         )?;
 
         let dir = tempfile::Builder::new()
             .prefix("")
             .rand_bytes(16)
             .tempdir_in(&settings.dir)?;
-        File::create(dir.path().join(BASE_FILE))?;
-        let sqlite = Sqlite::open(&dir.path().join(BASE_FILE), settings, BUILDING_CACHE_BYTES)?;
-        let to = &sqlite.connection;
-        to.execute_batch("PRAGMA journal_mode = MEMORY")
-            .map_err(failed)?;
+        for name in BASE_FILES {
+            File::create(dir.path().join(name))?;
+        }
+        let both = Sqlite::open_both(dir.path(), settings, BUILDING_CACHE_BYTES)?;
+        let [own, twin] = both.each_ref().map(|it| &it.connection);
 
         let mut reader = engine.store().reader()?;
         let mut view = ReadView::begin_long(&mut reader, engine.store().gate())?;
@@ -79,27 +80,23 @@ impl Mirror {
             view.schema_version()?,
             Contents::read(&mut view, shows_searches)?,
         );
-        let mut copying = Copying::new(&mut view, to, may_go_on);
-        let tables = contents
-            .schema
-            .tables
-            .iter()
-            .map(|it| Ok((fold(&it.name), add_table(&mut copying, it)?)));
-        let tables = tables.collect::<Result<_>>()?;
-        counters::copy(&mut copying, &tables)?;
+        let tables = add_tables(Copying::new(&mut view, own, may_go_on), &contents)?;
+        add_tables(Copying::new(&mut view, twin, may_go_on), &contents)?;
         // A change of role waits for these, and an index cannot be interrupted.
         drop(view);
         drop((reader, engine));
 
-        add_others(to, &contents, may_go_on)?;
         // With the cookie of its former file, an open client would keep that one's schema.
         let last = format!(
             "PRAGMA schema_version = {}; PRAGMA journal_mode = WAL",
             generations.current
         );
-        to.execute_batch(&last).map_err(failed)?;
-        let columns = read_columns(to, &contents).map_err(failed)?;
-        drop(sqlite);
+        for to in [own, twin] {
+            add_others(to, &contents, may_go_on)?;
+            to.execute_batch(&last).map_err(failed)?;
+        }
+        let columns = read_columns(own, &contents).map_err(failed)?;
+        drop(both);
         let state = State {
             files: Files::new(dir, generations, columns, !contents.searches.is_empty())?,
             frames: 0,
@@ -152,10 +149,28 @@ impl Mirror {
             // Clients get the files, not the page cache.
             self.rest();
         }
-        let open = || Sqlite::open(&self.state.files.base_path(), settings, CACHE_BYTES);
-        let mut sqlite = self.sqlite.take().map_or_else(open, Ok)?;
-        let transaction = sqlite.connection.transaction().map_err(failed)?;
-        let mut copying = Copying::new(&mut view, &transaction, may_go_on);
+        let open = || Sqlite::open_both(self.state.files.dir(), settings, CACHE_BYTES);
+        let mut both = self.sqlite.take().map_or_else(open, Ok)?;
+        for (sqlite, compares) in both.iter_mut().zip([compares, false]) {
+            let transaction = sqlite.connection.transaction().map_err(failed)?;
+            self.copy_changes(
+                Copying::new(&mut view, &transaction, may_go_on),
+                &changed,
+                compares,
+            )?;
+            transaction.commit().map_err(failed)?;
+        }
+        self.state.follow_log()?;
+        (self.position, self.sqlite) = (view.head(), Some(both));
+        Ok(self)
+    }
+
+    fn copy_changes(
+        &self,
+        mut copying: Copying<'_, '_>,
+        changed: &BTreeMap<String, Vec<Range>>,
+        compares: bool,
+    ) -> Result<()> {
         for (table, ranges) in changed
             .iter()
             .filter_map(|(name, ranges)| Some((self.tables.get(name)?, ranges)))
@@ -172,10 +187,7 @@ impl Mirror {
                 .values()
                 .try_for_each(|table| copying.compare(table))?;
         }
-        transaction.commit().map_err(failed)?;
-        self.state.follow_log()?;
-        (self.position, self.sqlite) = (view.head(), Some(sqlite));
-        Ok(self)
+        Ok(())
     }
 
     /// Gives its memory and its open files back until the next step.
@@ -206,6 +218,19 @@ impl Mirror {
             },
         )
     }
+}
+
+/// Creates and fills the tables of an empty file. Returns them by folded name.
+fn add_tables(mut copying: Copying<'_, '_>, contents: &Contents) -> Result<BTreeMap<String, Rows>> {
+    copying
+        .to
+        .execute_batch("PRAGMA journal_mode = MEMORY")
+        .map_err(failed)?;
+    let tables = contents.schema.tables.iter();
+    let tables = tables.map(|it| Ok((fold(&it.name), add_table(&mut copying, it)?)));
+    let tables = tables.collect::<Result<_>>()?;
+    counters::copy(&mut copying, &tables)?;
+    Ok(tables)
 }
 
 /// Adds the indexes, the views and the FTS5 tables.

@@ -1,27 +1,26 @@
 //! The files of a mirror: a **base** that never changes, and a write-ahead log that only grows.
+//!
+//! Each page is verified as it is read. The checksums are in memory, because no mirror outlasts its process.
 
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::path::Path;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use tempfile::TempDir;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::mirror::Generations;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::columns::Columns;
 use crate::lock;
+use crate::twins::{self, BASE_FILES, Frame, LOG_FILES, place_of};
+pub(crate) use crate::twins::{FRAME_BYTES, FRAME_HEADER_BYTES, PAGE_BYTES};
 
-/// Both protocols fix it.
-pub(crate) const PAGE_BYTES: usize = 4096;
-pub(crate) const FRAME_HEADER_BYTES: usize = 24;
-pub(crate) const FRAME_BYTES: usize = FRAME_HEADER_BYTES + PAGE_BYTES;
-const LOG_HEADER_BYTES: u64 = 32;
-
-pub(crate) const BASE_FILE: &str = "mirror.db";
-const LOG_FILE: &str = "mirror.db-wal";
+/// `ENOMEM`, `ENFILE` and `EMFILE` say nothing about a file.
+const SHORTAGES: [i32; 3] = [12, 23, 24];
 
 /// They are deleted with this.
 pub(crate) struct Files {
@@ -31,7 +30,19 @@ pub(crate) struct Files {
     /// The mirror has an FTS5 table.
     pub has_searches: bool,
     pub base_pages: u32,
-    log: Mutex<(Vec<Page>, Reservation)>,
+    /// Why a read has failed. The mirror is then replaced.
+    pub damage: OnceLock<String>,
+    base_sums: Vec<u64>,
+    log: Mutex<Log>,
+}
+
+#[derive(Default)]
+struct Log {
+    frames: Vec<Frame>,
+    /// The frames in the mirror's log and in its twin's.
+    counts: [u32; 2],
+    /// It also covers the checksums of the base.
+    memory: Reservation,
 }
 
 /// One version of a page.
@@ -59,20 +70,23 @@ impl Files {
         columns: Columns,
         has_searches: bool,
     ) -> io::Result<Arc<Self>> {
-        let pages = dir.path().join(BASE_FILE).metadata()?.len() / PAGE_BYTES as u64;
-        let base_pages = pages.try_into().map_err(io::Error::other)?;
+        let (base_sums, mut log) = (twins::base_sums(dir.path())?, Log::default());
+        let base_pages = base_sums.len().try_into().map_err(io::Error::other)?;
+        log.memory.resize(size_of_val(&base_sums[..]));
         Ok(Arc::new(Self {
             dir,
             generations,
             columns,
             has_searches,
             base_pages,
-            log: Mutex::default(),
+            damage: OnceLock::new(),
+            base_sums,
+            log: Mutex::new(log),
         }))
     }
 
-    pub fn base_path(&self) -> PathBuf {
-        self.dir.path().join(BASE_FILE)
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
     }
 
     /// Random: no other mirror has it.
@@ -91,71 +105,82 @@ impl Files {
         head: fn(Page, &mut Vec<u8>),
         out: &mut Vec<u8>,
     ) -> io::Result<()> {
-        let base = File::open(self.base_path())?;
-        let log = pages
-            .iter()
-            .any(|it| it.frame > 0)
-            .then(|| self.open_log())
-            .transpose()?;
+        let mut files = [None, None];
         for &page in pages {
             head(page, out);
             let start = out.len();
             out.resize(start + PAGE_BYTES, 0);
-            match &log {
-                Some(log) if page.frame > 0 => log.read_exact_at(
-                    &mut out[start..],
-                    place_of(page.frame) + FRAME_HEADER_BYTES as u64,
-                )?,
-                _ if page.number <= self.base_pages => base.read_exact_at(
-                    &mut out[start..],
-                    u64::from(page.number - 1) * PAGE_BYTES as u64,
-                )?,
-                // SQLite never writes the page of its lock bytes.
-                _ => {}
-            }
+            self.read_page(page, &mut files, &mut out[start..])
+                .map_err(|error| self.note(error))?;
         }
         Ok(())
     }
 
-    fn open_log(&self) -> io::Result<File> {
-        File::open(self.dir.path().join(LOG_FILE))
+    /// The base and the log are opened into `files` when they are first needed.
+    fn read_page(
+        &self,
+        page: Page,
+        [base, log]: &mut [Option<File>; 2],
+        to: &mut [u8],
+    ) -> io::Result<()> {
+        let index = page.number as usize - 1;
+        let (file, name, at, sum) = match (page.frame, self.base_sums.get(index)) {
+            (0, Some(sum)) => (base, BASE_FILES[0], (index * PAGE_BYTES) as u64, *sum),
+            // SQLite never writes the page of its lock bytes.
+            (0, None) => return Ok(()),
+            (frame, _) => {
+                let at = place_of(frame) + FRAME_HEADER_BYTES as u64;
+                (
+                    log,
+                    LOG_FILES[0],
+                    at,
+                    lock(&self.log).frames[frame as usize - 1].sum,
+                )
+            }
+        };
+        let file = match file {
+            Some(file) => file,
+            None => file.insert(File::open(self.dir().join(name))?),
+        };
+        file.read_exact_at(to, at)?;
+        let wrong = || format!("page {} in {name} does not match its checksum", page.number);
+        (xxh3_64(to) == sum)
+            .then_some(())
+            .ok_or_else(|| io::Error::other(wrong()))
+    }
+
+    fn note(&self, error: io::Error) -> io::Error {
+        if error
+            .raw_os_error()
+            .is_some_and(|it| SHORTAGES.contains(&it))
+        {
+            return error;
+        }
+        let why = self
+            .damage
+            .get_or_init(|| format!("the mirror is damaged: {error}"));
+        io::Error::other(format!("{why}; sync again"))
     }
 }
 
 impl State {
     /// Moves the newest state on to what has just been committed.
     pub fn follow_log(&mut self) -> io::Result<()> {
-        let (file, mut added) = (self.files.open_log()?, Vec::new());
-        let length = file.metadata()?.len();
-        for frame in (self.frames + 1..).take_while(|frame| place_of(frame + 1) <= length) {
-            let mut fields = [[0; 4]; 2];
-            file.read_exact_at(fields.as_flattened_mut(), place_of(frame))?;
-            let [number, commit] = fields.map(u32::from_be_bytes);
-            added.push(Page {
-                number,
-                frame,
-                commit,
-            });
-        }
-        let frames = added.last().map_or(self.frames, |last| last.frame);
-        if added.last().is_some_and(|last| last.commit == 0)
-            || frames > 0 && length != place_of(frames + 1)
-        {
-            return Err(io::Error::other(
-                "the mirror's write-ahead log does not end at a commit",
-            ));
-        }
-        let (log, memory) = &mut *lock(&self.files.log);
-        log.extend(added);
-        memory.resize(log.capacity() * size_of::<Page>());
-        self.frames = frames;
+        let mut counts = lock(&self.files.log).counts;
+        let added = twins::new_frames(self.files.dir(), &mut counts)?;
+        let log = &mut *lock(&self.files.log);
+        log.frames.extend(added);
+        let base_bytes = size_of_val(&self.files.base_sums[..]);
+        log.memory
+            .resize(base_bytes + log.frames.capacity() * size_of::<Frame>());
+        (log.counts, self.frames) = (counts, counts[0]);
         Ok(())
     }
 
-    /// On disk.
+    /// On disk, with the twin.
     pub fn bytes(&self) -> u64 {
-        u64::from(self.files.base_pages) * PAGE_BYTES as u64
-            + u64::from(self.frames) * FRAME_BYTES as u64
+        2 * (u64::from(self.files.base_pages) * PAGE_BYTES as u64
+            + u64::from(self.frames) * FRAME_BYTES as u64)
     }
 
     /// The pages of the database after so many frames. `None` unless a state up to this one ends there.
@@ -163,7 +188,7 @@ impl State {
         match frames.checked_sub(1) {
             None => Some(self.files.base_pages),
             Some(last) => (frames <= self.frames)
-                .then(|| lock(&self.files.log).0[last as usize].commit)
+                .then(|| lock(&self.files.log).frames[last as usize].commit)
                 .filter(|pages| *pages > 0),
         }
     }
@@ -182,11 +207,17 @@ impl State {
     pub fn log(&self, after: u32, enough: usize) -> Vec<Page> {
         let log = lock(&self.files.log);
         let rest = log
-            .0
+            .frames
             .get(after as usize..self.frames as usize)
             .unwrap_or_default();
         let last = (enough..rest.len()).find(|at| rest[*at].commit > 0);
-        rest[..last.map_or(rest.len(), |at| at + 1)].to_vec()
+        let page = |(it, before): (&Frame, u32)| Page {
+            number: it.number,
+            frame: before + 1,
+            commit: it.commit,
+        };
+        let taken = rest[..last.map_or(rest.len(), |at| at + 1)].iter();
+        taken.zip(after..self.frames).map(page).collect()
     }
 
     /// The newest version of each page that was written behind this frame, or of all pages.
@@ -210,8 +241,4 @@ impl State {
                 .collect(),
         }
     }
-}
-
-fn place_of(frame: u32) -> u64 {
-    LOG_HEADER_BYTES + u64::from(frame - 1) * FRAME_BYTES as u64
 }

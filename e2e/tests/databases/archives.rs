@@ -91,6 +91,8 @@ async fn a_stalled_archive_of_either_kind_releases_the_log_and_no_restore_spans_
     node.stop_in_order()?;
     std::fs::rename(&place.to, place.path("away"))?;
     std::fs::write(&place.to, "")?;
+    // The last archived second is not within the gap.
+    past_second().await;
     node.spawn()?;
     node.wait_ready(LIMIT).await?;
     for name in names {

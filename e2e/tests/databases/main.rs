@@ -16,6 +16,7 @@ mod repairing;
 mod shards;
 mod socket;
 mod sync;
+mod sync_damage;
 mod sync_routes;
 mod threads;
 mod upgrade;

@@ -70,10 +70,11 @@ impl Fingerprint {
             return Some("its schema differs".to_owned());
         }
         if let Some((mine, theirs)) = self.tables.iter().zip(&other.tables).find(|(a, b)| a != b) {
-            return Some(format!(
-                "the rows of {} differ: {} instead of {}",
-                mine.0, theirs.1.rows, mine.1.rows
-            ));
+            let how = match (theirs.1.rows, mine.1.rows) {
+                (found, expected) if found == expected => "some have other values".to_owned(),
+                (found, expected) => format!("{found} instead of {expected}"),
+            };
+            return Some(format!("the rows of {} differ: {how}", mine.0));
         }
         let same = self.finals == other.finals && self.tables.len() == other.tables.len();
         (!same).then(|| "its counters differ".to_owned())

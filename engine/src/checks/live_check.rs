@@ -28,6 +28,16 @@ pub(crate) fn check(
     pace: impl Fn(u64) -> Result<()> + Send + Sync + 'static,
 ) -> Result<Option<String>> {
     begin_snapshot(&mut connection)?;
+    check_snapshot(&Arc::new(Mutex::new(connection)), progress, pace)
+}
+
+/// Does the same in the read transaction that the connection has open.
+pub(crate) fn check_snapshot(
+    shared: &Arc<Mutex<Connection>>,
+    progress: &Progress,
+    pace: impl Fn(u64) -> Result<()> + Send + Sync + 'static,
+) -> Result<Option<String>> {
+    let mut connection = shared.lock();
     let tables = trees::tables(&mut connection)?;
     // Until all members compute the corrected functions, an index on one may hold the results of another release.
     let held = match table_exists(&mut connection, names::CORRECTED_TABLE)? {
@@ -37,8 +47,8 @@ pub(crate) fn check(
     let (at, size) = (connection.watermark()?, connection.page_bytes());
     let bytes = connection.database_bytes()?;
     progress.begin(Step::Checking, bytes);
-    let connection = Arc::new(Mutex::new(connection));
-    let source = connection.clone();
+    drop(connection);
+    let source = shared.clone();
     let pages = Pages::of_view(bytes, move |number| {
         pace(size)?;
         let mut page = vec![0; size as usize];
@@ -46,11 +56,11 @@ pub(crate) fn check(
         Ok(page)
     })?;
     let seen = Seen::new(&pages, progress);
-    let read = |table| check_table(table, (&pages, &seen), &connection, &held);
+    let read = |table| check_table(table, (&pages, &seen), shared, &held);
     let read = tables.iter().try_for_each(read);
     match read.and_then(|()| trees::read_rest(&pages, &seen)) {
         Ok(()) => Ok(None),
-        Err(Error::Corrupt(doubt)) => confirm(&mut connection.lock(), &doubt),
+        Err(Error::Corrupt(doubt)) => confirm(&mut shared.lock(), &doubt),
         Err(error) => Err(error),
     }
 }

@@ -14,10 +14,10 @@ pub(crate) struct Table {
     pub name: String,
     /// It asks more of its rows than is looked at here.
     pub has_more_rules: bool,
-    root: u32,
+    pub root: u32,
     rowid_column: Option<usize>,
     not_null: Vec<usize>,
-    pub(super) indexes: Vec<Index>,
+    pub indexes: Vec<Index>,
 }
 
 /// What is in a table or an index.
@@ -55,7 +55,7 @@ pub(crate) fn tables(connection: &mut Connection) -> Result<Vec<Table>> {
 }
 
 /// Reads the schema and the free list.
-pub(super) fn read_rest(pages: &Pages, seen: &Seen<'_>) -> Result<()> {
+pub(crate) fn read_rest(pages: &Pages, seen: &Seen<'_>) -> Result<()> {
     each_cell(pages, seen, (SCHEMA_ROOT, false), |_| Ok(()))?;
     let free = pages.free_pages()?;
     if free.len() != pages.free_count()? as usize {

@@ -9,6 +9,7 @@
 //! that no number means two states: that position is its floor, and replicas begin with a snapshot, as after an
 //! import.
 
+mod indexes;
 mod plain;
 
 use std::path::Path;

@@ -57,6 +57,8 @@ pub(crate) enum Record {
     Damaged,
     /// The file is well-formed and has new sums, but its rows are not known to be right.
     Edited,
+    /// An edited or damaged file was taken as it is, so earlier backups may hold other rows.
+    Accepted,
 }
 
 impl Kind {
@@ -108,6 +110,7 @@ impl Record {
         match self {
             Self::Damaged => "tidegate.db-damaged",
             Self::Edited => "tidegate.db-edited",
+            Self::Accepted => "tidegate.db-accepted",
         }
     }
 
@@ -157,6 +160,7 @@ impl Record {
     }
 
     pub(crate) fn remove_all(dir: &Path) -> Result<()> {
+        Self::Accepted.remove(dir)?;
         Self::Edited.remove(dir).and(Self::Damaged.remove(dir))
     }
 }

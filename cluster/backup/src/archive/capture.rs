@@ -14,10 +14,10 @@ use tidegate_engine::{Error as EngineError, ReadView, Store, disk};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_replica::archive::reading::{Also, Reader, Reading};
 
-use crate::Error;
 use crate::base::{Base, Maker};
 use crate::folder::{BASES, Folder};
 use crate::found::{Found, Writer};
+use crate::{Error, soundness};
 
 /// Chunks that may wait for the store.
 const CHUNKS_MAX: usize = 8;
@@ -166,7 +166,9 @@ impl Sending {
             None => Reading::of_view(&mut view, store)?,
         };
         self.send(Part::State(Box::new(reading)), &|| Ok(()))?;
+        soundness::check(&mut view, &engine, &self.engine)?;
         let holds = Fingerprint::read(&mut view, &stop)?;
+        soundness::require_undamaged(store.dir())?;
         self.send(Part::Holds(holds), &|| Ok(()))?;
         match Snapshot::take_in(&mut view, store, &stop) {
             Ok(copy) => return self.send(Part::Copy(copy), &|| Ok(())),

@@ -41,6 +41,8 @@ pub(super) struct Segment {
     pub(super) upload: String,
     pub(super) pieces: Vec<String>,
     pub(super) bytes: u64,
+    /// The node that wrote it.
+    node: String,
     /// Its last state on this history, and the way to that.
     end: (Mark, String),
     /// Commit times fall in it.
@@ -88,6 +90,7 @@ impl Tip {
             pieces: segment.pieces.clone(),
             bytes: segment.bytes(),
             end: (self.mark, self.way.clone()),
+            node: segment.node.clone(),
             falls,
         }));
     }
@@ -105,6 +108,11 @@ impl Tip {
         self.since_base = self.segments.iter().map(|segment| segment.bytes).sum();
         self.base = base;
         true
+    }
+
+    /// True when a restore of this state reads something that this node has uploaded.
+    pub(super) fn relies_on(&self, node: &str) -> bool {
+        self.base.node == node || self.segments.iter().any(|segment| segment.node == node)
     }
 
     /// True when commit times have fallen since the base backup.

@@ -21,10 +21,11 @@ impl Archive {
             slot.get().ok_or("the database was closed")
         });
         self.shared = Some(slot.clone());
-        if is_urgent || self.is_due(now) {
+        if is_urgent || self.is_due(now) || !self.distrusted.is_empty() {
             let (own, floor) =
                 reading::standing(open()?.store()).map_err(|error| error.to_string())?;
             self.look(&own, floor, now)?;
+            self.review(slot, writes, true)?;
             // This may be the only log segment for days, so a base backup cannot wait for a second one.
             (self.looked, self.is_well) = (None, true);
         }
@@ -45,7 +46,11 @@ impl Archive {
         for (position, since_ms) in found {
             gaps::note(&self.folder, position, since_ms)?;
         }
-        self.write(now)
+        self.write(now)?;
+        match &self.copy_damage {
+            Some(why) if std::mem::take(&mut self.is_renewing) => Err(why.clone()),
+            _ => Ok(()),
+        }
     }
 
     /// Has the next visit begin anew, with a base backup.

@@ -9,7 +9,6 @@ use crate::interrupt::Interrupt;
 use crate::store::StoreArgs;
 use crate::{Exit, Failure, Output, compact, terminal};
 use tidegate_backup::clock::utc;
-use tidegate_backup::folder::BASES;
 use tidegate_backup::schema_changes::{self, Budget, SchemaChanges};
 use tidegate_backup::scratch::Scratch;
 use tidegate_backup::survey::{Abandoned, Survey, inspect_all};
@@ -74,15 +73,9 @@ pub(super) fn look(
     let (mut surveys, abandoned) = surveys.map_err(Failure::failed)?;
     if closely == Closely::Rows {
         for (cluster, survey) in clusters.iter().zip(&mut surveys) {
-            for base in cluster.list_bases(BASES).map_err(Failure::failed)? {
-                survey.problems.extend(
-                    verification::verify_base(cluster, base, &temporary)
-                        .err()
-                        .map(String::from),
-                );
-            }
-            let end = verification::verify_latest(cluster, &temporary).map_err(String::from);
-            survey.problems.extend(end.err());
+            let failed = verification::verify_all(cluster, survey, &temporary);
+            let failed = failed.map_err(Failure::failed)?;
+            survey.problems.extend(failed.into_iter().map(String::from));
         }
     }
     let (mut text, mut listed) = (String::new(), Vec::new());

@@ -39,7 +39,8 @@ impl Archives {
         let (database, is_damaged) = (self.local.get(id), progress.book().damaged.contains(&id));
         let was_in_use = database.is_in_use();
         let wants_base = is_damaged || progress.book().requests.contains_key(&id);
-        if !was_in_use && !wants_base && self.is_archived(&folder, id).await? {
+        let is_doubted = !self.host.has_fault(id) && progress.book().distrusted.contains_key(&id);
+        if !was_in_use && !wants_base && !is_doubted && self.is_archived(&folder, id).await? {
             return Ok(());
         }
         // A shard that recovers from an archived catalog without the arrival would take the database as it was at its move.
@@ -60,6 +61,11 @@ impl Archives {
         let (mut end, mut requests) = (ArchiveEnd::default(), Requests::default());
         while self.host.has_archive(id) && !self.host.has_fault(id) {
             requests.begin(progress, id, &mut archive);
+            let distrusted = progress.book().distrusted.remove(&id);
+            distrusted
+                .iter()
+                .flatten()
+                .for_each(|it| archive.distrust(it));
             let is_urgent = self.is_urgent(&database)
                 || !was_in_use
                 || archive.is_renewing() && !archive.is_making();

@@ -50,6 +50,10 @@ pub(crate) struct Book {
     pub urgent: HashSet<Id>,
     /// These need a new base backup.
     pub damaged: HashSet<Id>,
+    /// The diverged copies that the ledger showed last, with their nodes.
+    pub diverged: HashSet<(Id, String)>,
+    /// The nodes of such copies, until a job has looked at what they uploaded.
+    pub distrusted: HashMap<Id, HashSet<String>>,
     pub problems: BTreeMap<Id, String>,
     /// The last failure of a check or of a base backup.
     pub finding: Option<(Id, String, Instant)>,

@@ -6,6 +6,7 @@
 //! A database whose mark is not the archived one gets a `job`, which keeps it open until it is. The archived marks are
 //! read from the destination in each term, so a crash, a failover and a new destination are all the same case.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,6 +16,7 @@ use tokio::task::JoinSet;
 use super::Archives;
 use super::base_backups::Requests;
 use super::progress::Book;
+use crate::model::ledger::Fault;
 use crate::model::name::Id;
 use crate::model::records::State;
 
@@ -100,10 +102,10 @@ impl Archives {
             let mut book = self.progress.book();
             book.version = page.version;
             for (id, entry) in page.entries {
-                if entry
-                    .sound_mark()
-                    .is_some_and(|mark| book.reach.get(&id) != Some(&(mark.epoch, mark.seq)))
-                {
+                if entry.sound_mark().is_some_and(|mark| {
+                    book.reach.get(&id) != Some(&(mark.epoch, mark.seq))
+                        || book.distrusted.contains_key(&id)
+                }) {
                     book.enter(id, after > 0);
                 }
             }
@@ -111,6 +113,26 @@ impl Archives {
                 return;
             }
         }
+    }
+
+    /// Enters the databases of which a copy was found diverged, because that copy may have fed the archive.
+    fn note_diverged(&self) {
+        let is_diverged = |fault: Option<&Fault>| matches!(fault, Some(Fault::Diverged(_)));
+        let (ledger, own) = (self.host.ledger(), self.host.parts().node.as_str());
+        let here = ledger.faults.iter().filter(|(_, it)| is_diverged(Some(it)));
+        let mut all: HashSet<_> = here.map(|(id, _)| (*id, own.to_owned())).collect();
+        for replica in ledger.replicas.all.values() {
+            let there = replica.wrong.iter();
+            let there = there.filter(|id| is_diverged(replica.mirror.get(**id).fault.as_ref()));
+            all.extend(there.map(|id| (*id, replica.node.clone())));
+        }
+        drop(ledger);
+        let mut book = self.progress.book();
+        for (id, node) in &all - &book.diverged {
+            book.distrusted.entry(id).or_default().insert(node);
+            book.enter(id, true);
+        }
+        book.diverged = all;
     }
 
     async fn dispatch(self: &Arc<Self>, config: &BackupConfig, writes: bool) {
@@ -124,6 +146,7 @@ impl Archives {
         };
         loop {
             self.note_changes();
+            self.note_diverged();
             if !self.progress.book().behind.is_empty() {
                 for database in self.local.resident() {
                     // This is not left to the job, which may wait for its turn or for the destination.
@@ -185,6 +208,7 @@ impl Archives {
             if mark.is_some_and(|mark| {
                 book.reach.get(&id) != Some(&(mark.epoch, mark.seq))
                     || book.damaged.contains(&id)
+                    || book.distrusted.contains_key(&id)
                     || book.requests.contains_key(&id)
             }) {
                 book.enter(id, false);

@@ -125,10 +125,9 @@ impl Lifecycle {
         let build = |dir: PathBuf| async {
             let _turn = COPYING.acquire().await;
             let work = move || {
-                let (copy, _) = restore::stage(&folder, &plan, &dir)?;
-                copy.into_cluster(plan.archived)
-                    .and_then(|it| it.install())
-                    .map_err(Error::failed)
+                restore::in_node(&folder, &plan, &dir, |copy| {
+                    copy.into_cluster(plan.archived)?.install()
+                })
             };
             off_thread(work).await.map_err(of_archive)
         };

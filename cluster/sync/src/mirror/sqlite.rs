@@ -8,7 +8,7 @@ use tidegate_engine::memory::Reservation;
 use tidegate_engine::{Error, Result};
 
 use crate::node::Settings;
-use crate::pages::PAGE_BYTES;
+use crate::twins::{BASE_FILES, PAGE_BYTES};
 
 /// All connections together may take this part of the node's memory.
 const MEMORY_DIVISOR: u64 = 4;
@@ -19,8 +19,14 @@ pub(super) struct Sqlite {
 }
 
 impl Sqlite {
+    /// Opens the mirror in this directory, and its twin.
+    pub fn open_both(dir: &Path, settings: &Settings, cache_bytes: usize) -> Result<[Self; 2]> {
+        let [own, twin] = BASE_FILES.map(|name| Self::open(&dir.join(name), settings, cache_bytes));
+        Ok([own?, twin?])
+    }
+
     /// Nothing is synced, because a start discards all mirrors. Nothing is checkpointed, because clients read the base.
-    pub fn open(path: &Path, settings: &Settings, cache_bytes: usize) -> Result<Self> {
+    fn open(path: &Path, settings: &Settings, cache_bytes: usize) -> Result<Self> {
         let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
         let connection = Connection::open_with_flags(path, flags).map_err(failed)?;
         connection

@@ -1,0 +1,36 @@
+//! What a node's copy must pass before a backup of it is published.
+//!
+//! The digests of a backup are read from the same bytes as its pages, so they cannot show that those are wrong.
+
+use std::path::Path;
+
+use tidegate_engine::snapshot::check_pages;
+use tidegate_engine::{Engine, Error, ReadView, Result, damage};
+use tidegate_node::mounted::EngineSlot;
+
+/// The word in the alarm `backup` for a node whose own copy is the obstacle.
+pub const COPY_DAMAGED: &str = "copy_damaged";
+
+/// Refuses a data directory in which damage is recorded.
+pub(crate) fn require_undamaged(dir: &Path) -> Result<()> {
+    damage::recorded(dir).map_or(Ok(()), |damage| Err(refusal(&damage.detail)))
+}
+
+/// Checks the trees and indexes of a view. After a finding, a scrub decides whether the node is damaged.
+pub(crate) fn check(view: &mut ReadView<'_>, engine: &Engine, slot: &EngineSlot) -> Result<()> {
+    let slot = slot.clone();
+    match check_pages(view, engine.store(), move || slot.get().is_none()) {
+        Err(Error::Corrupt(why)) => {
+            engine.suspect();
+            Err(refusal(&why))
+        }
+        checked => checked,
+    }
+}
+
+fn refusal(why: &str) -> Error {
+    let message = format!(
+        "{COPY_DAMAGED}: this node takes no backup of its copy ({why}): run `tidegate scrub` on it, and follow the advice"
+    );
+    Error::refused("damaged", message)
+}
