@@ -106,7 +106,7 @@ impl Metrics {
     ) -> String {
         let databases = self.databases().map(|all| {
             all.tally().add_streams(&mut status);
-            databases::mark_diverged(&mut status);
+            databases::mark_diverged(all, &mut status);
             if let Some(figures) = &mut figures {
                 all.tally().add_engines(figures);
             }

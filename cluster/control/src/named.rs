@@ -1,12 +1,13 @@
 //! What roles and elections must know of a node's named databases. The crate above this one has them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
 
 use crate::control::full_set::{Awaited, Seen};
+use crate::control::quorum::MemberId;
 
 /// An answer for which other nodes are asked.
 pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -34,8 +35,19 @@ pub trait NamedDatabases: Send + Sync {
     /// Of this node.
     fn extent(&self) -> Extent;
 
-    /// A database that this node has lost, or holds wrongly.
+    /// A database that this node has lost, or holds wrongly, and that cannot abstain.
     fn unsound(&self) -> Option<String>;
+
+    /// Tells whether every member knows that a copy may abstain.
+    fn allow_abstention(&self, _is_allowed: bool) {}
+
+    /// These were in the last set that acknowledged anything before this epoch.
+    fn vouch_for(&self, _epoch: u64, _members: &BTreeSet<MemberId>) {}
+
+    /// On the primary: the members that could serve more databases than it can.
+    fn heirs(&self) -> Vec<MemberId> {
+        Vec::new()
+    }
 
     /// On the primary: why another member should lead.
     fn cannot_write(&self) -> Option<String>;
@@ -43,7 +55,7 @@ pub trait NamedDatabases: Send + Sync {
     /// The open ones. Do not keep them.
     fn engines(&self) -> Vec<Arc<Engine>>;
 
-    /// On the primary: this replica lacks little, and has no fault.
+    /// On the primary: this replica lacks little, and has no fault that forbids a switchover.
     fn is_near(&self, node: &str) -> bool;
 
     /// On the primary: this replica has the head of every database.

@@ -1,11 +1,44 @@
 //! What `/status`, `/lag` and `/convergence` say of named databases. A caller learns only the names in its scope.
 
 use serde_json::{Value, json};
+use tidegate_databases::files::Files;
 use tidegate_databases::{DEFAULT, Database, Databases, Id};
 
 use crate::auth::Scope;
-use crate::status::readiness::Check;
+use crate::status::readiness::{Check, DATABASES_ALARM};
 use crate::status::{NodeStatus, State, Verdict};
+
+/// An alarm names so many databases.
+const NAMED_MAX: usize = 5;
+
+fn name_within(databases: &Databases, scope: &Scope, id: Id) -> Option<String> {
+    let is_allowed = scope.has_names_of(&Scope::ALL)
+        || databases
+            .row_of(id)
+            .is_some_and(|row| row.dropped_ms.is_none() && scope.allows(row.name.as_str()));
+    is_allowed.then(|| databases.label(id))
+}
+
+/// Adds this node's faulty copies to the alarm that counts them, each with its way out.
+pub(super) fn name_faulty(databases: &Databases, scope: &Scope, alarms: &mut Value) {
+    let Some(Value::String(alarm)) = alarms.get_mut(DATABASES_ALARM) else {
+        return;
+    };
+    let describe = |(id, word)| {
+        let name = name_within(databases, scope, id)?;
+        Some(format!(
+            ". Database {name} is {word}. {}",
+            databases.advice(id)
+        ))
+    };
+    alarm.extend(
+        databases
+            .faulty()
+            .into_iter()
+            .filter_map(describe)
+            .take(NAMED_MAX),
+    );
+}
 
 /// Adds to each of `replicas` the database that lags most, and the verdict of the named ones. `status` is that of
 /// `default` alone. Gives those verdicts.
@@ -15,13 +48,7 @@ pub(super) fn name_worst(
     scope: &Scope,
     replicas: &mut Value,
 ) -> Vec<Verdict> {
-    let name = |id: Id| {
-        let is_allowed = scope.has_names_of(&Scope::ALL)
-            || databases
-                .row_of(id)
-                .is_some_and(|row| row.dropped_ms.is_none() && scope.allows(row.name.as_str()));
-        is_allowed.then(|| databases.label(id))
-    };
+    let name = |id| name_within(databases, scope, id);
     let standings = databases.standings(status, None);
     for (default, named) in status.replica_list().iter().zip(&standings) {
         let mut all = replicas.as_array_mut().into_iter().flatten();
@@ -64,6 +91,15 @@ pub(super) fn status_json(databases: &Databases, database: &Database, of_node: &
             .as_ref()
             .map_or(&status.detail, |it| &it.detail);
         body["failing"]["databases"] = json!(format!("{}: {detail}", status.state.as_str()));
+    }
+    let dir = Files::of(&databases.parts().config.node.data_dir).dir(database.id);
+    if let Some(damage) = tidegate_engine::damage::recorded(&dir) {
+        body["damage"] = json!({
+            "kind": damage.kind.word(),
+            "detail": damage.detail,
+            "found_ms": damage.found_ms,
+            "advice": databases.advice(database.id),
+        });
     }
     // Their positions are those of `default`.
     for peer in body["peers"].as_array_mut().into_iter().flatten() {

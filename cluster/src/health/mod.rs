@@ -194,6 +194,7 @@ impl Health {
         if let Some(all) = self.metrics.databases() {
             body["databases"] = json!(all.summary());
             databases::name_worst(all, status, scope, &mut body["replicas"]);
+            databases::name_faulty(all, scope, &mut body["alarms"]);
         }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body

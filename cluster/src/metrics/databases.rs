@@ -64,14 +64,18 @@ pub(super) fn write(out: &mut Out<'_>, all: &Summary, bytes: u64) -> fmt::Result
     )
 }
 
-/// The metrics of divergence go by proofs, which are `default`'s. States are those of all databases.
-pub(super) fn mark_diverged(status: &mut NodeStatus) {
+/// The metrics of divergence go by proofs, which are `default`'s. This adds the verdicts on the named databases.
+pub(super) fn mark_diverged(databases: &Databases, status: &mut NodeStatus) {
+    let mut diverged = databases.standings(status, None);
+    diverged.retain(|it| it.verdict == Verdict::Diverged);
     let replicas = status
         .replicas
         .iter_mut()
-        .map(|it| (it.state, &mut it.proof));
-    for (state, proof) in replicas.chain([(status.state, &mut status.proof)]) {
-        if let (State::Diverged, Some(proof)) = (state, proof) {
+        .map(|it| (&it.node, it.state, &mut it.proof));
+    for (node, state, proof) in replicas.chain([(&status.node, status.state, &mut status.proof)]) {
+        if let Some(proof) = proof
+            && (state == State::Diverged || diverged.iter().any(|it| it.node == *node))
+        {
             proof.verdict = Verdict::Diverged;
         }
     }

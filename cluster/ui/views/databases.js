@@ -114,7 +114,9 @@ export class DatabasesView {
 function row(database, highest, shards) {
   const { id, name, state, open, fault, size_limit, position, shard, travel, progress } = database;
   const isLive = state === "live";
-  const word = Object.keys(fault ?? {})[0] ?? (!isLive ? state : open ? "open" : "closed");
+  const [kind, detail] = Object.entries(fault ?? {})[0] ?? [];
+  const faultWord = detail?.startsWith("damaged: ") ? "damaged" : kind;
+  const word = faultWord ?? (!isLive ? state : open ? "open" : "closed");
   const mark =
     isLive && travel?.to && !fault
       ? badge(progress?.problem ? "warn" : "info", `Moving to ${travel.to}`)

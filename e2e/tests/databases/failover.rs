@@ -85,11 +85,13 @@ async fn a_primary_that_has_lost_a_database_makes_way_and_copies_it() -> Result<
 async fn a_promotion_names_the_databases_that_it_would_lose() -> Result<()> {
     let mut pair = pair(&[]).await?;
     let shop = create(&pair.primary.client(), "shop").await?;
-    let file = dir_of(&pair.replica, "shop").await?.join("tidegate.db");
-    pair.replica.stop_in_order()?;
-    std::fs::write(file, [7; 8192])?;
     run(&shop, INSERT).await?;
+    wait_rows(&pair.replica.client().in_database("shop"), 1).await?;
+    let dir = dir_of(&pair.replica, "shop").await?;
+    pair.replica.stop_in_order()?;
+    watch::tamper(&dir, "INSERT INTO t VALUES (7, 7)").await?;
     pair.replica.spawn()?;
+    pair.replica.wait_ready(LIMIT).await?;
     create(&pair.primary.client(), "blog").await?;
     wait_rows(&pair.replica.client().in_database("blog"), 0).await?;
     pair.primary.kill()?;

@@ -4,6 +4,7 @@ mod archives;
 mod backup;
 mod catalog;
 mod converging;
+mod damage;
 mod failover;
 mod fairness;
 mod freshness;

@@ -3,6 +3,7 @@
 //! The in-sync set, the ballot and the ledger are the product's. Logs and streams are models, and a queue with delays
 //! stands for Raft. There are no leases, so a deposed primary goes on until it hears of its successor.
 
+mod abstention;
 mod cluster;
 mod member;
 mod reign;

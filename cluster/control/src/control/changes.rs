@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use openraft::ChangeMembers;
 
-use super::membership::{self, Change, Cluster, LEVEL, Newcomer, Record, Step};
+use super::membership::{self, CHANGES_LEVEL, Change, Cluster, Newcomer, Record, Step};
 use super::quorum::MemberId;
 use super::wire::{Greeting, Looked, Progress, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control, Probed, Wish};
@@ -97,7 +97,7 @@ impl Control {
                 None => Progress::Waiting("the cluster has no coordinator".to_owned()),
             };
         };
-        if looked.level < LEVEL {
+        if looked.level < CHANGES_LEVEL {
             return Progress::Refused(membership::too_old(&leader.name));
         }
         let (url, question) = (self.url(&leader), Question::Change(change.clone()));
@@ -278,17 +278,17 @@ impl Control {
         Progress::Waiting(format!("{} is still the coordinator", self.name))
     }
 
-    /// Records that every member has been upgraded, so that changes are possible later while one is down.
+    /// Records the level that every member has reached, so that its rules also apply while one is down.
     pub(super) async fn record_levels(&self, looked: &BTreeMap<MemberId, Looked>) {
         let records = self.records();
-        let is_current = |id| looked.get(id).is_some_and(|l| l.level >= LEVEL);
-        if records.values().all(|r| r.level >= LEVEL) || !records.keys().all(is_current) {
+        let running = records.keys().map(|id| looked.get(id).map(|it| it.level));
+        let Some(level) = running.min().flatten() else {
+            return;
+        };
+        if records.values().all(|it| it.level >= level) {
             return;
         }
-        let raise = |(id, record)| {
-            let level = LEVEL;
-            (id, Record { level, ..record })
-        };
+        let raise = |(id, record)| (id, Record { level, ..record });
         let records = ChangeMembers::SetNodes(records.into_iter().map(raise).collect());
         // The next survey tries again.
         let changed = self.raft.change_membership(records, true);

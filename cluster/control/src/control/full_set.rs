@@ -8,6 +8,8 @@
 //! 2. A replica is a **candidate** before it joins. It is proposed once it has the heads that all databases had when
 //!    writes began to wait for it, and they wait for it while that proposal is undecided.
 //! 3. Writes wait for a member until its leave is committed.
+//!
+//! A copy that abstains is exempt from these rules, and is not served if its node is elected (ADR 377).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,7 +26,7 @@ pub struct Seen {
     pub is_near: bool,
     /// It has the heads that were noted when it became a candidate.
     pub has_heads: bool,
-    /// It is shutting down, or has a database that is lost or has diverged.
+    /// It is shutting down, or has a faulty copy that cannot abstain.
     pub is_unfit: bool,
     /// The age of the oldest write that it lacks.
     pub delay: Duration,

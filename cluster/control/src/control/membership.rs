@@ -24,7 +24,11 @@ use super::quorum::{MemberId, Quorum};
 use super::state::State;
 
 /// The control plane's feature level in this version. Versions that know no [`Change`] have level 0.
-pub const LEVEL: u32 = 1;
+pub const LEVEL: u32 = 2;
+/// From this level on, a member knows [`Change`].
+pub(super) const CHANGES_LEVEL: u32 = 1;
+/// From this level on, a member knows that a copy of a named database may abstain.
+pub(super) const ABSTENTION_LEVEL: u32 = 2;
 /// Two voters have no quorum when one fails.
 const VOTERS_MIN: usize = 3;
 /// Each voter is asked for each lease.
@@ -277,7 +281,7 @@ impl Cluster {
         if self.records.len() >= MEMBERS_MAX {
             return refuse(format!("a cluster has at most {MEMBERS_MAX} members"));
         }
-        if newcomer.record.level < LEVEL {
+        if newcomer.record.level < CHANGES_LEVEL {
             return refuse(too_old(node));
         }
         self.check_versions(true)?;
@@ -420,8 +424,8 @@ impl Cluster {
         for (id, record) in &self.records {
             let name = &record.member.name;
             match self.running.get(id) {
-                Some(running) if running.level < LEVEL => return refuse(too_old(name)),
-                None if also_down && record.level < LEVEL => {
+                Some(running) if running.level < CHANGES_LEVEL => return refuse(too_old(name)),
+                None if also_down && record.level < CHANGES_LEVEL => {
                     return refuse(format!(
                         "{name} is down, and may run a version without membership changes: start it with this \
                          version, or remove it"

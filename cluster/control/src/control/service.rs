@@ -308,6 +308,7 @@ impl Control {
                 .all(|it| it.members.iter().eq([&self.id]));
             // The first election needs every member, and compares each database itself.
             let is_compared = self.agreed().epoch == 0;
+            self.tell_named_of_members();
             if let Some(why) = self
                 .named()
                 .and_then(|it| it.unsound())

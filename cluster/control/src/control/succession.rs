@@ -42,9 +42,9 @@ pub(crate) fn is_doubtful(status: &NodeStatus) -> bool {
 }
 
 /// A member that could take over.
-struct Successor {
+pub(super) struct Successor {
     id: MemberId,
-    name: String,
+    pub name: String,
     candidacy: Candidacy,
 }
 
@@ -164,7 +164,7 @@ impl Control {
     }
 
     /// In sync or not, the best first. Among equals that is the one that started last: a rolling restart is done with it.
-    fn successors(&self, looked: &BTreeMap<MemberId, Looked>) -> Vec<Successor> {
+    pub(super) fn successors(&self, looked: &BTreeMap<MemberId, Looked>) -> Vec<Successor> {
         let (primary, peers) = (
             self.agreed().primary,
             self.parts.status.borrow().peers.clone(),

@@ -309,6 +309,9 @@ impl Control {
     fn await_full_set(&self, state: &State, full: &FullSet) {
         if let Some(named) = self.named.get() {
             named.wait_for(state.epoch, full.awaited(state));
+            if let Some(before) = state.before.as_ref().filter(|it| it.ack > 0) {
+                named.vouch_for(state.epoch, &before.members);
+            }
         }
     }
 

@@ -227,7 +227,7 @@ impl RoleKeeper {
             wait_while(NAMED_MAX, || !named.is_near(to)).await;
             if !named.is_near(to) {
                 return Err(format!(
-                    "{to} is behind in named databases, so it cannot take over yet: see `tidegate status`"
+                    "{to} is behind in named databases, or has a faulty copy of one, so it cannot take over yet: see `tidegate status`"
                 ));
             }
         }

@@ -36,9 +36,10 @@ impl Catalog {
         match blocking(read).await {
             Ok(rows) => self.publish(rows, Some(View::default())),
             Err(error) => self.host.update(Id::CATALOG, |entry| {
-                entry.fault = Some(Fault::Stalled(error.to_string()))
+                (entry.mark, entry.fault) = (None, Some(Fault::Stalled(error.to_string())))
             }),
         }
+        self.host.enter_findings(Id::CATALOG);
     }
 
     /// Runs until the databases stop.

@@ -277,6 +277,18 @@ impl Databases {
         self.reports.summary()
     }
 
+    /// Returns this node's faulty copies of live databases, each with the word for its fault.
+    #[doc(hidden)]
+    pub fn faulty(&self) -> Vec<(Id, &'static str)> {
+        self.reports.faulty()
+    }
+
+    /// Says what ends the fault of a copy.
+    #[doc(hidden)]
+    pub fn advice(&self, id: Id) -> String {
+        self.reports.advice(id)
+    }
+
     /// Those that have files, by name.
     pub fn list(&self) -> Vec<Listed> {
         self.reports.list()

@@ -1,9 +1,11 @@
 //! The control plane reaches the owners through its own traits.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tidegate_control::compaction::{Compactable, Opened};
 use tidegate_control::control::full_set::{Awaited, Seen};
+use tidegate_control::control::quorum::MemberId;
 use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls};
 use tidegate_engine::Engine;
 
@@ -46,6 +48,18 @@ impl NamedDatabases for Databases {
 
     fn unsound(&self) -> Option<String> {
         self.replication.unsound()
+    }
+
+    fn allow_abstention(&self, is_allowed: bool) {
+        self.replication.allow_abstention(is_allowed)
+    }
+
+    fn vouch_for(&self, epoch: u64, members: &BTreeSet<MemberId>) {
+        self.replication.vouch_for(epoch, members)
+    }
+
+    fn heirs(&self) -> Vec<MemberId> {
+        self.replication.heirs()
     }
 
     fn cannot_write(&self) -> Option<String> {

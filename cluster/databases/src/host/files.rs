@@ -5,6 +5,7 @@
 //! <data_dir>/databases/
 //!   <id>/         a data directory; the catalog's id is all zeros
 //!   <id>.mark     JSON: where it stood when it was last closed, with its file's size and time
+//!   <id>.abstains empty: the copy may lack acknowledged writes
 //!   <id>.staged/  a directory that is being built or deleted; removed at startup
 //!   incoming/     a data directory for each database that is being copied from another shard
 //!   quarantine/   directories that the catalog does not know
@@ -24,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
 use tidegate_engine::log::{meta, openings};
 use tidegate_engine::store::high_water::HighWater;
-use tidegate_engine::{ReadView, Result, Seq, Store, clock};
+use tidegate_engine::{ReadView, Result, Seq, Store, clock, damage};
 
 use crate::model::ledger::{Fault, Mark};
 use crate::model::name::Id;
@@ -112,7 +113,7 @@ impl Files {
         sync_dir(&self.root.join(".."))
     }
 
-    /// At startup: the ids that have a directory or a mark. Removes what was staged.
+    /// At startup: the ids that have a directory, a mark or a note. Removes what was staged.
     pub(crate) fn list(&self) -> Result<BTreeSet<Id>> {
         let mut ids = BTreeSet::new();
         if !self.root.is_dir() {
@@ -128,7 +129,7 @@ impl Files {
             let id = path.file_stem().and_then(|stem| Id::parse(stem.to_str()?));
             match path.extension().and_then(|it| it.to_str()) {
                 Some("staged") if id.is_some() => std::fs::remove_dir_all(&path)?,
-                Some("mark") | None => ids.extend(id),
+                Some("mark" | "abstains") | None => ids.extend(id),
                 Some(_) => {}
             }
         }
@@ -233,6 +234,21 @@ impl Files {
         }
     }
 
+    pub(crate) fn forget_mark(&self, id: Id) -> Result<()> {
+        unless_absent(std::fs::remove_file(self.note_path(id)))
+    }
+
+    pub(crate) fn abstention(&self, id: Id) -> PathBuf {
+        self.dir(id).with_extension("abstains")
+    }
+
+    pub(crate) fn write_abstentions(&self, ids: &[Id]) -> Result<()> {
+        for id in ids {
+            std::fs::File::create(self.abstention(*id))?.sync_all()?;
+        }
+        sync_dir(&self.root)
+    }
+
     pub(crate) fn bytes(&self, id: Id) -> u64 {
         std::fs::metadata(self.dir(id).join(DATABASE_FILE)).map_or(0, |file| file.len())
     }
@@ -306,7 +322,7 @@ impl Files {
     }
 
     fn move_away(&self, id: Id, to: &Path) -> Result<()> {
-        unless_absent(std::fs::remove_file(self.note_path(id)))?;
+        self.forget_mark(id)?;
         unless_absent(std::fs::rename(self.dir(id), to))
     }
 
@@ -355,6 +371,7 @@ pub(crate) fn write_blank(dir: &Path) -> Result<()> {
         file.sync_all()?;
         // Opening syncs the directory only if the database is new, and commits depend on this name.
         std::fs::File::create_new(dir.join(format!("{DATABASE_FILE}-wal")))?;
+        damage::write_sums(dir)?;
         return sync_dir(dir);
     }
     let store = Store::open(dir)?;

@@ -4,8 +4,11 @@ use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use tidegate_engine::damage;
+
 use super::Host;
-use crate::model::ledger::{Entry, Ledger, Mark, Page, absent};
+use super::files::Found;
+use crate::model::ledger::{Entry, Fault, Ledger, Mark, Page, absent};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::records::State;
@@ -43,7 +46,41 @@ impl Host {
     /// Looks at a closed database, and enters what it finds. A fault stays until a stream has shown that it is over. Blocks.
     pub(crate) fn survey(&self, id: Id) {
         let known = self.ledger().own.get(id).mark;
-        let found = self.files.survey(id, known);
+        self.enter_found(id, self.files.survey(id, known), true);
+    }
+
+    /// Does the same, but forgets the copy's fault, its note, and how far it had come.
+    pub(crate) fn survey_afresh(&self, id: Id) -> tidegate_engine::Result<()> {
+        self.files.forget_mark(id)?;
+        self.enter_found(id, self.files.survey(id, None), false);
+        // Its next positions may have been given out before, so they need another epoch record.
+        self.ledger().replicas.recorded.remove(&id);
+        self.drop_note(id);
+        self.news.raise();
+        Ok(())
+    }
+
+    /// Enters the damage and the edit that an opening or a read has recorded. This blocks.
+    pub(crate) fn enter_findings(&self, id: Id) {
+        self.update(id, self.findings(id));
+    }
+
+    fn findings(&self, id: Id) -> impl FnOnce(&mut Entry) + use<> {
+        let dir = self.files.dir(id);
+        let damage = damage::recorded(&dir);
+        // A replica's edit is judged by comparing its rows.
+        let edit =
+            damage::edited(&dir).filter(|_| self.term().leading.is_some() && self.has_replicas());
+        move |entry| {
+            entry.set_damage(damage.as_ref());
+            if let Some(edit) = edit.filter(|_| entry.head().is_some()) {
+                entry.fault = Some(Fault::Stalled(edit.detail));
+            }
+        }
+    }
+
+    fn enter_found(&self, id: Id, found: Found, keeps_fault: bool) {
+        let add_findings = self.findings(id);
         if !found.is_untouched {
             self.ledger().checks.note(id, None);
         }
@@ -56,9 +93,10 @@ impl Host {
         self.update(id, |entry| {
             // One that could not be read has been judged by its mark now.
             let was_unread = entry.mark.is_none() && found.mark.is_some();
-            entry.fault = fault.or(entry.fault.take().filter(|_| !was_unread));
+            entry.fault = fault.or(entry.fault.take().filter(|_| keeps_fault && !was_unread));
             (entry.mark, entry.bytes) = (found.mark, found.bytes);
             entry.is_incoming = found.mark.is_some() && view.state(id) == Some(State::Incoming);
+            add_findings(entry);
         });
     }
 
@@ -139,10 +177,16 @@ impl Host {
         decide(&view, ledger.own.get(id));
     }
 
-    /// Removes the entry and the checks of a copy whose files are gone.
+    /// Removes the entry, the checks and the note of a copy whose files are gone.
     pub(crate) fn forget_copy(&self, id: Id) {
         self.update(id, |entry| *entry = Entry::default());
         self.ledger().checks.keep(id, &Default::default());
+        self.drop_note(id);
+    }
+
+    fn drop_note(&self, id: Id) {
+        self.ledger().remove_note(id, Instant::now());
+        self.erase_note(id);
     }
 
     /// Makes a replica's readiness depend on a database that has no row in the catalog.
@@ -179,6 +223,9 @@ impl Host {
         for id in self.files.list()? {
             self.tally.note_found(id);
             self.survey(id);
+            if self.files.abstention(id).try_exists()? {
+                self.ledger().abstain(id, Instant::now());
+            }
         }
         Ok(())
     }

@@ -6,6 +6,7 @@
 pub mod files;
 mod inventory;
 mod nodes;
+mod notes;
 pub(crate) mod parts;
 mod role;
 mod signal;
@@ -33,6 +34,8 @@ pub(crate) struct Host {
     view: watch::Receiver<View>,
     term: watch::Receiver<Term>,
     ledger: Mutex<Ledger>,
+    /// Held while the file of a note is written or deleted.
+    noting: Mutex<()>,
     news: Signal,
     progress: Signal,
     stir: Signal,
@@ -55,6 +58,7 @@ impl Host {
             view,
             term,
             ledger: Mutex::default(),
+            noting: Mutex::default(),
             news: Signal::default(),
             progress: Signal::default(),
             stir: Signal::default(),

@@ -41,6 +41,11 @@ impl Host {
         all
     }
 
+    /// Returns whether another node may have copies of this primary's databases.
+    pub(super) fn has_replicas(&self) -> bool {
+        !self.other_nodes().is_empty() || !self.parts().followers.status().borrow().is_empty()
+    }
+
     /// The names and peer addresses of this cluster's nodes that hold data.
     pub(crate) fn own_nodes(&self) -> Vec<(String, String)> {
         let members = self

@@ -8,7 +8,7 @@ use std::fmt::Display;
 use tidegate_front::error::WireError;
 use tidegate_node::mounted::Unavailable;
 
-use super::name::Name;
+use super::name::{Id, Name};
 
 pub(crate) type Result<T, E = WireError> = std::result::Result<T, E>;
 
@@ -61,6 +61,21 @@ pub(crate) fn unknown(name: impl Display) -> Unavailable {
         code: "TIDEGATE_UNKNOWN_DATABASE",
         message: format!("database `{name}` does not exist: see `tidegate db list`"),
     }
+}
+
+/// Tells an operator what to do about a faulty copy on the primary.
+pub(crate) fn ways_out(id: Id, name: &str) -> String {
+    let (restore, which) = match id {
+        Id::CATALOG => ("restore".to_owned(), "--all".to_owned()),
+        _ => (
+            format!("db restore {name} --at TIME"),
+            format!("--database {name}"),
+        ),
+    };
+    format!(
+        "Switch over to a node that has a sound copy. If none has, run `tidegate {restore}`, or take this copy as it is \
+         with `tidegate scrub {which} --accept`"
+    )
 }
 
 pub(crate) fn refused(why: impl Into<String>) -> WireError {

@@ -1,5 +1,6 @@
 //! What nodes say to each other about named databases: JSON in the one call of the service `Databases`.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -7,7 +8,7 @@ use tidegate_control::control::quorum::MemberId;
 
 use super::shard_messages::{Call, ShardOrder};
 use crate::model::error::Result;
-use crate::model::ledger::{Found, Inspection, Mark, Page, Report};
+use crate::model::ledger::{Found, Inspection, Mark, Page, Report, Ruling};
 use crate::model::name::{Id, Name};
 use crate::model::records::Row;
 
@@ -93,6 +94,8 @@ pub(crate) enum Question {
         term: u64,
         member: MemberId,
         report: Report,
+        /// The numbers of the notes of its page. Releases up to 0.3.0 send none.
+        notes: Option<BTreeMap<Id, u64>>,
     },
     /// Answered with an optional [`Print`].
     Fingerprint(Id),
@@ -126,6 +129,9 @@ pub(crate) struct Bulletin {
     /// Those that the replica has yet to begin.
     pub inspections: Vec<Inspection>,
     pub page: Page,
+    /// A faulty copy abstains, and leaves its node ready.
+    #[serde(default)]
+    pub may_abstain: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -134,6 +140,8 @@ pub(crate) struct Receipt {
     pub version: u64,
     /// Writes wait for it, and could go on without it.
     pub could_leave: bool,
+    #[serde(default)]
+    pub ruling: Ruling,
 }
 
 /// The fingerprint of a database.

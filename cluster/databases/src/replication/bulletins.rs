@@ -1,5 +1,6 @@
 //! The primary offers its databases to the replicas, and hears their reports.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -45,6 +46,7 @@ impl Replication {
             let view = self.host.view();
             (view.term == Some(term) && view.check_trusted().is_ok()).then_some(view.revision)
         };
+        let may_abstain = self.may_abstain();
         let ledger = self.host.ledger();
         let page = ledger.own.page(if term == known { after } else { 0 });
         Ok(Bulletin {
@@ -54,6 +56,7 @@ impl Replication {
             trusted_at,
             inspections: ledger.inspections.due(node, Instant::now()),
             page,
+            may_abstain,
         })
     }
 
@@ -63,9 +66,11 @@ impl Replication {
         member: u64,
         node: &str,
         report: Report,
+        notes: Option<BTreeMap<Id, u64>>,
     ) -> Result<Receipt> {
         let (present, leading) = self.host.leading()?;
         let (member, now) = (member_of(member, node), Instant::now());
+        let rules = self.rules(&leading);
         let mut guard = self.host.ledger();
         let ledger = &mut *guard;
         let replicas = &mut ledger.replicas;
@@ -76,15 +81,18 @@ impl Replication {
             .all
             .get(&member)
             .is_some_and(|it| it.is_linked(now));
-        let ids = replicas.hear(member, node, report, &ledger.own, now);
+        let ids = replicas.hear_with_notes(member, node, report, notes, &ledger.own, now);
         let awaited = &replicas.awaited;
         let could_leave = awaited.candidates.contains(&member)
             || awaited.members.contains(&member) && awaited.members.len() > leading.ack;
         let receipt = Receipt {
             version: replicas.all[&member].mirror.version,
             could_leave,
+            ruling: ledger.rule(member, &rules, now),
         };
+        let readmitted = ledger.readmit_own(&rules, now);
         drop(guard);
+        self.host.erase_notes(readmitted);
         if was_linked {
             self.local.wake(&ids);
         } else {

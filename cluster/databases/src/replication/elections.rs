@@ -1,11 +1,13 @@
 //! The control plane asks these questions about the named databases.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use futures_util::future::{join_all, try_join_all};
 use tidegate_control::control::full_set::{Awaited, Seen};
+use tidegate_control::control::quorum::MemberId;
 use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls};
 use tidegate_engine::Engine;
 
@@ -16,12 +18,27 @@ use crate::model::name::Id;
 use crate::model::records::State;
 
 impl Replication {
-    /// Of the catalog, or of a live database.
+    /// Returns a fault that concerns the whole node: the catalog's, or any while copies cannot abstain.
     pub(super) fn first_fault(&self) -> Option<(Id, Fault)> {
-        self.find_fault(|_, _, _| true)
+        let may_abstain = self.may_abstain();
+        self.find_fault(|_, id, _| id == Id::CATALOG || !may_abstain)
     }
 
-    /// The first of those that `counts`.
+    /// Describes the catalog's fault, or with `of_any` that of any live database.
+    fn describe_fault(&self, of_any: bool) -> Option<String> {
+        // One that the primary had lost too must not stop every election. A member that has it keeps it.
+        let (id, fault) = self.find_fault(|ledger, id, fault| {
+            id == Id::CATALOG
+                || of_any
+                    && !(matches!(fault, Fault::Missing(_)) && ledger.upstream.faulty.contains(&id))
+        })?;
+        Some(format!(
+            "database {} is {fault}",
+            self.host.view().label(id)
+        ))
+    }
+
+    /// Returns the first fault that `counts`, of the catalog or of a live database.
     fn find_fault(&self, counts: impl Fn(&Ledger, Id, &Fault) -> bool) -> Option<(Id, Fault)> {
         let (view, ledger) = (self.host.view(), self.host.ledger());
         let live = ledger
@@ -49,7 +66,7 @@ impl Replication {
         for (node, entries) in others {
             for (id, mark) in entries
                 .iter()
-                .filter_map(|(id, it)| Some((*id, it.sound_mark()?)))
+                .filter_map(|(id, it)| Some((*id, it.head()?)))
             {
                 let known = farthest.entry(id).or_insert((mark, node));
                 *known = (mark, node).max(*known);
@@ -57,23 +74,22 @@ impl Replication {
         }
         let view = self.host.view();
         farthest.retain(|id, _| view.state(*id).is_none_or(State::has_files));
-        let line =
-            |(id, (mark, node)): (Id, (Mark, &str))| match own.get(&id).and_then(Entry::sound_mark)
-            {
-                None => Some(format!(
-                    "{}: everything ({node} is at {})",
+        let line = |(id, (mark, node)): (Id, (Mark, &str))| match own.get(&id).and_then(Entry::head)
+        {
+            None => Some(format!(
+                "{}: everything ({node} is at {})",
+                view.label(id),
+                mark.seq
+            )),
+            Some(at) => (at < mark).then(|| {
+                format!(
+                    "{}: {} changes ({node} is at {})",
                     view.label(id),
+                    mark.seq.saturating_sub(at.seq).max(1),
                     mark.seq
-                )),
-                Some(at) => (at < mark).then(|| {
-                    format!(
-                        "{}: {} changes ({node} is at {})",
-                        view.label(id),
-                        mark.seq.saturating_sub(at.seq).max(1),
-                        mark.seq
-                    )
-                }),
-            };
+                )
+            }),
+        };
         let mut lines: Vec<String> = farthest.into_iter().filter_map(line).collect();
         lines.sort();
         lines
@@ -82,7 +98,9 @@ impl Replication {
 
 impl NamedDatabases for Replication {
     fn is_ready(&self) -> bool {
-        !matches!(self.readiness(), Some(Err(_)))
+        // A switch back to this node would take a database out of service.
+        let lacking = self.find_fault(|ledger, id, _| ledger.upstream.offers(id));
+        lacking.is_none() && !matches!(self.readiness(), Some(Err(_)))
     }
 
     fn is_enabled(&self) -> bool {
@@ -101,16 +119,18 @@ impl NamedDatabases for Replication {
     }
 
     fn replicas(&self) -> Vec<Seen> {
-        // Only members can have the head of what the primary has lost, so nobody may take their place.
+        // Only members can have the head of what the primary has lost, so nobody may join without a note.
+        let may_abstain = self.may_abstain();
         let held_by_member = self.find_fault(|Ledger { replicas, .. }, id, _| {
             let mut members = replicas
                 .awaited
                 .members
                 .iter()
                 .map(|it| replicas.all.get(it));
-            members.any(|it| {
-                it.is_none_or(|it| !it.mirror.is_complete || it.mirror.get(id).mark.is_some())
-            })
+            (id == Id::CATALOG || !may_abstain)
+                && members.any(|it| {
+                    it.is_none_or(|it| !it.mirror.is_complete || it.mirror.get(id).mark.is_some())
+                })
         });
         let mut seen = self.host.ledger().replicas.seen(Instant::now());
         if held_by_member.is_some() {
@@ -123,7 +143,11 @@ impl NamedDatabases for Replication {
 
     fn extent(&self) -> Extent {
         let (view, ledger) = (self.host.view(), self.host.ledger());
-        let mark = |id: &Id| ledger.own.get(*id).sound_mark().unwrap_or_default();
+        let mark = |id: &Id| {
+            let mark = ledger.own.get(*id).sound_mark();
+            mark.filter(|_| !ledger.own.abstains(*id))
+                .unwrap_or_default()
+        };
         let (catalog, live) = (mark(&Id::CATALOG), view.live.values().map(mark));
         let (epochs, positions) = live.fold((0, 0), |(epochs, positions), it| {
             (epochs + u128::from(it.epoch), positions + it.seq)
@@ -138,21 +162,33 @@ impl NamedDatabases for Replication {
     }
 
     fn unsound(&self) -> Option<String> {
-        // One that the primary had lost too must not stop every election. A member that has it keeps it.
-        let (id, fault) = self.find_fault(|ledger, id, fault| {
-            id == Id::CATALOG
-                || !matches!(fault, Fault::Missing(_))
-                || !ledger.upstream.faulty.contains(&id)
-        })?;
-        Some(format!(
-            "database {} is {fault}",
-            self.host.view().label(id)
-        ))
+        self.describe_fault(!self.may_abstain())
+    }
+
+    fn allow_abstention(&self, is_allowed: bool) {
+        self.members_know_notes.store(is_allowed, Ordering::Release);
+    }
+
+    fn vouch_for(&self, epoch: u64, members: &BTreeSet<MemberId>) {
+        self.host.ledger().replicas.vouch_for(epoch, members);
+    }
+
+    fn heirs(&self) -> Vec<MemberId> {
+        if !self.may_abstain() || self.cannot_write().is_some() {
+            return Vec::new();
+        }
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let mut faulty = Vec::from_iter(ledger.faults.keys().copied());
+        faulty.retain(|id| view.state(*id) == Some(State::Live));
+        ledger.heirs(&faulty, Instant::now())
     }
 
     /// Only where the others can do better: a database that is lost everywhere must not stop the rest.
     fn cannot_write(&self) -> Option<String> {
-        let (id, _) = self.first_fault()?;
+        // A catalog that is still served permits an orderly handover.
+        let (id, _) = self
+            .first_fault()
+            .filter(|(_, it)| !it.is_partial() || !self.may_abstain())?;
         let can_take_over = {
             let replicas = &self.host.ledger().replicas;
             let mut members = replicas
@@ -180,17 +216,21 @@ impl NamedDatabases for Replication {
     }
 
     fn is_near(&self, node: &str) -> bool {
-        let replicas = &self.host.ledger().replicas;
-        replicas
-            .seen(Instant::now())
-            .iter()
-            .any(|it| replicas.all[&it.member].node == node && it.is_near && !it.is_unfit)
+        let (ledger, now) = (self.host.ledger(), Instant::now());
+        ledger.replicas.seen(now).iter().any(|it| {
+            let replica = &ledger.replicas.all[&it.member];
+            replica.node == node
+                && it.is_near
+                && !it.is_unfit
+                && ledger.may_succeed(replica, self.host.parts().member != 0, now)
+        })
     }
 
     fn is_level(&self, node: &str) -> bool {
         let head =
             |it: &Arc<Database>| Some((it.id, it.frontend.engine.get()?.head().borrow().seq.get()));
         let heads: Vec<_> = self.local.resident().iter().filter_map(head).collect();
+        let waits = self.host.term().leading.is_some_and(|it| it.ack > 0);
         let (view, ledger, now) = (self.host.view(), self.host.ledger(), Instant::now());
         let is_entered = heads
             .iter()
@@ -198,13 +238,16 @@ impl NamedDatabases for Replication {
         let mut found = ledger
             .replicas
             .all
-            .values()
-            .filter(|it| it.node == node && it.is_linked(now) && it.mirror.is_complete);
+            .iter()
+            .filter(|(_, it)| it.node == node && it.is_linked(now) && it.mirror.is_complete);
         // Reads go on, and each first one writes an epoch record, which is no loss.
         is_entered
-            && found.any(|it| {
+            && found.any(|(member, it)| {
+                // A damaged file may never yield its last commits, which then were not acknowledged.
+                let has_acknowledged = waits && ledger.replicas.awaited.members.contains(member);
                 it.behind.iter(now).all(|(id, _)| {
                     !matches!(view.state(id), Some(State::Live | State::Dropped))
+                        || has_acknowledged && ledger.faults.contains_key(&id)
                         || ledger
                             .replicas
                             .recorded
@@ -271,7 +314,7 @@ impl NamedDatabases for Replication {
             if !is_known && (answers.is_empty() || answers.iter().any(Result::is_err)) {
                 lines.push("an unknown amount, because this node has not received the primary's inventory since it started".to_owned());
             }
-            lines.extend(self.unsound());
+            lines.extend(self.describe_fault(true));
             lines
         })
     }

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tidegate_node::status::{Role, State};
@@ -117,6 +118,8 @@ impl Replication {
 
     /// Enters a bulletin, and holds a stream for each database that is active.
     fn read(&self, bulletin: Bulletin, active: &mut HashMap<Id, Hold>) {
+        self.primary_excuses
+            .store(bulletin.may_abstain, Ordering::Release);
         let mut guard = self.host.ledger();
         let (ledger, now) = (&mut *guard, Instant::now());
         let since = &mut ledger.upstream.trusted_at;
@@ -150,7 +153,11 @@ impl Replication {
             news.mark_unchanged();
             // Before the page, which then has every difference that the checks have found.
             let verification = self.verification();
-            let page = self.host.inventory_page(after);
+            let (notes, page) = {
+                let own = &self.host.ledger().own;
+                let page = own.page(after);
+                (Some(own.notes_of(&page)), page)
+            };
             let sent = page.is_last.then_some(page.version);
             // A report counts as an acknowledgement, so the promise is looked at last.
             self.check_source(epoch)?;
@@ -169,11 +176,14 @@ impl Replication {
                         term,
                         member: self.host.parts().member,
                         report,
+                        notes,
                     },
                     ANSWER_MAX,
                 )
                 .await?;
             self.host.ledger().upstream.could_leave = receipt.could_leave;
+            self.check_source(epoch)?;
+            self.obey(receipt.ruling, epoch).await;
             after = receipt.version;
             if sent == Some(after) {
                 tokio::time::timeout(REPORT_EVERY, news.changed())

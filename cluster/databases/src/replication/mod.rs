@@ -1,7 +1,8 @@
 //! [`Replication`] owns the term, the link between a replica and its primary, and the queue of databases to copy and
 //! verify. It may call `host`, `local` and `catalog`. Its rule is that a replica counts for readiness and for elections
-//! only by what it holds of every live database.
+//! only if each of its copies of a live database is current, or abstains.
 
+mod abstention;
 mod bulletins;
 mod elections;
 mod feeds;
@@ -13,13 +14,15 @@ mod roles;
 mod static_set;
 mod verifier;
 
-use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 
 use tokio::sync::{Notify, watch};
 
 use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::local::LocalCopies;
+use crate::model::name::Id;
 use crate::model::term::Term;
 
 pub(crate) struct Replication {
@@ -29,6 +32,12 @@ pub(crate) struct Replication {
     term: watch::Sender<Term>,
     /// A replica has reported.
     reported: Notify,
+    /// By the member list, every member knows of notes.
+    members_know_notes: AtomicBool,
+    /// By its last bulletin, the primary lets faulty copies abstain.
+    primary_excuses: AtomicBool,
+    /// By the primary's last ruling, these stalled copies may be replaced.
+    replaceable: Mutex<Vec<Id>>,
 }
 
 impl Replication {
@@ -44,6 +53,9 @@ impl Replication {
             catalog: catalog.clone(),
             term,
             reported: Notify::new(),
+            members_know_notes: false.into(),
+            primary_excuses: false.into(),
+            replaceable: Mutex::default(),
         })
     }
 }

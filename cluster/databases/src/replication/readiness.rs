@@ -1,5 +1,6 @@
 //! These methods decide whether the named databases let this node be ready.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tidegate_node::status::replication_status::LagBounds;
@@ -48,7 +49,9 @@ impl Replication {
         let term = self.host.term();
         let (view, mut ledger) = (self.host.view(), self.host.ledger());
         let count = view.live.len();
-        if let Some(fault) = ledger.faults.get(&Id::CATALOG) {
+        if let Some(fault) = ledger.faults.get(&Id::CATALOG)
+            && !(fault.is_partial() && term.leading.is_some())
+        {
             return Err(format!("the catalog is {}", fault.word()));
         }
         if view.term != Some(term.number) {
@@ -64,14 +67,23 @@ impl Replication {
                 upstream.problem.as_deref().unwrap_or("connecting")
             ));
         }
+        // No read is answered from such a copy. A new member first copies everything.
+        let excuses = self.primary_excuses.load(Ordering::Acquire);
+        let is_excused = |id: &Id| {
+            excuses
+                && (ledger.own.abstains(*id)
+                    || ledger.faults.get(id).is_some_and(|it| !it.is_absence()))
+        };
         let stopped = ledger
             .faults
             .iter()
-            .filter(|(id, fault)| stops(fault) && view.state(**id) == Some(State::Live))
+            .filter(|(id, fault)| {
+                stops(fault) && !is_excused(id) && view.state(**id) == Some(State::Live)
+            })
             .count();
         if stopped > 0 {
             return Err(format!(
-                "{stopped} diverged or stalled: see `tidegate db list --local`"
+                "{stopped} damaged, diverged or stalled: see `tidegate db list --local`"
             ));
         }
         let bounds = LagBounds::default();
@@ -84,7 +96,8 @@ impl Replication {
         }
         // Without a copy this node cannot even forward its statements.
         let is_lacking = |id: &Id| {
-            view.state(*id) == Some(State::Live)
+            !is_excused(id)
+                && view.state(*id) == Some(State::Live)
                 && upstream
                     .behind
                     .since(*id)
@@ -98,7 +111,7 @@ impl Replication {
             ledger
                 .checks
                 .iter()
-                .filter(|(_, id)| upstream.mirror.get(*id).fault.is_none())
+                .filter(|(_, id)| upstream.mirror.get(*id).fault.is_none() && !is_excused(id))
         };
         if checks()
             .find_map(|(at, _)| at)
@@ -106,7 +119,13 @@ impl Replication {
         {
             return Err("the oldest verification has expired".to_owned());
         }
-        let verified = count.saturating_sub(checks().take_while(|(at, _)| at.is_none()).count());
+        let verified = count.saturating_sub(
+            ledger
+                .checks
+                .iter()
+                .take_while(|(at, _)| at.is_none())
+                .count(),
+        );
         let text = format!("{verified} of {count} verified");
         let knows_all = upstream.mirror.is_complete
             && upstream.behind.since(Id::CATALOG).is_none()
@@ -115,7 +134,11 @@ impl Replication {
                 .get(Id::CATALOG)
                 .mark
                 .is_some_and(|it| it.seq <= view.position);
-        let passes = knows_all && checks().next().is_some_and(|(at, _)| at.is_some());
+        let passes = knows_all
+            && checks().next().map_or(
+                upstream.feeds(Id::CATALOG) && upstream.faulty.contains(&Id::CATALOG),
+                |(at, _)| at.is_some(),
+            );
         ledger.checks.has_passed |= passes;
         if ledger.checks.has_passed {
             Ok(text)

@@ -47,6 +47,7 @@ impl Replication {
                 .is_some_and(|it| engine.is_none() || it.fence.is_closed())
             {
                 self.term.send_replace(Term::new(None));
+                self.host.ledger().set_leading(false, Instant::now());
             }
             if let Some(engine) = engine.filter(|_| self.host.term().leading.is_none())
                 && let Err(error) = self.begin_leading(engine).await
@@ -81,8 +82,13 @@ impl Replication {
             ))
         })
         .await?;
+        let is_chosen = self.host.parts().member == 0 || loss_epoch == epoch;
+        if is_chosen {
+            self.withdraw_notes();
+        }
+        let keeps_faults = !is_chosen && self.may_abstain();
         let mut ledger = self.host.ledger();
-        let is_proven = ledger.checks.has_passed && ledger.faults.is_empty();
+        let is_proven = ledger.checks.has_passed && (keeps_faults || ledger.faults.is_empty());
         ledger.checks.void(Instant::now());
         ledger.upstream = Upstream::default();
         if self.host.parts().member == 0 {
@@ -96,7 +102,9 @@ impl Replication {
             .faults
             .iter()
             .filter(|(id, it)| {
-                !matches!(it, Fault::Missing(_))
+                !keeps_faults
+                    && !it.is_damage()
+                    && !matches!(it, Fault::Missing(_))
                     && ledger.own.get(**id).mark.is_some()
                     && !ledger.own.get(**id).is_dropped
             })
@@ -106,6 +114,7 @@ impl Replication {
             ledger.update(id, Instant::now(), |entry| entry.fault = None);
             ledger.checks.keep(id, &Default::default());
         }
+        ledger.set_leading(true, Instant::now());
         drop(ledger);
         self.term.send_replace(Term::new(Some(Leading {
             epoch,
@@ -115,6 +124,15 @@ impl Replication {
             loss_epoch,
         })));
         Ok(())
+    }
+
+    /// An operator has made this node the primary, and was told what it lacks.
+    fn withdraw_notes(&self) {
+        let ids = Vec::from_iter(self.host.ledger().own.abstaining());
+        for id in &ids {
+            self.host.ledger().remove_note(*id, Instant::now());
+        }
+        self.host.erase_notes(ids);
     }
 
     /// Ends the forwarded sessions. A primary then waits until its replicas have its last commits.

@@ -4,7 +4,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use tidegate_engine::damage;
 use tidegate_node::status::replication_status::LagBounds;
+use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::follower::state::{FollowerState, Phase};
 
 use super::Replication;
@@ -34,6 +36,14 @@ enum Chore {
     Renew,
 }
 
+impl Chore {
+    /// A primary's damaged copy still feeds the sound ones, but can neither replace nor verify any.
+    fn is_possible(self, ledger: &Ledger, id: Id) -> bool {
+        ledger.upstream.offers(id)
+            || self == Self::Copy && ledger.upstream.feeds(id) && !ledger.faults.contains_key(&id)
+    }
+}
+
 impl Replication {
     pub(crate) fn start_chores(self: &Arc<Self>) {
         let taken = Arc::new(Taken::default());
@@ -58,7 +68,7 @@ impl Replication {
             };
             let is_done = tokio::select! {
                 done = self.attend(id, chore) => done.is_some(),
-                () = self.host.until(|ledger| (!ledger.upstream.offers(id)).then_some(())) => true,
+                () = self.host.until(|ledger| (!chore.is_possible(ledger, id)).then_some(())) => true,
             };
             if is_done {
                 lock(&taken).remove(&id)
@@ -96,10 +106,15 @@ impl Replication {
                         .then_some((id, Chore::Renew)),
                 },
             );
+        let faulty = ledger
+            .faults
+            .keys()
+            .filter(|id| !ledger.own.get(**id).is_dropped);
+        let due = faulty.map(|id| (*id, Chore::Copy)).chain(due);
         let due = due.filter(|(id, _)| !matches!(ledger.faults.get(id), Some(Fault::Diverged(_))));
         let next = behind
             .chain(due)
-            .find(|(id, _)| !taken.contains_key(id) && upstream.offers(*id))?;
+            .find(|(id, chore)| !taken.contains_key(id) && chore.is_possible(&ledger, *id))?;
         taken.insert(next.0, None);
         Some(next)
     }
@@ -140,9 +155,11 @@ impl Replication {
                 .checks
                 .verified(id)
                 .is_some_and(|at| chore == Chore::Copy || at >= began);
-            (is_level
-                && (is_verified || matches!(ledger.faults.get(&id), Some(Fault::Diverged(_)))))
-            .then_some(())
+            let is_judged = match ledger.faults.get(&id) {
+                Some(fault) => matches!(fault, Fault::Diverged(_)),
+                None => is_verified || !ledger.upstream.offers(id),
+            };
+            (is_level && is_judged).then_some(())
         };
         // A new stream asks for a check by itself, and one that is running may have begun too early.
         let ask = async {
@@ -156,11 +173,35 @@ impl Replication {
                 }
             }
         };
+        let failed = async {
+            state.wait_for(fails).await.ok();
+            if self.begin_replacing(id, &follower).await {
+                state.wait_for(fails).await.ok();
+            }
+        };
         tokio::select! {
             () = self.host.until(is_done) => Some(()),
-            _ = state.wait_for(fails) => None,
+            () = failed => None,
             never = ask => never,
         }
+    }
+
+    /// Has a follower that cannot go on take a snapshot, if the primary permits that. Rows that are known to differ, or
+    /// were edited, wait for an operator.
+    async fn begin_replacing(&self, id: Id, follower: &FollowerHandle) -> bool {
+        let is_stuck = |it: &FollowerState| matches!(it.phase, Phase::Stalled | Phase::IoError);
+        let (mut state, dir) = (follower.state.clone(), self.host.files().dir(id));
+        let now = state.borrow().clone();
+        let may_replace = now.proof.diverged.is_none()
+            && lock(&self.replaceable).contains(&id)
+            && damage::edited(&dir).is_none();
+        // A follower replaces a damaged copy unasked.
+        is_stuck(&now)
+            && (damage::recorded(&dir).is_some()
+                || may_replace && follower.request_repair("its stream has stalled"))
+            && tokio::time::timeout(RETRY, state.wait_for(|it| !is_stuck(it)))
+                .await
+                .is_ok()
     }
 
     /// `Some` if the database is closed on both nodes, and has the same rows at the same mark.

@@ -160,7 +160,8 @@ impl Service {
                 term,
                 member,
                 report,
-            } => encode(self.replication.hear(term, member, node, report)?),
+                notes,
+            } => encode(self.replication.hear(term, member, node, report, notes)?),
             Question::Fingerprint(id) => encode(self.replication.offered(id)?.fingerprint().await),
             Question::Held(id, mark) => self
                 .replication

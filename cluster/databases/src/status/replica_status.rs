@@ -196,6 +196,7 @@ impl Copies<'_> {
         };
         let state = match faulty {
             _ if only.is_none() && self.is_ready && !is_away => State::Ready,
+            Some((_, fault)) if fault.is_damage() => State::IoError,
             Some((_, Fault::Diverged(_))) => State::Diverged,
             Some((_, Fault::Stalled(_))) => State::Stalled,
             Some(_) => State::CatchingUp,

@@ -7,10 +7,11 @@ use tidegate_node::status::replication_status::LagBounds;
 
 use super::Reports;
 use super::shards::ShardSummary;
+use crate::model::error::ways_out;
 use crate::model::ledger::Lags;
 use crate::model::load::Load;
 use crate::model::name::Id;
-use crate::model::records::Row;
+use crate::model::records::{Row, State};
 use crate::model::view::View;
 
 pub use crate::peers::listed::Listed;
@@ -28,7 +29,7 @@ pub struct Summary {
     pub unverified: usize,
     /// More than five seconds behind: here, or on the primary's slowest replica.
     pub lagging: usize,
-    /// Missing, diverged or stalled on this node.
+    /// Damaged, missing, diverged or stalled on this node.
     pub faulty: usize,
     /// On a replica: those that have a fault on the primary.
     pub faulty_on_primary: usize,
@@ -70,6 +71,31 @@ impl Reports {
             quarantined,
             shard,
         }
+    }
+
+    /// Returns this node's faulty copies of live databases, each with the word for its fault.
+    pub(crate) fn faulty(&self) -> Vec<(Id, &'static str)> {
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let live = ledger
+            .faults
+            .iter()
+            .filter(|(id, _)| view.state(**id) == Some(State::Live));
+        live.map(|(id, fault)| (*id, fault.word())).collect()
+    }
+
+    /// Says what ends the fault of a copy.
+    pub(crate) fn advice(&self, id: Id) -> String {
+        if self.host.term().leading.is_some() {
+            return ways_out(id, &self.catalog.label(id));
+        }
+        let ledger = self.host.ledger();
+        let advice = match ledger.faults.get(&id).map(|it| it.word()) {
+            _ if !ledger.upstream.offers(id) => "It waits for a primary that has a sound copy",
+            Some("diverged") => "See `tidegate converge`",
+            Some("stalled") => "If this lasts, see `tidegate converge`",
+            _ => "It is being fetched from the primary",
+        };
+        advice.to_owned()
     }
 
     /// Those that have files, by name.
@@ -123,7 +149,10 @@ impl Summary {
     /// What needs attention, although the node may be ready. It names no database.
     pub fn alarm(&self) -> Result<String, String> {
         let counts = [
-            (self.faulty, "missing, diverged or stalled on this node"),
+            (
+                self.faulty,
+                "damaged, missing, diverged or stalled on this node",
+            ),
             (self.faulty_on_primary, "unusable on the primary"),
             (self.unverified, "not verified"),
             (self.lagging, "copying or lagging"),

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use tidegate::control::ballot::Ballot;
 use tidegate::control::quorum::{MemberId, Quorum};
 use tidegate::control::state::{Command, State};
-use tidegate_databases::ledger::{Mark, Report};
+use tidegate_databases::ledger::{Mark, Rules};
 use tidegate_e2e::rng::Rng;
 
-use super::member::{CATALOG, Change, DEFAULT, LOGS, Member, Record, dropped_in};
+use super::member::{self, CATALOG, Change, DEFAULT, LOGS, Member, Record, dropped_in};
 use super::reign::{Mistake, Reign};
 
 /// Each is about 250 ms.
@@ -18,7 +18,7 @@ const TURNS: u64 = 400;
 const ELECTION_TURNS: u64 = 6;
 
 /// What must have happened for a run to mean something.
-pub const EVENTS: [&str; 14] = [
+pub const EVENTS: [&str; 22] = [
     "acknowledged writes",
     "writes of deposed primaries",
     "elections",
@@ -30,6 +30,14 @@ pub const EVENTS: [&str; 14] = [
     "snapshots",
     "clock jumps",
     "lost databases",
+    "damaged copies",
+    "stalled copies",
+    "diverged copies",
+    "abstentions",
+    "abstentions of sound copies",
+    "readmissions",
+    "readmissions of a primary",
+    "handovers",
     "lost disks",
     "added members",
     "removed members",
@@ -44,6 +52,8 @@ pub struct Cluster {
     /// In a hundred turns, so many streams stall; and of a hundred proposals so many are held up.
     stalls: u64,
     delays: u64,
+    /// Copies are damaged, stall for good, and diverge.
+    spoils: bool,
     state: State,
     members: BTreeMap<MemberId, Member>,
     reigns: BTreeMap<MemberId, Reign>,
@@ -77,6 +87,7 @@ impl Cluster {
             turn: 0,
             stalls: 5 + rng.below(25),
             delays: rng.below(100),
+            spoils: seed % 2 == 1,
             state: State {
                 epoch: 1,
                 primary: Some(1),
@@ -127,6 +138,7 @@ impl Cluster {
         let epoch = member.known.epoch;
         if member.known.primary != Some(id) || member.promised > epoch {
             self.reigns.remove(&id);
+            member.ledger.set_leading(false, member.now);
         } else if epoch > member.began_in && member.is_sound() {
             member.began_in = epoch;
             self.reigns.insert(id, Reign::begin(member, self.mistake));
@@ -138,7 +150,6 @@ impl Cluster {
             return Ok(());
         };
         let mut own = self.members.remove(&id).expect("a member");
-        let checked = self.acknowledged.len();
         self.write(&mut reign, &mut own);
         if reign.busy_until <= self.turn
             && let Some(change) = reign.keep_in_sync(&mut own, self.retiring)
@@ -159,6 +170,7 @@ impl Cluster {
         }
         for replica in self.running() {
             self.feed(&mut reign, &mut own, replica);
+            self.exchange(reign.epoch, &mut own, replica);
         }
         let (epoch, arrive) = (reign.epoch, self.rng.percent(70));
         for it in self
@@ -177,7 +189,7 @@ impl Cluster {
         }
         self.members.insert(id, own);
         self.reigns.insert(id, reign);
-        self.check(checked)
+        self.check()
     }
 
     fn write(&mut self, reign: &mut Reign, own: &mut Member) {
@@ -203,7 +215,13 @@ impl Cluster {
         }
         for log in 0..LOGS {
             let is_level = log != DEFAULT && replica.mark(log) == own.mark(log);
-            if is_level || replica.stalled_until[log] > self.turn || self.rng.percent(15) {
+            let is_faulty = replica.faults[log].is_some();
+            let is_offered = own.serves(log) && !(is_faulty && own.faults[log].is_some());
+            if is_level && !is_faulty
+                || !is_offered
+                || replica.stalled_until[log] > self.turn
+                || self.rng.percent(15)
+            {
                 continue;
             }
             reign.open(own, log);
@@ -212,11 +230,12 @@ impl Cluster {
                 .rfind(|at| source[*at] == copy[*at])
                 .map_or(0, |at| at + 1);
             let mut end = source.len().min(shared + 1 + self.rng.below(8) as usize);
-            if shared < own.trimmed[log].max(1) {
+            if is_faulty || shared < own.trimmed[log].max(1) {
                 if self.rng.percent(70) {
                     continue;
                 }
                 (end, replica.trimmed[log]) = (source.len(), source.len());
+                replica.faults[log] = None;
                 self.events.push("snapshots");
             } else if shared < copy.len() {
                 replica.trimmed[log] = replica.trimmed[log].min(shared);
@@ -233,23 +252,25 @@ impl Cluster {
                     mark,
                 }));
         }
-        if self.rng.percent(50) {
-            let ledger = &mut own.ledger;
-            let report = Report {
-                boot: replica.boot,
-                page: replica.ledger.own.page(
-                    ledger
-                        .replicas
-                        .all
-                        .get(&from)
-                        .map_or(0, |it| it.mirror.version),
-                ),
-                is_leaving: replica.leaving_until > self.turn,
-                ..Report::default()
-            };
-            ledger
-                .replicas
-                .hear(from, &from.to_string(), report, &ledger.own, own.now);
+    }
+
+    /// A replica reports when the answer to its last report has arrived or was lost.
+    fn exchange(&mut self, epoch: u64, own: &mut Member, from: MemberId) {
+        if self.members[&from].promised != epoch || self.rng.percent(50) {
+            return;
+        }
+        let mut rules = Rules::default();
+        (rules.may_abstain, rules.losses_max) = (true, self.state.ack as usize);
+        rules.others = Some(match self.mistake {
+            Some(Mistake::ComparesTooFewCopies) => vec![from.to_string()],
+            _ => self.members.keys().map(u64::to_string).collect(),
+        });
+        let replica = self.members.get_mut(&from).expect("a member");
+        self.events.extend(replica.obey(self.mistake));
+        let ruling = own.hear(from, replica, &rules, self.turn);
+        replica.ruling = self.rng.percent(90).then_some((epoch, ruling));
+        if !own.ledger.readmit_own(&rules, own.now).is_empty() {
+            self.events.push("readmissions of a primary");
         }
     }
 
@@ -281,23 +302,38 @@ impl Cluster {
             54..59 => self.crash(id, until),
             59..62 if is_whole && log != DEFAULT => {
                 (member.logs[log], member.trimmed[log]) = (Vec::new(), 0);
+                member.enter(log, false);
                 self.events.push("lost databases");
-                self.crash(id, self.turn);
+                if log == CATALOG || self.rng.percent(50) {
+                    self.crash(id, self.turn);
+                }
+                self.write_off();
             }
             62 if is_whole => {
                 member.logs = Default::default();
                 self.events.push("lost disks");
                 self.crash(id, u64::MAX);
                 self.replace(id);
+                self.write_off();
             }
             63 if is_whole => self.replace(id),
+            64..100 if self.spoils && log > CATALOG => {
+                member.stalled_until[log] = until;
+                self.events.push(member.spoil(log, &mut self.rng));
+            }
             _ => {}
         }
     }
 
     fn crash(&mut self, id: MemberId, until: u64) {
         let member = self.members.get_mut(&id).expect("a member");
+        let notes = member.notes();
         member.restart();
+        for log in notes {
+            if self.mistake != Some(Mistake::ForgetsNotesAtRestart) {
+                member.ledger.abstain(member::id(log), member.now);
+            }
+        }
         member.down_until = until;
         self.story.push(format!(
             "{}: {id} crashes with {:?}",
@@ -305,6 +341,17 @@ impl Cluster {
             member.logs.each_ref().map(Vec::len)
         ));
         self.reigns.remove(&id);
+    }
+
+    /// No rule can save a write to a named database of which the last copy was just destroyed or removed.
+    fn write_off(&mut self) {
+        self.acknowledged.retain(|(log, place, record)| {
+            *log <= CATALOG
+                || self
+                    .members
+                    .values()
+                    .any(|it| it.logs[*log].get(*place) == Some(record))
+        });
     }
 
     fn replace(&mut self, id: MemberId) {
@@ -332,10 +379,16 @@ impl Cluster {
             .map(|it| it.promised)
             .max()
             .unwrap_or(0);
+        let heir = self
+            .reigns
+            .keys()
+            .find_map(|id| self.members[id].heir())
+            .filter(|_| self.rng.percent(20));
         if self.next_election <= self.turn
-            && (!is_led || promised > self.state.epoch || self.rng.percent(4))
+            && (!is_led || heir.is_some() || promised > self.state.epoch || self.rng.percent(4))
         {
             self.next_election = self.turn + ELECTION_TURNS;
+            self.events.extend(heir.map(|_| "handovers"));
             self.ballot = Some(Ballot {
                 state: self.state.clone(),
                 quorum: Quorum::new(vec![self.members.keys().copied().collect()]),
@@ -345,7 +398,7 @@ impl Cluster {
                     .map(|id| (*id, id.to_string()))
                     .collect(),
                 epoch: promised.max(self.state.epoch) + 1,
-                wanted: self.rng.choose(&running).copied(),
+                wanted: heir.or(self.rng.choose(&running).copied()),
                 accepts_loss: false,
                 company: None,
                 answers: BTreeMap::new(),
@@ -395,7 +448,7 @@ impl Cluster {
             if self.are_crossed(&before) {
                 self.events.push("elections with crossed lags");
             }
-            self.check(0)?;
+            self.check()?;
         }
         if let Some(id) = self.retiring.take_if(|id| {
             self.state
@@ -406,6 +459,7 @@ impl Cluster {
             self.members.remove(&id);
             self.reigns.remove(&id);
             self.state.members_changed();
+            self.write_off();
             self.events.push("removed members");
         }
         Ok(())
@@ -418,16 +472,21 @@ impl Cluster {
         all().any(|a| all().any(|b| leads(a, b) && leads(b, a)))
     }
 
-    /// The elected primary has the acknowledged writes from this one on, unless it cannot lead.
-    fn check(&self, first: usize) -> Result<(), String> {
+    /// The elected primary has the acknowledged writes of each database that it serves, or will serve.
+    fn check(&self) -> Result<(), String> {
         let primary = self.state.primary.and_then(|id| self.members.get(&id));
-        let Some(Member { logs, .. }) = primary.filter(|it| it.is_sound()) else {
+        let Some(primary) = primary.filter(|it| it.is_sound()) else {
             return Ok(());
         };
-        for (log, place, record) in &self.acknowledged[first..] {
+        let leads = self.reigns.values().any(|it| it.epoch == self.state.epoch);
+        let (logs, notes) = (&primary.logs, primary.notes());
+        let serves: [bool; LOGS] =
+            std::array::from_fn(|log| primary.serves(log) && (leads || !notes.contains(&log)));
+        let drops: [_; LOGS] = std::array::from_fn(|log| dropped_in(&logs[CATALOG], log));
+        for (log, place, record) in self.acknowledged.iter().filter(|it| serves[it.0]) {
             let what = if logs[*log].get(*place) != Some(record) {
                 "lacks"
-            } else if dropped_in(&logs[CATALOG], *log).is_some_and(|epoch| epoch < record.epoch) {
+            } else if drops[*log].is_some_and(|epoch| epoch < record.epoch) {
                 "revives a drop from before"
             } else {
                 continue;

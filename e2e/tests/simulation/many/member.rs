@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tidegate::control::ballot::{Holding, Sealed};
 use tidegate::control::state::State;
 use tidegate_databases::Id;
-use tidegate_databases::ledger::{Fault, Ledger, Mark};
+use tidegate_databases::ledger::{Fault, Ledger, Mark, Ruling};
 use tidegate_replica::ids::ClusterId;
 
 pub const DEFAULT: usize = 0;
@@ -33,6 +33,10 @@ pub struct Member {
     pub logs: [Vec<Record>; LOGS],
     /// A replica below this position needs a snapshot.
     pub trimmed: [usize; LOGS],
+    /// A copy's fault lasts until it is fetched again, or at worst until a restart forgets it.
+    pub faults: [Option<Fault>; LOGS],
+    /// The answer to its last report is on its way from the primary of this epoch.
+    pub ruling: Option<(u64, Ruling)>,
     pub ledger: Ledger,
     pub promised: u64,
     /// What it has heard to be agreed.
@@ -55,6 +59,8 @@ impl Member {
         let mut member = Self {
             logs: std::array::from_fn(|_| log.to_vec()),
             trimmed: [0; LOGS],
+            faults: Default::default(),
+            ruling: None,
             ledger: Ledger::default(),
             promised: 0,
             known: State::default(),
@@ -72,6 +78,7 @@ impl Member {
     }
 
     pub fn restart(&mut self) {
+        (self.ruling, self.faults) = Default::default();
         (self.ledger, self.began_in) = (Ledger::default(), self.promised);
         self.boot += 1;
         (CATALOG..LOGS).for_each(|log| self.enter(log, false));
@@ -89,7 +96,10 @@ impl Member {
     /// Brings the inventory up to date.
     pub fn enter(&mut self, log: usize, is_active: bool) {
         let mark = self.mark(log);
-        let fault = mark.is_none().then(|| Fault::Missing(String::new()));
+        let fault = mark
+            .is_none()
+            .then(|| Fault::Missing(String::new()))
+            .or(self.faults[log].clone());
         if log != DEFAULT {
             self.ledger.update(id(log), self.now, |it| {
                 (it.mark, it.fault, it.is_active) = (mark, fault, is_active)
@@ -98,7 +108,12 @@ impl Member {
     }
 
     pub fn is_sound(&self) -> bool {
-        self.logs.iter().all(|log| !log.is_empty())
+        self.logs[..=CATALOG].iter().all(|log| !log.is_empty())
+    }
+
+    /// As the primary, it lets clients and replicas use this log.
+    pub fn serves(&self, log: usize) -> bool {
+        log == DEFAULT || self.ledger.own.get(id(log)).head().is_some()
     }
 
     pub fn seal(&mut self, epoch: u64, ack: u64) -> Sealed {

@@ -27,6 +27,11 @@ pub enum Mistake {
     StopsWaitingBeforeLeaveCommits,
     StopsWaitingWhileJoinIsUndecided,
     ServesBeforeCatalogIsAcknowledged,
+    ForgetsNotesAtRestart,
+    CountsAgainUnasked,
+    ServesDespiteNote,
+    JoinsWithoutAbstaining,
+    ComparesTooFewCopies,
 }
 
 pub struct Reign {
@@ -47,13 +52,18 @@ pub struct Reign {
 }
 
 impl Mistake {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 11] = [
         Self::AnyReplicaAcknowledges,
         Self::JoinsByDefaultAlone,
         Self::JoinsWithoutBeingAwaited,
         Self::StopsWaitingBeforeLeaveCommits,
         Self::StopsWaitingWhileJoinIsUndecided,
         Self::ServesBeforeCatalogIsAcknowledged,
+        Self::ForgetsNotesAtRestart,
+        Self::CountsAgainUnasked,
+        Self::ServesDespiteNote,
+        Self::JoinsWithoutAbstaining,
+        Self::ComparesTooFewCopies,
     ];
 }
 
@@ -77,6 +87,8 @@ impl Reign {
             is_settled: mistake == Some(Mistake::ServesBeforeCatalogIsAcknowledged),
         };
         reign.await_full_set(own);
+        own.ledger
+            .set_leading(mistake != Some(Mistake::ServesDespiteNote), own.now);
         reign.open(own, DEFAULT);
         reign.open(own, CATALOG);
         reign
@@ -84,11 +96,18 @@ impl Reign {
 
     /// Writes the epoch's record once.
     pub fn open(&mut self, own: &mut Member, log: usize) {
-        if own.mark(log).is_some_and(|mark| mark.epoch < self.epoch) {
+        let before = own.mark(log);
+        if before.is_some_and(|mark| mark.epoch < self.epoch) {
             own.logs[log].push(Record {
                 epoch: self.epoch,
                 change: Change::Opening,
             });
+            if let Some(after) = own.mark(log).filter(|_| log != DEFAULT) {
+                own.ledger
+                    .replicas
+                    .recorded
+                    .insert(id(log), (before, after));
+            }
         }
         self.used[log] = Some(own.now);
     }
@@ -96,9 +115,10 @@ impl Reign {
     /// Commits a change if the catalog admits it. The ledger learns of it in [`Self::acknowledge`].
     pub fn write(&mut self, own: &mut Member, log: usize, change: Change) {
         let catalog = &own.logs[CATALOG];
-        if dropped_in(catalog, log)
-            .or(dropped_in(&catalog[..self.held[CATALOG]], log))
-            .is_none()
+        if own.serves(log)
+            && dropped_in(catalog, log)
+                .or(dropped_in(&catalog[..self.held[CATALOG]], log))
+                .is_none()
         {
             self.open(own, log);
             own.logs[log].push(Record {
@@ -122,7 +142,7 @@ impl Reign {
     /// The records of a log whose clients are answered now.
     pub fn acknowledge(&mut self, own: &mut Member, log: usize) -> Range<usize> {
         let before = self.held[log];
-        if self.used[log].is_some() {
+        if self.used[log].is_some() && own.serves(log) {
             self.used[log].take_if(|used| log > CATALOG && own.now - *used > IDLE);
             own.enter(log, self.used[log].is_some());
             let held = self
@@ -233,8 +253,14 @@ impl Reign {
 
     fn await_full_set(&self, own: &mut Member) {
         let awaited = self.full.awaited(&own.known);
+        let before = own.known.before.as_ref().map(|it| it.members.clone());
+        let vouched = match self.mistake {
+            Some(Mistake::JoinsWithoutAbstaining) => awaited.candidates.clone(),
+            _ => before.unwrap_or_default(),
+        };
         own.ledger
             .replicas
             .wait_for(self.epoch, awaited, &own.ledger.own, own.now);
+        own.ledger.replicas.vouch_for(self.epoch, &vouched);
     }
 }

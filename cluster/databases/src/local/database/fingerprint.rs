@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use tidegate_engine::checks::fingerprint::Fingerprint;
-use tidegate_engine::{ReadView, Result, Store};
+use tidegate_engine::{ReadView, Result, Store, damage};
 
 use super::Database;
 use crate::host::files::mark_of;
 use crate::peers::messages::Print;
 
 impl Database {
-    /// `None` if it is open, is wanted meanwhile, or cannot be read. A consistency check over a stream decides then.
+    /// `None` if it is open, is wanted meanwhile, was edited or cannot be read. A check over a stream decides then.
     pub(crate) async fn fingerprint(self: &Arc<Self>) -> Option<Print> {
         let (files, this) = (self.files.clone().try_lock_owned().ok()?, self.clone());
         let read = move || {
@@ -19,18 +19,21 @@ impl Database {
             let Some(mark) = host.sound_mark(id) else {
                 return Ok(None);
             };
-            let store = Store::open(&host.files().dir(id))?;
+            let dir = host.files().dir(id);
+            let store = Store::open(&dir).inspect_err(|_| host.enter_findings(id))?;
             let stopping = host.parts().tasks.stopping();
             let print = read(&store, &|| {
                 this.demand.lock().is_running || stopping.is_cancelled()
             });
+            host.enter_findings(id);
             // Closing syncs three times, even if nothing was written.
             match store.log_bytes() {
                 0 => drop(store),
                 _ => store.close()?,
             }
             host.files().note(id, mark);
-            print.map(Some)
+            let is_sound = !host.has_fault(id) && damage::edited(&dir).is_none();
+            print.map(|print| is_sound.then_some(print))
         };
         let reading = self.runtime().spawn_blocking(read);
         reading.await.ok()?.ok()?

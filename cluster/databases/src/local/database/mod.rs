@@ -3,6 +3,7 @@
 //! Its engine is open only on demand. One task opens and closes it (`life`), as the primary's (`leading`) or as a
 //! replica's (`following`). Everybody else states a wish, and waits.
 
+mod damage;
 mod feed;
 mod fingerprint;
 mod primary;
@@ -318,12 +319,16 @@ impl Database {
             .as_ref()
             .is_some_and(|it| it.state.borrow().is_attached());
         let ledger = self.host.ledger();
+        let is_unverified = ledger.checks.verified(self.id).is_none();
+        if ledger.faults.contains_key(&self.id) || is_unverified && ledger.own.abstains(self.id) {
+            return true;
+        }
         let lags = ledger
             .upstream
             .behind
             .since(self.id)
             .is_some_and(|since| !is_attached || since.elapsed() > LagBounds::default().leave);
-        ledger.upstream.url.is_some() && (lags || ledger.checks.verified(self.id).is_none())
+        ledger.upstream.url.is_some() && (lags || is_unverified)
     }
 }
 

@@ -24,7 +24,7 @@ use super::task::TICK;
 use crate::host::files::{contains, read_mark};
 use crate::local::demand::Purpose;
 use crate::model::error::{Result, not_ready};
-use crate::model::ledger::{Fault, Mark, absent, member_of};
+use crate::model::ledger::{Fault, Mark, member_of};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::records::{Row, State};
@@ -92,6 +92,8 @@ impl Database {
         );
         let mut ticks = tokio::time::interval_at((Instant::now() + TICK).into(), TICK);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut damages = open.engine.damages();
+        damages.mark_changed();
         let mut ended = std::pin::pin!(self.host.ended(term));
         while self.admit(&mut open, term) && !self.has_failed(&open.engine) {
             self.acknowledge(&mut open, term, leading);
@@ -104,6 +106,7 @@ impl Database {
                 _ = register.changed() => {}
                 _ = stir.changed() => {}
                 () = self.demand.wake.notified() => {}
+                Ok(()) = damages.changed() => if !self.enter_damage(&open.engine) { break },
                 _ = ticks.tick() => {
                     self.drop_slots_of_move(&open, &tasks);
                     self.show_replicas(&open);
@@ -145,7 +148,7 @@ impl Database {
             let head = ledger
                 .own
                 .get(self.id)
-                .sound_mark()
+                .head()
                 .filter(|_| ledger.replicas.epoch == leading.epoch)?;
             let held = ledger.replicas.held(self.id, head, leading.ack)?;
             (leading.ack == 0 || head.nonce == mark.nonce && held >= mark.seq).then_some(())
@@ -168,20 +171,14 @@ impl Database {
             return Ok(None);
         }
         self.survey().await;
-        let entry = self.host.ledger().own.get(self.id).clone();
-        if entry.fault.is_some() || entry.bytes == 0 {
-            let fault = entry.fault.unwrap_or_else(absent);
-            let message = format!(
-                "database `{}` cannot be used on the primary ({fault}). Switch over to a node that has it, or run `tidegate db restore`",
-                self.label()
-            );
-            return Err(Unavailable {
-                code: "SQLITE_IOERR",
-                message,
-            });
-        }
+        self.check_servable()?;
+        let mark = self.host.mark(self.id);
         let (this, leading) = (self.clone(), leading.clone());
-        let opened = blocking(move || this.start_engine(&leading, entry.mark)).await;
+        let opened = blocking(move || this.start_engine(&leading, mark)).await;
+        if opened.is_err() {
+            self.survey().await;
+            self.check_servable()?;
+        }
         opened.map(Some).map_err(|error| Unavailable {
             code: error.code(),
             message: format!("database `{}` cannot be opened: {error}", self.label()),
@@ -197,6 +194,7 @@ impl Database {
             ..asked.clone()
         };
         let engine = Engine::open_for(options, Some(self.tenant.clone()))?;
+        self.check_opened(&engine)?;
         engine.obey(leading.fence.clone());
         // A statement that has waited through a change of role may arrive before the catalog is read.
         engine.wind_down(
@@ -377,7 +375,7 @@ impl Database {
             if let Some(held) = ledger
                 .replicas
                 .held(id, head, leading.ack)
-                .filter(|_| is_settled)
+                .filter(|_| is_settled && ledger.own.get(id).head().is_some())
             {
                 positions = vec![Seq::new(held); ledger.replicas.available(id, now)];
             }

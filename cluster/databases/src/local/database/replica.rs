@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_engine::damage;
 use tidegate_node::blocking::blocking;
 use tidegate_node::following;
 use tidegate_node::mounted::Unavailable;
@@ -188,7 +189,12 @@ impl Database {
     /// Enters what the follower has found into the ledger. True if the copy has data to answer from.
     fn enter(&self, state: &FollowerState, tracked: &Tracked) -> bool {
         let short = |text: &str| text.chars().take(DETAIL_CHARS_MAX).collect();
+        let damage = match self.frontend.engine.get() {
+            Some(engine) => engine.damage(),
+            None => damage::recorded(&self.host.files().dir(self.id)),
+        };
         let found = match state.phase {
+            _ if damage.is_some() => None,
             Phase::Stalled
             | Phase::IoError
             | Phase::Forked
@@ -208,7 +214,9 @@ impl Database {
         let (mut has_data, bytes) = (false, self.host.files().bytes(self.id));
         self.host.update(self.id, |entry| {
             (entry.mark, entry.bytes) = (tracked.mark, bytes);
-            if found.is_some() || state.phase == Phase::Following && tracked.mark.is_some() {
+            if damage.is_some() {
+                entry.set_damage(damage.as_ref());
+            } else if found.is_some() || state.phase == Phase::Following && tracked.mark.is_some() {
                 entry.fault = found;
             }
             has_data = entry.mark.is_some() && !matches!(entry.fault, Some(Fault::Missing(_)));
@@ -225,13 +233,13 @@ impl Database {
             let ledger = self.host.ledger();
             let is_unverified = ledger.checks.verified(self.id).is_none()
                 && !matches!(ledger.faults.get(&self.id), Some(Fault::Diverged(_)));
-            let is_needed =
-                is_asked || is_unverified || ledger.upstream.behind.since(self.id).is_some();
-            ledger
-                .upstream
-                .url
-                .clone()
-                .filter(|_| is_needed && ledger.upstream.offers(self.id))
+            let is_fed = is_asked || ledger.upstream.behind.since(self.id).is_some();
+            let is_damaged = ledger.faults.get(&self.id).is_some_and(Fault::is_damage);
+            let is_needed = match ledger.upstream.offers(self.id) {
+                true => is_fed || is_unverified || is_damaged,
+                false => is_fed && !is_damaged && ledger.upstream.feeds(self.id),
+            };
+            ledger.upstream.url.clone().filter(|_| is_needed)
         };
         let primary = self.host.parts().primary.borrow().clone();
         for (address, url) in [(source, url), (&self.primary, primary)] {

@@ -182,6 +182,7 @@ impl Database {
             host.update(id, |entry| {
                 (entry.mark, entry.bytes, entry.is_active) = (mark.or(entry.mark), bytes, false)
             });
+            host.enter_findings(id);
             // The earlier mark is what shows a rollback after a restart.
             let is_missing = matches!(host.ledger().faults.get(&id), Some(Fault::Missing(_)));
             if let Some(mark) = mark.filter(|_| !is_missing) {

@@ -5,8 +5,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::notes::Notes;
 use crate::model::name::Id;
 
+/// The text of a fault begins with this if the copy is damaged.
+pub(super) const DAMAGED: &str = "damaged: ";
 /// About the size of a page as JSON, well under the limit of a message.
 const PAGE_BYTES: usize = 256 << 10;
 const ENTRY_BYTES: usize = 200;
@@ -71,6 +74,7 @@ pub enum Fault {
 pub struct Inventory {
     entries: HashMap<Id, (u64, Entry)>,
     changes: BTreeMap<u64, Id>,
+    pub(super) notes: Notes,
 }
 
 /// The entries that changed between two versions.
@@ -114,6 +118,10 @@ impl Entry {
 impl Fault {
     /// For people. It may name rows.
     pub fn detail(&self) -> &str {
+        self.text().trim_start_matches(DAMAGED)
+    }
+
+    pub(super) fn text(&self) -> &str {
         let (Self::Missing(text) | Self::Diverged(text) | Self::Stalled(text)) = self;
         text
     }
@@ -121,6 +129,7 @@ impl Fault {
     /// One word for its kind.
     pub fn word(&self) -> &'static str {
         match self {
+            _ if self.is_damage() => "damaged",
             Self::Missing(_) => "missing",
             Self::Diverged(_) => "diverged",
             Self::Stalled(_) => "stalled",
@@ -138,6 +147,13 @@ impl Inventory {
     /// One entry.
     pub fn get(&self, id: Id) -> &Entry {
         self.entries.get(&id).map_or(&ABSENT, |(_, entry)| entry)
+    }
+
+    /// Returns an entry without the fault that a primary gives it for its note.
+    pub(super) fn uncovered(&self, id: Id) -> Entry {
+        let mut entry = self.get(id).clone();
+        self.notes.uncover(id, &mut entry);
+        entry
     }
 
     /// Those that are there.
@@ -182,6 +198,9 @@ impl Inventory {
 
     pub(super) fn put(&mut self, id: Id, entry: Entry) {
         let version = self.version() + 1;
+        if entry.fault.is_some() && self.get(id).fault.is_none() {
+            self.notes.numbers.entry(id).and_modify(|it| *it = version);
+        }
         if let Some((before, _)) = self.entries.insert(id, (version, entry)) {
             self.changes.remove(&before);
         }

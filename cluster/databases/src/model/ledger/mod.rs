@@ -3,10 +3,13 @@
 //! A change costs the same however many databases there are, and an idle node looks at none of them.
 
 mod checks;
+mod faults;
 mod inspections;
 mod inventory;
 mod lags;
+mod notes;
 mod replicas;
+mod rulings;
 mod upstream;
 
 use std::collections::BTreeMap;
@@ -17,11 +20,13 @@ use tidegate_control::control::quorum::MemberId;
 use super::name::Id;
 
 pub use checks::Checks;
+pub(crate) use faults::absent;
 pub(crate) use inspections::Found;
 pub use inspections::{Finding, Inspection, Inspections};
 pub use inventory::{Entry, Fault, Inventory, Mark, Mirror, Page};
 pub use lags::Lags;
 pub use replicas::{Replica, Replicas, Report, Verification};
+pub use rulings::{Rules, Ruling};
 pub use upstream::Upstream;
 
 /// See the module's head.
@@ -47,9 +52,10 @@ impl Ledger {
     /// Changes an entry of this node. True if other nodes should hear of it at once: the stream of an active database
     /// tells its positions.
     pub fn update(&mut self, id: Id, now: Instant, change: impl FnOnce(&mut Entry)) -> bool {
-        let before = self.own.get(id);
-        let mut entry = before.clone();
+        let mut entry = self.own.uncovered(id);
         change(&mut entry);
+        self.own.notes.cover(id, &mut entry);
+        let before = self.own.get(id);
         if entry == *before {
             return false;
         }
@@ -76,14 +82,9 @@ impl Ledger {
     }
 }
 
-/// Only an operator ends it.
+/// The copy cannot be verified until it is replaced.
 pub(crate) fn stops(fault: &Fault) -> bool {
     !matches!(fault, Fault::Missing(_))
-}
-
-/// The fault of a live database that was never here.
-pub(crate) fn absent() -> Fault {
-    Fault::Missing("this node has no copy of it".to_owned())
 }
 
 /// The replicas of a static cluster have no numbers, and go by their names.

@@ -9,6 +9,7 @@ use tidegate_control::control::quorum::MemberId;
 
 use super::inventory::{Entry, Inventory, Mark, Mirror, Page};
 use super::lags::Lags;
+use super::rulings::Abstentions;
 use crate::model::name::Id;
 
 /// A replica that has not reported for so long is away.
@@ -62,7 +63,7 @@ pub struct Replica {
     pub mirror: Mirror,
     /// The databases whose head it lacks.
     pub behind: Lags,
-    /// Those that have a fault there, and none here.
+    /// Those that have a fault there, and are served here.
     pub wrong: BTreeSet<Id>,
     /// As it has last reported.
     pub verification: Verification,
@@ -70,7 +71,9 @@ pub struct Replica {
     pub heard: Option<Instant>,
     /// It is shutting down.
     pub is_leaving: bool,
+    pub(super) abstentions: Abstentions,
     boot: u64,
+    former_boot: Option<u64>,
     /// Since when its whole inventory is known.
     known: Option<Instant>,
     /// What its streams have acknowledged.
@@ -103,10 +106,11 @@ impl Replicas {
         }
         for member in awaited.all() {
             let replica = self.all.entry(member).or_default();
+            replica.abstentions.has_belonged |= awaited.members.contains(&member);
             if awaited.candidates.contains(&member) && !self.awaited.candidates.contains(&member) {
                 replica.goals = own
                     .iter()
-                    .filter_map(|(id, it)| Some((id, it.sound_mark()?)))
+                    .map(|(id, it)| (id, it.mark.unwrap_or_default()))
                     .collect();
                 replica.compare_all(own, now);
             }
@@ -124,11 +128,29 @@ impl Replicas {
         own: &Inventory,
         now: Instant,
     ) -> Vec<Id> {
+        self.hear_with_notes(member, node, report, None, own, now)
+    }
+
+    /// Does the same with the notes of the report's page, which releases up to 0.3.0 do not send.
+    #[doc(hidden)]
+    pub fn hear_with_notes(
+        &mut self,
+        member: MemberId,
+        node: &str,
+        report: Report,
+        notes: Option<BTreeMap<Id, u64>>,
+        own: &Inventory,
+        now: Instant,
+    ) -> Vec<Id> {
         // A node that has lost its disk returns as another member.
         self.all.retain(|other, it| {
             *other == member || it.node != node || self.awaited.all().any(|it| it == *other)
         });
         let replica = self.all.entry(member).or_default();
+        // A late report of its last run may name notes that are gone.
+        if replica.former_boot == Some(report.boot) && replica.is_linked(now) {
+            return Vec::new();
+        }
         if replica.heard.is_some() && replica.boot != report.boot {
             replica.restart(own);
         }
@@ -136,9 +158,12 @@ impl Replicas {
         (replica.boot, replica.heard, replica.is_leaving) =
             (report.boot, Some(now), report.is_leaving);
         replica.verification = report.verification;
+        replica.abstentions.is_earlier = notes.is_none();
         let was_complete = replica.mirror.is_complete;
         let ids = replica.mirror.apply(report.page);
         for id in &ids {
+            let number = notes.as_ref().and_then(|it| it.get(id).copied());
+            replica.abstentions.enter(*id, number);
             if replica.mirror.get(*id).fault.is_some() {
                 replica.streamed.remove(id);
             }
@@ -167,7 +192,7 @@ impl Replicas {
         }
     }
 
-    /// The position up to which a database is acknowledged; `None` while the set is too small.
+    /// The position up to which a database is acknowledged; `None` while too few members of the set count in it.
     pub fn held(&self, id: Id, head: Mark, ack: usize) -> Option<u64> {
         let mark = |member| {
             self.all
@@ -175,8 +200,14 @@ impl Replicas {
                 .mark(id)
                 .filter(|it| it.nonce == head.nonce)
         };
+        let excused = |member| self.all.get(&member).filter(|it| it.is_excused(id));
+        let absent = self.awaited.members.iter().filter_map(|it| excused(*it));
+        let needed = ack + absent.filter(|it| !it.abstentions.goes_on).count();
         self.awaited
-            .held(ack, head.seq, |member| mark(member).map_or(0, |it| it.seq))
+            .held(needed, head.seq, |member| match excused(member) {
+                Some(_) => head.seq,
+                None => mark(member).map_or(0, |it| it.seq),
+            })
     }
 
     /// The members of the set that could confirm a write to a database now.
@@ -187,7 +218,8 @@ impl Replicas {
             .iter()
             .filter_map(|member| self.all.get(member));
         members
-            .filter(|it| it.is_linked(now) && !it.wrong.contains(&id))
+            .filter(|it| it.is_linked(now))
+            .filter(|it| !it.wrong.contains(&id) || it.abstentions.goes_on && it.is_excused(id))
             .count()
     }
 
@@ -198,10 +230,9 @@ impl Replicas {
             is_near: it.is_linked(now) && it.is_near(now),
             has_heads: self.awaited.candidates.contains(member)
                 && it.mirror.is_complete
-                && it.goals.is_empty(),
-            is_unfit: it.is_leaving
-                || !it.wrong.is_empty()
-                || it.mirror.is_complete && !it.owed.is_empty(),
+                && it.goals.is_empty()
+                && self.doubts(it).next().is_none(),
+            is_unfit: it.is_unfit(self.awaited.members.contains(member)),
             delay: it
                 .delaying
                 .iter(now)
@@ -234,14 +265,29 @@ impl Replica {
             .filter(|_| reported.fault.is_none())
     }
 
+    fn is_unfit(&self, is_member: bool) -> bool {
+        self.is_leaving
+            || self
+                .wrong
+                .iter()
+                .any(|id| self.is_disqualified_by(*id, is_member))
+            || self.mirror.is_complete && self.owed.keys().any(|id| !self.wrong.contains(id))
+    }
+
     fn is_near(&self, now: Instant) -> bool {
-        let worst = self.behind.iter(now).next();
+        let worst = self
+            .behind
+            .iter(now)
+            .find(|(id, _)| !self.abstentions.impaired.contains(id));
         self.known
             .is_some_and(|known| worst.is_none_or(|(_, lag)| lag < NEAR && now >= known + NEAR))
     }
 
     fn restart(&mut self, own: &Inventory) {
-        self.known = None;
+        (self.known, self.former_boot) = (None, Some(self.boot));
+        for id in std::mem::take(&mut self.abstentions.notes).into_keys() {
+            self.owed.extend(own.get(id).mark.map(|head| (id, head)));
+        }
         for (id, entry) in own.iter() {
             if let (Some(held), Some(head)) = (self.mark(id), entry.mark)
                 && held.nonce == head.nonce
@@ -261,6 +307,34 @@ impl Replica {
         self.owed.shrink_to_fit();
     }
 
+    /// A note takes the place of the heads that the replica has yet to show. It must show one before the note goes.
+    fn compare_note(&mut self, id: Id, own: &Entry, head: Option<Mark>) {
+        let (at, known) = (self.mark(id), &mut self.abstentions);
+        let is_level = at
+            .zip(head)
+            .is_some_and(|(at, head)| at.has_reached(head, head));
+        if own.fault.is_some() && !own.is_dropped && !own.is_incoming && !is_level {
+            known.doubts.extend(self.goals.remove(&id).map(|_| id));
+        } else if known.doubts.remove(&id) {
+            self.goals.extend(head.map(|head| (id, head)));
+        }
+        if own.fault.is_some() && head.is_some() {
+            known.impaired.insert(id)
+        } else {
+            known.impaired.remove(&id)
+        };
+        let Some(note) = known.notes.get_mut(&id) else {
+            return;
+        };
+        if !note.is_released {
+            let (goal, owed) = (self.goals.remove(&id), self.owed.remove(&id));
+            if known.doubts.remove(&id) || goal.or(owed).is_some() {
+                note.goal = None;
+            }
+        }
+        note.goal = at.and(head).map(|head| note.goal.unwrap_or(head));
+    }
+
     fn compare(&mut self, id: Id, own: &Entry, now: Instant) {
         // Dropping a database is one way to deal with its fault.
         let is_given_up = own.is_dropped && self.mirror.get(id).fault.is_some();
@@ -268,8 +342,9 @@ impl Replica {
         let is_withheld = own.is_incoming && !own.is_active;
         let (at, head) = (
             self.mark(id),
-            own.sound_mark().filter(|_| !is_given_up && !is_withheld),
+            own.head().filter(|_| !is_given_up && !is_withheld),
         );
+        self.compare_note(id, own, head);
         let is_written = own.is_active || self.delaying.since(id).is_some();
         let has =
             |goal: &Mark| head.is_none_or(|head| at.is_some_and(|at| at.has_reached(*goal, head)));
@@ -278,12 +353,12 @@ impl Replica {
                 goals.remove(&id);
             }
         }
-        let lacks = head.filter(|head| !has(head));
+        let lacks = head.filter(|head| !has(head) && !self.is_excused(id));
         self.behind.note(id, at, lacks, now);
         self.delaying.note(
             id,
             at,
-            lacks.filter(|_| is_written && !own.is_building),
+            lacks.filter(|_| is_written && !own.is_building && own.fault.is_none()),
             now,
         );
         let reported = self.mirror.get(id);

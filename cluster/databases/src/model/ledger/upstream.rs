@@ -59,6 +59,11 @@ impl Upstream {
         self.url.is_some() && self.mirror.get(id).sound_mark().is_some()
     }
 
+    /// The primary answers, and serves its copy, which may be damaged.
+    pub(crate) fn feeds(&self, id: Id) -> bool {
+        self.url.is_some() && self.mirror.get(id).head().is_some()
+    }
+
     pub(super) fn compare(&mut self, id: Id, own: &Entry, now: Instant) {
         let theirs = self.mirror.get(id);
         // A stream is quicker than the inventory. Without one, a copy that is ahead has changes to give up.
@@ -69,7 +74,7 @@ impl Upstream {
         self.behind.note(
             id,
             own.mark,
-            theirs.sound_mark().filter(|head| !is_level(*head)),
+            theirs.head().filter(|head| !is_level(*head)),
             now,
         );
     }
