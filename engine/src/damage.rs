@@ -178,6 +178,13 @@ impl Engine {
         Record::Edited.remove(dir)
     }
 
+    /// An operator has chosen this copy's rows over those of the others, which earlier backups may hold. Blocks.
+    #[doc(hidden)]
+    pub fn accept_rows(&self) -> Result<()> {
+        note_accepted(self.store().dir())?;
+        self.accept_edit()
+    }
+
     /// The edited file counts as damaged, for this reason. Blocks.
     pub fn reject_edit(&self, detail: &str) {
         self.store().guard().report(Kind::Edited, detail.to_owned());

@@ -11,6 +11,7 @@ mod agreement;
 mod moves;
 mod named;
 mod repair;
+mod report;
 mod shards;
 
 use std::collections::BTreeSet;
@@ -18,13 +19,12 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
-use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
 use tidegate_node::convergence::{BROKEN_OFF, Passes, ROLE_ENDED, TRIES_MAX};
 use tidegate_replica::proof::objects::names_missing_table;
 
+use self::report::report;
 use super::address::{CLIENT_DEFAULT, Node};
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output};
@@ -62,11 +62,26 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// Runs the check.
 pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
+    let deadline = Instant::now() + Duration::from_secs(args.timeout.min(u32::MAX.into()));
+    let work = Box::pin(run_until(args, deadline, output));
+    let last = deadline + GRACE + Duration::from_secs(1);
+    tokio::time::timeout_at(last.into(), work)
+        .await
+        .map_err(|_| late("the node"))?
+}
+
+fn late(node: &str) -> Failure {
+    Failure {
+        exit: Exit::Inconclusive,
+        message: format!("{node} has not answered within --timeout: see `tidegate status`"),
+    }
+}
+
+async fn run_until(args: ConvergeArgs, deadline: Instant, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(CLIENT_DEFAULT)?;
     if let Some(table) = &args.table {
         must_exist(&node, table).await?;
     }
-    let deadline = Instant::now() + Duration::from_secs(args.timeout);
     let status = node.get_json("/status").await?;
     let entry = args.address.entry()?;
     let chosen = shards::chosen(&entry, &status, &args).await?;
@@ -92,8 +107,8 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
         found.expected += missed.len();
         found.verdicts.extend(missed);
     }
-    let differs = exit_of(&found.verdicts, found.expected) == Exit::Failure;
-    if let Some(table) = args.table.as_ref().filter(|_| !differs) {
+    let exit = exit_of(&found.verdicts, found.expected);
+    if let Some(table) = args.table.as_ref().filter(|_| exit == Exit::Success) {
         // It may have been dropped during the check.
         must_exist(&node, table).await?;
     }
@@ -104,7 +119,7 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     if output == Output::Text && !args.repair && !found.agreement.is_empty() {
         println!("\n{}", agreement::advice(&found.agreement));
     }
-    Ok(exit_of(&found.verdicts, found.expected))
+    Ok(exit)
 }
 
 /// What a check has found.
@@ -160,7 +175,7 @@ async fn check(
         found.verdicts = found.verdicts.iter().map(|v| of_table(v, table)).collect();
     }
     if exit_of(&found.verdicts, found.expected) == Exit::Failure {
-        found.agreement = agreement::fetch(node, covers_all, deadline).await;
+        found.agreement = agreement::fetch(node, &found.verdicts, covers_all, deadline).await;
     }
     let is_due = args.from.is_some() || found.verdicts.iter().any(repair::is_due);
     if args.repair && !args.dry_run && is_due {
@@ -197,13 +212,7 @@ async fn order(
     deadline: Instant,
 ) -> Result<(u16, Value), Failure> {
     let answer = tokio::time::timeout_at(deadline.into(), node.order(call, body)).await;
-    answer.map_err(|_| Failure {
-        exit: Exit::Inconclusive,
-        message: format!(
-            "{} has not answered within --timeout: see `tidegate status`",
-            node.base()
-        ),
-    })?
+    answer.map_err(|_| late(node.base()))?
 }
 
 fn list_of(array: &Value) -> Vec<Value> {
@@ -361,78 +370,6 @@ fn progress_bar(output: Output) -> ProgressBar {
         "comparing {bar:40.green/dim} {human_pos} of about {human_len} rows ({elapsed})",
     );
     ProgressBar::new(1).with_style(style.expect("the template is a constant"))
-}
-
-fn report(found: &Found, output: Output) {
-    let Found {
-        verdicts,
-        note,
-        agreement,
-        kept,
-        ..
-    } = found;
-    if output == Output::Json {
-        println!(
-            "{}",
-            json!({"nodes": verdicts, "note": note, "agreement": agreement, "kept": kept})
-        );
-        return;
-    }
-    if verdicts.is_empty() {
-        eprintln!("inconclusive: {note}");
-        return;
-    }
-    println!("{}", table_of(verdicts));
-    for entry in agreement {
-        println!("\n{}", agreement::text(entry));
-    }
-    for entry in kept {
-        println!("{}", repair::kept_text(entry));
-    }
-}
-
-fn table_of(verdicts: &[Value]) -> Table {
-    let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
-    let has_names = verdicts.iter().any(|v| v["database"].is_string());
-    let has_shards = verdicts.iter().any(|v| v["shard"].is_string());
-    if has_shards {
-        table.set_content_arrangement(ContentArrangement::Dynamic);
-    }
-    table.set_header(
-        ["shard", "node", "database", "verdict", "at", "details"]
-            .into_iter()
-            .filter(|head| has_names || *head != "database")
-            .filter(|head| has_shards || *head != "shard"),
-    );
-    for verdict in verdicts {
-        let word = verdict["verdict"].as_str().unwrap_or("inconclusive");
-        let color = match word {
-            "equal" => Color::Green,
-            "diverged" => Color::Red,
-            _ => Color::Yellow,
-        };
-        let detail = verdict["detail"].as_str().unwrap_or_default();
-        let mut row = vec![
-            Cell::new(verdict["node"].as_str().unwrap_or("–")),
-            Cell::new(word).fg(color).add_attribute(Attribute::Bold),
-            verdict
-                .get("at_seq")
-                .map_or_else(|| Cell::new("–"), Cell::new),
-            Cell::new(super::terminal::inert(detail, &std::io::stdout())),
-        ];
-        if has_names {
-            row.insert(
-                1,
-                Cell::new(verdict["database"].as_str().unwrap_or("default")),
-            );
-        }
-        if let Some(shard) = verdict["shard"].as_str() {
-            row.insert(0, Cell::new(shard));
-        }
-        table.add_row(row);
-    }
-    table
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::Followers;
 
 use super::{Admin, told};
-use crate::repairs::{Repairs, Scope, Target, refuse};
+use crate::repairs::{Repairs, Scope, Target};
 use crate::status::{NodeStatus, Role, State as NodeState};
 
 /// The latest checks, the newest first.
@@ -79,18 +79,18 @@ async fn repair(
         .filter(|replica| replica.state == NodeState::Diverged)
         .map(|replica| replica.node)
         .collect();
-    // A program that serves these routes by itself has no peers to ask.
-    let permitted = match repairs {
-        Some(repairs) => repairs.permit(Scope::One(Target::Default)).await,
-        None => Ok(json!([])),
-    };
-    permitted.map_or_else(refuse, |kept| {
+    let start = move |kept: Value| {
         checks.begin(Passes::of_repair, || {
             let mut started = admin.start_repair(&diverged);
             started["kept"] = kept;
             started
         })
-    })
+    };
+    match repairs {
+        Some(Extension(it)) => it.with_consent(Scope::One(Target::Default), start).await,
+        // A program that serves these routes by itself has no peers to ask.
+        None => start(json!([])),
+    }
 }
 
 async fn follow(

@@ -51,21 +51,21 @@ async fn start(
         return error_reply(&WireError::new("TIDEGATE_MALFORMED", why));
     }
     let (only, is_repair) = (selected.map(|it| it.id), uri.path().ends_with("/repair"));
-    let mut started = json!({});
-    if is_repair {
-        let scope = only.map_or(Scope::Named, |id| Scope::One(Target::Named(id)));
-        match repairs.permit(scope).await {
-            Ok(kept) => started["kept"] = kept,
-            Err(why) => return repairs::refuse(why),
-        }
-    }
-    match repairs.databases.inspect(only, is_repair) {
+    let databases = repairs.databases.clone();
+    let begin = move |mut started: Value| match databases.inspect(only, is_repair) {
         Ok(id) => {
             started["id"] = json!(id);
             (StatusCode::ACCEPTED, Json(started)).into_response()
         }
         Err(error) => error_reply(&error),
+    };
+    if !is_repair {
+        return begin(json!({}));
     }
+    let scope = only.map_or(Scope::Named, |id| Scope::One(Target::Named(id)));
+    repairs
+        .with_consent(scope, move |kept| begin(json!({"kept": kept})))
+        .await
 }
 
 async fn follow(State(databases): Shared, selected: Selected, uri: Uri) -> Response {

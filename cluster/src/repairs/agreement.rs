@@ -77,7 +77,8 @@ impl Repairs {
     pub(super) async fn vote(&self, target: Target) -> Result<Vote> {
         let (voters, known) = (self.voters(), self.differing());
         let is_known = |node: &String| known.contains(&(target, node.clone()));
-        let verdicts = match voters.len() == 1 && voters.iter().all(is_known) {
+        let is_settled = voters.len() == 1 && voters.iter().all(is_known);
+        let verdicts = match is_settled {
             true => Vec::new(),
             false => self.check(Scope::One(target)).await?,
         };
@@ -91,7 +92,7 @@ impl Repairs {
             let verdict = verdict.unwrap_or(&Value::Null);
             if verdict["verdict"] == "equal" {
                 vote.equal.push(node);
-            } else if verdict["verdict"] == "diverged" || is_known(&node) {
+            } else if verdict["verdict"] == "diverged" || is_settled {
                 vote.note_tables(verdict);
                 vote.differing.push(node);
             } else {

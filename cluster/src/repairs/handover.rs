@@ -8,27 +8,28 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tidegate_databases::Hold;
+use tidegate_engine::Engine;
 use tidegate_node::blocking::blocking;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::proof::trust::Trust;
 
 use super::peers::Question;
-use super::{PERIOD, Repairs, Result, Scope, Target, until};
+use super::{PERIOD, REPAIR_MAX, Repairs, Result, Scope, Target, until};
 use crate::orders::{self, AdminCommand, Outcome};
 
 /// Each step of the handover is waited for so long.
 const STEP_MAX: Duration = Duration::from_secs(15);
 
 /// A copy of this replica that counts as right until this is dropped.
-struct Trusted<'a> {
-    repairs: &'a Repairs,
+struct Trusted {
+    repairs: Repairs,
     target: Target,
     follower: FollowerHandle,
     trust: Option<Trust>,
     _hold: Option<Hold>,
 }
 
-impl Drop for Trusted<'_> {
+impl Drop for Trusted {
     /// After a handover that has failed, a new check tells the primary that the copy differs.
     fn drop(&mut self) {
         self.trust.take();
@@ -42,12 +43,8 @@ impl Drop for Trusted<'_> {
 impl Repairs {
     /// Makes all copies equal to those of `source`, and returns the verdicts afterwards.
     pub(super) async fn repair_from(&self, source: &str, scope: Scope) -> Result<Value> {
-        let led = self
-            .ask::<BTreeSet<Target>>(source, Question::Lead(scope))
-            .await;
-        let sound = led.map_err(|why| format!("not repaired: {}", String::from(why)))?;
-        if !sound.is_empty() {
-            return Ok(self.ask(source, Question::Overwrite(scope, sound)).await?);
+        if let Some(done) = self.ask(source, Question::Lead(scope)).await? {
+            return Ok(done);
         }
         // A stalled replica has no stream over which its primary could order the repair.
         let is_stalled = scope.covers(Target::Default) && self.status().stalled.is_some();
@@ -56,21 +53,22 @@ impl Repairs {
                 .await?;
             self.repair_default(&[]).await;
         }
-        let mut done: Value = self.ask_primary(Question::Overwrite(scope, sound)).await?;
+        let order = Question::Overwrite(source.to_owned(), scope, BTreeSet::new());
+        let mut done: Value = self.ask_primary(order).await?;
         if let Some(kept) = done["kept"].as_array_mut().filter(|_| is_stalled) {
             kept.push(self.kept_by(Target::Default, &self.node()));
         }
         Ok(done)
     }
 
-    /// On the source: becomes the primary if its rows differ from the primary's. Returns the databases in which they did.
-    pub(super) async fn lead(&self, scope: Scope) -> Result<BTreeSet<Target>> {
+    /// On the source: becomes the primary, and repairs the others. Returns `None` if the primary has the same rows.
+    pub(super) async fn lead(&self, scope: Scope) -> Result<Option<Value>> {
         if self.is_primary() {
-            return Ok(BTreeSet::new());
+            return Ok(None);
         }
         let targets = self.own_differences(scope).await?;
         if targets.is_empty() {
-            return Ok(targets);
+            return Ok(None);
         }
         for target in &targets {
             self.require_sound(*target).await?;
@@ -79,14 +77,39 @@ impl Repairs {
         for target in &targets {
             trusted.push(self.trust(*target).await?);
         }
-        self.ask_primary::<()>(Question::HandOver(self.node()))
-            .await?;
-        let has_ended = |it: &Trusted<'_>| it.follower.state.has_changed().is_err();
+        // The rest outlasts the caller. A replica that agreed with the former primary would go on serving its rows.
+        let this = self.clone();
+        let rest = tokio::spawn(tokio::time::timeout(REPAIR_MAX, async move {
+            this.take_over(trusted).await?;
+            let order = Question::Overwrite(this.node(), scope, targets);
+            this.ask(&this.node(), order).await.map_err(String::from)
+        }));
+        let timed = rest.await.map_err(|error| error.to_string())?;
+        timed.map_err(|error| error.to_string())?
+    }
+
+    async fn take_over(&self, trusted: Vec<Trusted>) -> Result<()> {
+        let has_ended = |it: &Trusted| it.follower.state.has_changed().is_err();
+        let handed = self
+            .ask_primary::<()>(Question::HandOver(self.node()))
+            .await;
+        // The answer may be lost although the role has moved.
+        if !self.is_primary() {
+            handed?;
+        }
         until(STEP_MAX, || {
             self.is_primary() && trusted.iter().all(has_ended)
         })
         .await;
-        Ok(targets)
+        // The former primary may have begun a base backup since the rows were first accepted.
+        for target in Vec::from_iter(trusted.into_iter().map(|it| it.target)) {
+            if let Err(why) = target.with(&self.databases, Engine::accept_rows).await {
+                tracing::warn!(
+                    "the archive may keep the former rows until its next base backup: {why}"
+                );
+            }
+        }
+        Ok(())
     }
 
     async fn own_differences(&self, scope: Scope) -> Result<BTreeSet<Target>> {
@@ -95,7 +118,7 @@ impl Repairs {
         if verdicts.is_empty() || doubt.is_some() || self.status().stalled.is_some() {
             let why = doubt.and_then(|it| it["detail"].as_str());
             return Err(format!(
-                "{node} may lack acknowledged writes, so it cannot be the source: {}",
+                "{node} could not be compared with the primary, so it cannot be the source: {}. See `tidegate status`",
                 why.unwrap_or("it does not replicate")
             ));
         }
@@ -109,20 +132,20 @@ impl Repairs {
         }
     }
 
-    async fn trust(&self, target: Target) -> Result<Trusted<'_>> {
+    async fn trust(&self, target: Target) -> Result<Trusted> {
         let (open, database) = (self.open(target).await?, self.label(target));
         let lost = || {
             format!(
-                "{} no longer replicates `{database}`; try again",
+                "{} could not compare `{database}` with the primary: see `tidegate status`",
                 self.node()
             )
         };
         let (engine, follower) = (open.engine, open.follower.ok_or_else(lost)?);
-        let accepted = blocking(move || engine.accept_edit()).await;
+        let accepted = blocking(move || engine.accept_rows()).await;
         accepted.map_err(|error| error.to_string())?;
         tracing::warn!(database, "an operator has named this copy as the right one");
         let trusted = Trusted {
-            repairs: self,
+            repairs: self.clone(),
             target,
             trust: Some(follower.trust()),
             follower,
@@ -141,7 +164,11 @@ impl Repairs {
             members.is_none_or(|all| all.iter().any(|it| it.node == to && it.in_sync))
                 && self.differing().iter().all(|(_, node)| node != to)
         };
-        if !until(STEP_MAX, counts).await {
+        let has_come = until(STEP_MAX, || counts() || !self.is_primary()).await;
+        if !self.is_primary() {
+            return Err(format!("{} has changed its role; try again", self.node()));
+        }
+        if !has_come {
             return Err(format!(
                 "{to} has not come into sync, so it cannot become the primary: see `tidegate status`"
             ));

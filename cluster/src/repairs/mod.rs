@@ -14,17 +14,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidegate_databases::{DEFAULT, Databases, Hold, Id};
+use tidegate_databases::{Databases, Hold};
 use tidegate_engine::Engine;
 use tidegate_replica::follower::FollowerHandle;
 
-pub(crate) use routes::{refuse, router};
+pub(crate) use routes::router;
 
 use crate::admin::Admin;
+pub(crate) use crate::scrub::LocalCopy as Target;
 use crate::status::{NodeStatus, Role};
 
 /// Progress is looked at this often.
 const PERIOD: Duration = Duration::from_millis(50);
+
+/// No repair is waited for longer than a day.
+const REPAIR_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The error is a sentence for the operator.
 type Result<T> = std::result::Result<T, String>;
@@ -44,13 +48,6 @@ pub(crate) enum Scope {
     /// The named databases and the catalog.
     Named,
     All,
-}
-
-/// One database.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum Target {
-    Default,
-    Named(Id),
 }
 
 /// This node's open copy of a database.
@@ -84,12 +81,10 @@ impl Repairs {
     }
 
     fn label(&self, target: Target) -> String {
-        match target {
-            Target::Default => DEFAULT.to_owned(),
-            Target::Named(id) => self.databases.label(id),
-        }
+        target.label(&self.databases)
     }
 
+    /// A replica catches up while the copy is held.
     async fn open(&self, target: Target) -> Result<Open> {
         let (engine, follower, hold) = match target {
             Target::Default => {
@@ -97,7 +92,7 @@ impl Repairs {
                 (self.admin.engine.get(), follower, None)
             }
             Target::Named(id) => {
-                let database = self.databases.copy(id);
+                let database = self.databases.local_copy(id);
                 let hold = database.stream().await.map_err(|error| error.message)?;
                 let follower = database.follower.borrow().clone();
                 (database.frontend.engine.get(), follower, Some(hold))

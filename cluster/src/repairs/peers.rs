@@ -29,7 +29,7 @@ pub(super) enum Question {
     Scrub(Target),
     Lead(Scope),
     HandOver(String),
-    Overwrite(Scope, BTreeSet<Target>),
+    Overwrite(String, Scope, BTreeSet<Target>),
 }
 
 pub(super) enum Unanswered {
@@ -177,7 +177,9 @@ impl Repairs {
             Question::Scrub(target) => self.require_sound(target).await.map(done),
             Question::Lead(scope) => self.lead(scope).await.map(|it| json!(it)),
             Question::HandOver(to) => self.hand_over(&to).await.map(done),
-            Question::Overwrite(scope, sound) => self.overwrite(scope, sound).await,
+            Question::Overwrite(source, scope, sound) => {
+                self.overwrite(&source, scope, sound).await
+            }
         }
     }
 }

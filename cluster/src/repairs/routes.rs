@@ -17,12 +17,10 @@ use tidegate_databases::Database;
 use tidegate_front::routes::Mount;
 
 use super::peers::Question;
-use super::{Repairs, Result, Scope, Target};
+use super::{REPAIR_MAX, Repairs, Result, Scope, Target};
 use crate::admin::{read_body, told};
 
 const TIMEOUT_MS: u64 = 600_000;
-/// No repair is waited for longer than a day.
-const TIMEOUT_MS_MAX: u64 = 86_400_000;
 
 type Selected = Option<Extension<Arc<Database>>>;
 
@@ -47,8 +45,21 @@ pub(crate) fn router(repairs: Repairs) -> Router {
         .with_state(repairs)
 }
 
+impl Repairs {
+    /// Calls `start` with the places of the kept rows, if the source consents. Its scrub may outlast the client.
+    pub(crate) async fn with_consent(
+        self,
+        scope: Scope,
+        start: impl FnOnce(Value) -> Response + Send + 'static,
+    ) -> Response {
+        let work = tokio::spawn(async move { self.permit(scope).await.map_or_else(refuse, start) });
+        work.await
+            .unwrap_or_else(|error| told(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))
+    }
+}
+
 /// Also logs the reason, because commands of earlier releases do not show it.
-pub(crate) fn refuse(why: String) -> Response {
+fn refuse(why: String) -> Response {
     tracing::warn!("{why}");
     told(StatusCode::CONFLICT, why)
 }
@@ -68,21 +79,17 @@ async fn repair_from(State(repairs): State<Repairs>, selected: Selected, body: S
         Ok(read) => read,
         Err(bad) => return *bad,
     };
-    let ms = asked.timeout_ms.unwrap_or(TIMEOUT_MS);
-    if asked.node.is_empty() || ms > TIMEOUT_MS_MAX {
-        let why = "`node` must name the source, and the timeout may not exceed a day";
+    if asked.node.is_empty() {
+        let why = "`node` must name the node whose rows are right";
         return told(StatusCode::BAD_REQUEST, why.to_owned());
     }
-    // It goes on if the client goes away, so that a handover is followed by its repair.
-    let work = async move { repairs.repair_from(&asked.node, scope).await };
-    match tokio::spawn(tokio::time::timeout(Duration::from_millis(ms), work)).await {
-        Ok(Ok(outcome)) => answer(outcome),
-        Ok(Err(_)) => {
-            let why = "the repair has not ended in time: see `tidegate status`, and run it again";
-            told(StatusCode::SERVICE_UNAVAILABLE, why.to_owned())
-        }
-        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
-    }
+    let patience = Duration::from_millis(asked.timeout_ms.unwrap_or(TIMEOUT_MS)).min(REPAIR_MAX);
+    let late = |_| {
+        let why = "the repair has not ended in time: see `tidegate status`, and run it again";
+        told(StatusCode::SERVICE_UNAVAILABLE, why.to_owned())
+    };
+    let work = tokio::time::timeout(patience, repairs.repair_from(&asked.node, scope));
+    work.await.map_or_else(late, answer)
 }
 
 fn scope_of(selected: Selected, all: bool) -> std::result::Result<Scope, Box<Response>> {

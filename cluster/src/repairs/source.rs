@@ -1,12 +1,10 @@
 //! The source of a repair proves that it is sound and not outvoted, and then overwrites the copies that differ.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tidegate_engine::damage::{Depth, Scrub};
-use tidegate_node::blocking::blocking;
 use tidegate_node::convergence::Passes;
 use tidegate_replica::proof::repair::KEPT_DIR;
 
@@ -18,32 +16,28 @@ use crate::status::State;
 /// The replicas of a new primary get so long to attach.
 const ATTACHING_MAX: Duration = Duration::from_secs(10);
 
-/// Stops a scrub for which nobody waits any more.
-struct Awaited(Arc<Scrub>);
-
-impl Drop for Awaited {
-    fn drop(&mut self) {
-        self.0.stop();
-    }
-}
-
 impl Repairs {
     /// Asks for the consent to a repair whose source nobody has named. Returns where the overwritten rows will be kept.
-    pub(crate) async fn permit(&self, scope: Scope) -> Result<Value> {
-        let mut copies = self.differing();
-        copies.retain(|(target, _)| scope.covers(*target));
-        // A replica that is asked itself repairs `default` whether or not a difference is known.
-        if scope.covers(Target::Default) && self.admin.follower.borrow().is_some() {
-            copies.insert((Target::Default, self.node()));
-        }
-        if !copies.is_empty() {
-            let targets = copies.iter().map(|(target, _)| *target).collect();
+    pub(super) async fn permit(&self, scope: Scope) -> Result<Value> {
+        let mut permitted = BTreeSet::new();
+        // More differences may be found while the source scrubs, and the repair would cover those too.
+        loop {
+            let mut copies = self.differing();
+            copies.retain(|(target, _)| scope.covers(*target));
+            // A replica that is asked itself repairs `default` whether or not a difference is known.
+            if scope.covers(Target::Default) && self.admin.follower.borrow().is_some() {
+                copies.insert((Target::Default, self.node()));
+            }
+            let targets = copies.iter().map(|(target, _)| *target);
+            let targets = BTreeSet::from_iter(targets.filter(|it| permitted.insert(*it)));
+            if targets.is_empty() {
+                return Ok(self.kept(&copies));
+            }
             match self.ask_primary(Question::Consent(targets)).await {
                 Ok(()) | Err(Unanswered::EarlierRelease(_)) => {}
                 Err(Unanswered::Failed(why)) => return Err(format!("not repaired: {why}")),
             }
         }
-        Ok(self.kept(&copies))
     }
 
     /// On the source: refuses if its own copies are damaged, or may be outvoted.
@@ -61,21 +55,24 @@ impl Repairs {
     }
 
     pub(super) async fn require_sound(&self, target: Target) -> Result<()> {
-        let (open, scrub) = (self.open(target).await?, Scrub::new(Depth::Indexes, None));
-        let (engine, _awaited) = (open.engine, Awaited(scrub.clone()));
         let copy = format!("the copy of `{}` on {}", self.label(target), self.node());
-        match blocking(move || Ok(engine.scrub(&scrub)?.damage)).await {
+        let scrubbed = target.scrub(&self.databases, Scrub::new(Depth::Indexes, None));
+        match scrubbed.await.map(|it| it.damage) {
             Ok(None) => Ok(()),
             Ok(Some(damage)) => Err(format!(
-                "{copy} is damaged, so it cannot be the source: {damage}. Name another node with `tidegate converge \
-                 --repair --from NODE`, or restore a backup"
+                "{copy} is damaged, so it cannot be the source: {damage}. `tidegate status` on that node names the way out"
             )),
             Err(error) => Err(format!("{copy} could not be scrubbed: {error}")),
         }
     }
 
     /// On the primary: overwrites every copy that differs, and compares again. Its copies of `sound` have been scrubbed.
-    pub(super) async fn overwrite(&self, scope: Scope, sound: BTreeSet<Target>) -> Result<Value> {
+    pub(super) async fn overwrite(
+        &self,
+        source: &str,
+        scope: Scope,
+        sound: BTreeSet<Target>,
+    ) -> Result<Value> {
         until(ATTACHING_MAX, || self.absent().is_empty()).await;
         // A replica that differed from the former primary is diverged until it is repaired, even if it equals this one.
         let mut copies = self.differing();
@@ -83,6 +80,11 @@ impl Repairs {
         copies.extend(self.differing());
         let absent = self.absent();
         copies.retain(|(target, node)| scope.covers(*target) && !absent.contains(node));
+        if copies.iter().any(|(_, node)| node == source) {
+            return Err(format!(
+                "not repaired: {source} no longer agrees with the primary; try again"
+            ));
+        }
         let targets = BTreeSet::from_iter(copies.iter().map(|(target, _)| *target));
         for target in &targets - &sound {
             self.require_sound(target).await?;
@@ -102,7 +104,8 @@ impl Repairs {
         let mut verdicts = self.check_patiently(scope).await?;
         for node in self.voters() {
             if verdicts.iter().all(|it| it["node"] != node) {
-                let detail = "it does not replicate; run the command again with its address";
+                let detail =
+                    "it does not replicate: start it, or run the command again with its address";
                 verdicts.push(json!({"node": node, "verdict": "inconclusive", "detail": detail}));
             }
         }

@@ -3,14 +3,15 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use tidegate_databases::files::Files;
 use tidegate_databases::{DEFAULT, Databases, Id};
 use tidegate_engine::Engine;
 use tidegate_engine::damage::{Scrub, Scrubbed};
 use tidegate_node::blocking::blocking;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum LocalCopy {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum LocalCopy {
     Default,
     /// A named database, or their catalog.
     Named(Id),
@@ -31,7 +32,7 @@ impl LocalCopy {
         [Self::Default].into_iter().chain(named).collect()
     }
 
-    pub(super) fn label(self, node: &Databases) -> String {
+    pub(crate) fn label(self, node: &Databases) -> String {
         match self {
             Self::Default => DEFAULT.to_owned(),
             Self::Named(id) => node.label(id),
@@ -47,7 +48,7 @@ impl LocalCopy {
     }
 
     /// Opens the copy if it is closed, and runs blocking work on its engine.
-    pub(super) async fn with<T: Send + 'static>(
+    pub(crate) async fn with<T: Send + 'static>(
         self,
         node: &Databases,
         work: impl FnOnce(&Engine) -> tidegate_engine::Result<T> + Send + 'static,
@@ -65,7 +66,7 @@ impl LocalCopy {
         done.map_err(|error| error.to_string())
     }
 
-    pub(super) async fn scrub(
+    pub(crate) async fn scrub(
         self,
         node: &Databases,
         scrub: Arc<Scrub>,

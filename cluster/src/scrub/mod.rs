@@ -4,5 +4,6 @@ mod copies;
 mod orders;
 mod schedule;
 
+pub(crate) use copies::LocalCopy;
 pub(crate) use orders::router;
 pub(crate) use schedule::{Figures, Scrubber};

@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::managed::Managed;
-use tidegate_e2e::node::{Node, converge, tidegate};
+use tidegate_e2e::node::{Node, converge, signal, tidegate};
 use tidegate_e2e::pair::Pair;
 use tokio::task::JoinSet;
 
+use crate::shards::Shards;
 use crate::watch::{converges, tamper};
 use crate::{LIMIT, create, dir_of, eventually, number, pair, run, trio};
 
@@ -29,8 +30,8 @@ async fn fill(primary: &Node) -> Result<()> {
 }
 
 /// Returns a filled trio whose first node is the primary. The others are in the order of their names.
-async fn filled_trio() -> Result<(Managed, TempDir)> {
-    let (mut cluster, dir) = trio(&["--ack=1"]).await?;
+async fn filled_trio(extra: &[&str]) -> Result<(Managed, TempDir)> {
+    let (mut cluster, dir) = trio(&[&["--ack=1"], extra].concat()).await?;
     let primary = cluster.primary().await?;
     cluster.nodes[..=primary].rotate_right(1);
     fill(&cluster.nodes[0]).await?;
@@ -59,9 +60,29 @@ async fn plant(node: &mut Node, databases: &[&str], sql: &str) -> Result<()> {
     node.stop_in_order()?;
     for dir in dirs {
         tamper(&dir, sql).await?;
-        std::fs::remove_dir_all(dir.join("incoming-sums"))?;
+        tidegate_engine::damage::write_sums(&dir)?;
     }
     node.spawn()
+}
+
+/// Returns a place in an index of `default`, which no consistency check reads.
+async fn unread_byte(pair: &Pair) -> Result<u64> {
+    run(&pair.primary.client(), "CREATE INDEX by_v ON t (v)").await?;
+    converges(&pair.primary, &[], 0, &[]).await?;
+    let root = "SELECT rootpage FROM sqlite_schema WHERE name = 'by_v'";
+    Ok(u64::try_from(number(&pair.primary.client(), root).await?)? * 4096 - 100)
+}
+
+/// Changes a byte that has a checksum.
+fn spoil(node: &Node, at: u64) -> Result<()> {
+    let file = std::fs::File::options().write(true).open(node.database())?;
+    Ok(file.write_all_at(&[0xff], at)?)
+}
+
+async fn succeeds(command: &[&str]) -> Result<()> {
+    let (code, said) = tidegate(command, LIMIT).await?;
+    ensure!(code == 0, "{command:?}: {said}");
+    Ok(())
 }
 
 async fn shows_groups(node: &Node, database: &str, groups: Value) -> Result<()> {
@@ -128,7 +149,7 @@ async fn has_all(node: &Node, database: &str, keys: &[String]) -> Result<()> {
 
 /// Returns a trio whose replicas hold these values, and its names.
 async fn outvoted(database: &str, values: [i64; 2]) -> Result<(Managed, [String; 3], TempDir)> {
-    let (mut cluster, dir) = filled_trio().await?;
+    let (mut cluster, dir) = filled_trio(&[]).await?;
     for (node, value) in cluster.nodes[1..].iter_mut().zip(values) {
         plant(node, &[database], &format!("UPDATE t SET v = {value}")).await?;
         eventually(async || converges(node, &[], 1, &["t row 1"]).await).await?;
@@ -149,6 +170,11 @@ async fn a_majority_is_overwritten_only_from_a_named_source() -> Result<()> {
             ensure!(status == 409, "{status}: {said}");
         }
         let from = ["--repair", "--from", &a];
+        let (plan, effect) = (
+            [&from[..], &["--dry-run"]].concat(),
+            format!("overwrites {b}, {c}"),
+        );
+        converges(&cluster.nodes[0], &plan, 1, &[&effect]).await?;
         converges(&cluster.nodes[1], &from, 0, &["quarantine/repairs"]).await?;
         for (node, former) in cluster.nodes[1..].iter().zip([2, 3]) {
             reads(node, database, VALUE, 1).await?;
@@ -165,7 +191,7 @@ async fn an_outvoted_primary_is_repaired_from_a_replica_and_no_write_is_lost() -
         let first = &cluster.nodes[0];
         shows_groups(first, database, json!([[a], [b, c]])).await?;
         let from = ["--repair", "--database", database, "--from", &b];
-        let repair = converges(first, &from, 0, &["the same on each"]);
+        let repair = converges(first, &from, 0, &["version 2, on 2 of 3"]);
         let keys = writing(&first.client().in_database(database), repair).await?;
         has_kept(first, database, 1).await?;
         cluster.wait_ready().await?;
@@ -229,17 +255,11 @@ async fn a_repair_that_copies_everything_keeps_the_former_file() -> Result<()> {
 #[tokio::test]
 async fn a_damaged_source_repairs_nothing() -> Result<()> {
     let mut pair = filled_pair().await?;
-    // No consistency check reads the index.
-    run(&pair.primary.client(), "CREATE INDEX by_v ON t (v)").await?;
-    let root = "SELECT rootpage FROM sqlite_schema WHERE name = 'by_v'";
-    let page = u64::try_from(number(&pair.primary.client(), root).await?)?;
+    let at = unread_byte(&pair).await?;
     plant(&mut pair.primary, &[], "").await?;
     plant(&mut pair.replica, &["default"], "UPDATE t SET v = 2").await?;
     shows_groups(&pair.primary, "default", json!([["n1"], ["n2"]])).await?;
-    let file = std::fs::File::options()
-        .write(true)
-        .open(pair.primary.database())?;
-    file.write_all_at(&[0xff], page * 4096 - 100)?;
+    spoil(&pair.primary, at)?;
     for (call, body) in [
         ("repair", json!({})),
         ("repair-from", json!({"node": "n1"})),
@@ -259,8 +279,113 @@ async fn a_damaged_source_repairs_nothing() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_diverged_copy_that_is_rebuilt_for_damage_is_kept() -> Result<()> {
+    let mut pair = filled_pair().await?;
+    let at = unread_byte(&pair).await?;
+    plant(&mut pair.replica, &["default"], "UPDATE t SET v = 2").await?;
+    shows_groups(&pair.primary, "default", json!([["n1"], ["n2"]])).await?;
+    spoil(&pair.replica, at)?;
+    tidegate(&["scrub", &pair.replica.client().url()], LIMIT).await?;
+    pair.replica.wait_ready(LIMIT).await?;
+    let file = kept(&pair.replica.options().data_dir)?.join("tidegate.db");
+    let former: i64 = rusqlite::Connection::open(file)?.query_row(VALUE, [], |row| row.get(0))?;
+    assert_eq!(former, 2);
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_rows_of_one_replica_reach_all_nodes_and_the_archive() -> Result<()> {
+    let (archive, both) = (TempDir::new()?, ["default", "shop"]);
+    let folder = archive.path().display().to_string();
+    let (mut cluster, dir) = filled_trio(&["--backup-to", &folder]).await?;
+    let (url, source) = (
+        cluster.nodes[0].client().url(),
+        cluster.nodes[2].options().id.clone(),
+    );
+    eventually(async || succeeds(&["backup", "base", &url, "--all"]).await).await?;
+    plant(&mut cluster.nodes[2], &both, "UPDATE t SET v = 2").await?;
+    for database in both {
+        eventually(async || converges(&cluster.nodes[2], &["--database", database], 1, &[]).await)
+            .await?;
+    }
+    converges(&cluster.nodes[1], &["--repair", "--from", &source], 0, &[]).await?;
+    for database in both {
+        for node in &cluster.nodes {
+            reads(node, database, VALUE, 2).await?;
+        }
+        eventually(async || {
+            let place = TempDir::new_in(dir.path())?;
+            let file = place.path().join("restored.db").display().to_string();
+            succeeds(&["restore", &folder, "--database", database, "--file", &file]).await?;
+            let value: i64 =
+                rusqlite::Connection::open(file)?.query_row(VALUE, [], |row| row.get(0))?;
+            ensure!(value == 2, "the archive of {database} has the former row");
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_database_is_repaired_through_another_shard() -> Result<()> {
+    let mut shards = Shards::start(&[]).await?;
+    run(
+        &shards.create("shop", 1).await?,
+        "INSERT INTO t VALUES (1, 1)",
+    )
+    .await?;
+    let primary = shards.all[1].primary().await?;
+    let nodes = &mut shards.all[1].nodes;
+    nodes.rotate_left(primary);
+    eventually(async || converges(&nodes[0], &["--local"], 0, &[]).await).await?;
+    for node in &mut nodes[1..] {
+        plant(node, &["shop"], "UPDATE t SET v = 2").await?;
+        eventually(async || converges(node, &["--local"], 1, &["t row 1"]).await).await?;
+    }
+    let (entry, nodes) = (&shards.all[0].nodes[0], &shards.all[1].nodes);
+    converges(entry, &["--repair"], 1, &["`shop` on shard s2", "majority"]).await?;
+    let from = [
+        "--repair",
+        "--from",
+        &nodes[1].options().id,
+        "--database=shop",
+    ];
+    converges(entry, &from, 0, &["is the primary"]).await?;
+    reads(entry, "shop", VALUE, 2).await?;
+    has_kept(&nodes[0], "shop", 1).await
+}
+
+#[tokio::test]
+async fn a_dropped_table_is_not_called_equal() -> Result<()> {
+    let pair = filled_pair().await?;
+    for database in ["default", "shop"] {
+        let table = ["--table=t", "--database", database];
+        converges(&pair.primary, &table, 0, &[]).await?;
+        run(&pair.primary.client().in_database(database), "DROP TABLE t").await?;
+        for node in [&pair.replica, &pair.primary] {
+            converges(node, &table, 3, &["has no table t"]).await?;
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_repair_from_a_frozen_node_ends_with_its_timeout() -> Result<()> {
+    let pair = filled_pair().await?;
+    signal(pair.primary.pid().context("it runs")?, "STOP")?;
+    let (client, body) = (
+        pair.replica.client(),
+        json!({"node": "n1", "timeout_ms": 100}),
+    );
+    let (status, said) = client.post("/admin/v1/repair-from", &body).await?;
+    ensure!(status == 503, "{status}: {said}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn no_check_waits_for_a_primary_that_has_handed_over() -> Result<()> {
-    let (cluster, _dir) = filled_trio().await?;
+    let (cluster, _dir) = filled_trio(&[]).await?;
     for _ in 0..3 {
         let primary = cluster.primary().await?;
         cluster.wait_in_sync(primary, 3).await?;
@@ -277,12 +402,7 @@ async fn no_check_waits_for_a_primary_that_has_handed_over() -> Result<()> {
                 Ok(())
             });
         }
-        eventually(async || {
-            let (code, said) = tidegate(&["switchover", &client.url()], LIMIT).await?;
-            ensure!(code == 0, "{said}");
-            Ok(())
-        })
-        .await?;
+        eventually(async || succeeds(&["switchover", &client.url()]).await).await?;
         switched.send_replace(true);
         checks
             .join_all()

@@ -46,9 +46,10 @@ impl Follower {
         }
         let bytes = checked.bytes();
         self.close(open).await;
-        if self.repair.is_some() || self.prover.proof().diverged.is_some() {
+        let is_diverged = self.prover.proof().diverged.is_some();
+        if self.repair.is_some() || is_diverged {
             let dir = self.mount.options().data_dir.clone();
-            blocking(move || overwritten::keep_files(&dir)).await?;
+            blocking(move || overwritten::keep_files(&dir, is_diverged)).await?;
         }
         // Also if it fails: the next start may complete it.
         self.prover.void("a snapshot was installed");

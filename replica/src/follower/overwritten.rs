@@ -9,9 +9,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use tidegate_engine::change::Touched;
+use tidegate_engine::damage::{self, Damage, Kind};
 use tidegate_engine::disk::{self, DATABASE_FILE};
 use tidegate_engine::schema::table_shape;
-use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, clock, damage, names, reals};
+use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, clock, names, reals};
 
 use crate::proof::repair::KEPT_DIR;
 
@@ -38,9 +39,11 @@ pub(super) fn keep_rows(engine: &Engine, rows: &Touched) -> Result<()> {
     keep(engine.store().dir(), fill)
 }
 
-/// Keeps the files of a closed database that is about to be replaced. The engine keeps a damaged one itself. Blocks.
-pub(super) fn keep_files(dir: &Path) -> Result<()> {
-    if damage::recorded(dir).is_some() || !dir.join(DATABASE_FILE).exists() {
+/// Keeps the files of a closed database that is about to be replaced. Blocks.
+pub(super) fn keep_files(dir: &Path, is_diverged: bool) -> Result<()> {
+    // A rebuild quarantines an edited file, and deletes any other. But rows that differ may be the right ones.
+    let is_left_to_rebuild = |it: Damage| !is_diverged || it.kind == Kind::Edited;
+    if damage::recorded(dir).is_some_and(is_left_to_rebuild) || !dir.join(DATABASE_FILE).exists() {
         return Ok(());
     }
     keep(dir, |folder| {

@@ -3,76 +3,146 @@
 use std::time::Instant;
 
 use serde_json::{Value, json};
+use tidegate_databases::DEFAULT;
+use tidegate_databases::shards::map::FIRST;
 
 use super::{list_of, order};
 use crate::address::Node;
 
-/// Returns an entry for each database that differs. The verdicts stand without them, and earlier releases give none.
-pub(super) async fn fetch(node: &Node, all: bool, deadline: Instant) -> Vec<Value> {
+/// Returns an entry for each database with a diverged copy. The verdicts stand without them, and earlier releases give none.
+pub(super) async fn fetch(
+    node: &Node,
+    verdicts: &[Value],
+    all: bool,
+    deadline: Instant,
+) -> Vec<Value> {
     let answer = order(node, "agreement", &json!({"all": all}), deadline).await;
-    answer.map_or_else(|_| Vec::new(), |(_, it)| list_of(&it["databases"]))
+    let mut entries = answer.map_or_else(|_| Vec::new(), |(_, it)| list_of(&it["databases"]));
+    entries.retain(|entry| {
+        let mut diverged = verdicts.iter().filter(|it| it["verdict"] == "diverged");
+        diverged.any(|it| database(it) == database(entry))
+    });
+    entries
 }
 
-/// Describes one database, with a line for each group.
+/// Describes one database, with a line for each version of its rows.
 pub(super) fn text(entry: &Value) -> String {
-    let groups = list_of(&entry["groups"]);
+    let copies = compared(entry).len() + names(&entry["unknown"]).len();
     let mut lines = Vec::new();
-    for (at, group) in groups.iter().enumerate() {
-        let what = match (at, list_of(group).len(), groups.len()) {
-            (0, ..) => "the primary's rows",
-            (_, 1, 2) => "other rows",
-            (_, 1, _) => "other rows, unlike those of any other line",
-            _ => "other rows, the same on each",
-        };
-        lines.push((names(group, entry), what));
+    for (at, group) in groups(entry).iter().enumerate() {
+        let mut shown = Vec::from_iter(group.iter().map(ToString::to_string));
+        if let Some(primary) = shown.first_mut().filter(|_| at == 0) {
+            *primary += " (primary)";
+        }
+        let what = format!("version {}, on {} of {copies} nodes", at + 1, group.len());
+        lines.push((shown.join(", "), what));
     }
-    lines.push((
-        names(&entry["ungrouped"], entry),
-        "other rows, not compared with the other replicas'",
-    ));
-    lines.push((names(&entry["unknown"], entry), "not compared"));
-    lines.retain(|(names, _)| !names.is_empty());
-    let width = lines
-        .iter()
-        .map(|(names, _)| names.len())
-        .max()
-        .unwrap_or(0);
+    for (field, what) in [
+        (
+            "ungrouped",
+            "not version 1; not compared with the other replicas",
+        ),
+        ("unknown", "not compared"),
+    ] {
+        lines.push((names(&entry[field]).join(", "), what.to_owned()));
+    }
+    lines.retain(|(nodes, _)| !nodes.is_empty());
     let shard = entry["shard"].as_str().map(|it| format!(" on shard {it}"));
-    let mut text = format!(
-        "Who agrees in `{}`{}:",
-        entry["database"].as_str().unwrap_or_default(),
-        shard.unwrap_or_default()
-    );
-    for (names, what) in lines {
-        text += &format!("\n  {names:width$}   {what}");
-    }
-    text
+    format!(
+        "Who agrees in `{}`{}:{}",
+        database(entry),
+        shard.unwrap_or_default(),
+        columns(&lines)
+    )
 }
 
-/// Says how to go on.
-pub(super) fn advice(entries: &[Value]) -> &'static str {
-    match needs_from(entries) {
-        true => {
-            "The primary has no majority. Find out whose rows are right, and name that node with --repair --from NODE."
-        }
-        false => {
-            "Find out whose rows are right. --repair takes the primary's, and --repair --from NODE those of another node."
-        }
-    }
-}
-
-pub(super) fn needs_from(entries: &[Value]) -> bool {
-    entries.iter().any(|it| it["needs_from"] == true)
-}
-
-fn names(nodes: &Value, entry: &Value) -> String {
-    let name = |node: &Value| {
-        let mark = if *node == entry["primary"] {
-            " (primary)"
-        } else {
-            ""
+/// Lists the repairs between which the operator has to choose.
+pub(super) fn advice(entries: &[Value]) -> String {
+    let mut lines = Vec::new();
+    for entry in entries {
+        let name = database(entry);
+        // The catalog cannot be selected, and neither can `default` on any shard but the first.
+        let is_hidden = name.starts_with('(')
+            || name == DEFAULT
+                && entry["shard"]
+                    .as_str()
+                    .is_some_and(|it| it != FIRST.as_str());
+        let scope = match is_hidden {
+            true => "--local".to_owned(),
+            false => format!("--database {name}"),
         };
-        format!("{}{mark}", node.as_str().unwrap_or_default())
-    };
-    Vec::from_iter(list_of(nodes).iter().map(name)).join(", ")
+        let firsts = groups(entry)
+            .into_iter()
+            .filter_map(|it| it.first().copied());
+        for source in firsts.chain(names(&entry["ungrouped"])) {
+            lines.push((
+                format!("--repair {scope} --from {source}"),
+                effect(entry, source),
+            ));
+        }
+    }
+    format!(
+        "Find out which version is right, and run `tidegate converge` with:{}",
+        columns(&lines)
+    )
+}
+
+/// Says what a repair from this node does to one database.
+pub(super) fn effect(entry: &Value, source: &str) -> String {
+    let mut others = compared(entry);
+    if !others.contains(&source) {
+        return format!("is refused, because no node {source} was compared");
+    }
+    let alike = groups(entry).into_iter().find(|it| it.contains(&source));
+    let alike = alike.unwrap_or_else(|| vec![source]);
+    others.retain(|it| !alike.contains(it));
+    match others.iter().any(|it| entry["primary"] == *it) {
+        true => format!(
+            "makes {source} the primary, and overwrites {}",
+            others.join(", ")
+        ),
+        false => format!("overwrites {}", others.join(", ")),
+    }
+}
+
+/// Returns why a repair must name its source, if it must.
+pub(super) fn objection(entries: &[Value]) -> Option<String> {
+    let entry = entries.iter().find(|it| it["needs_from"] == true)?;
+    Some(format!(
+        "the primary's version of `{}` has no majority, so the source must be named with --from",
+        database(entry)
+    ))
+}
+
+pub(super) fn database(entry: &Value) -> &str {
+    entry["database"].as_str().unwrap_or(DEFAULT)
+}
+
+fn groups(entry: &Value) -> Vec<Vec<&str>> {
+    entry["groups"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(names)
+        .collect()
+}
+
+fn compared(entry: &Value) -> Vec<&str> {
+    [groups(entry).concat(), names(&entry["ungrouped"])].concat()
+}
+
+fn names(nodes: &Value) -> Vec<&str> {
+    nodes
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
+        .collect()
+}
+
+/// Each line begins with a line break.
+pub(super) fn columns(lines: &[(String, String)]) -> String {
+    let width = lines.iter().map(|(left, _)| left.len()).max().unwrap_or(0);
+    let line = |(left, right): &(String, String)| format!("\n  {left:width$}   {right}");
+    Vec::from_iter(lines.iter().map(line)).concat()
 }

@@ -22,6 +22,10 @@ pub(super) async fn from_primary(
     deadline: Instant,
     output: Output,
 ) -> Result<(), Failure> {
+    // The nodes would refuse too, but perhaps only after they have repaired `default`.
+    if let Some(why) = agreement::objection(&found.agreement) {
+        return Err(Failure::failed(format!("not repaired: {why}")));
+    }
     let all = std::mem::take(&mut found.verdicts).into_iter();
     let (mut others, mut verdicts): (Vec<_>, Vec<_>) =
         all.partition(|it| it["database"].is_string());
@@ -58,7 +62,9 @@ async fn start(
     if status != 202 {
         return Err(refusal(status, &started));
     }
-    eprintln!("repairing: replicas copy the primary's rows");
+    if found.kept.is_empty() {
+        eprintln!("repairing: replicas copy the primary's rows");
+    }
     found.kept.extend(list_of(&started["kept"]));
     Ok(started)
 }
@@ -109,22 +115,32 @@ pub(super) fn preview(found: &Found, source: Option<&str>) -> String {
         let (node, what) = (verdict["node"].as_str()?, verdict["repair"].as_str()?);
         Some(format!("a repair of {node} {what}"))
     };
-    match source {
-        Some(source) => format!(
-            "a repair would overwrite every copy that differs from {source}'s. If the primary's does, {source} would \
-             become the primary first"
-        ),
-        None if differing.is_empty() => "a repair would change nothing".to_owned(),
-        None if agreement::needs_from(&found.agreement) => {
-            "a repair would be refused without --from".to_owned()
+    let lines = match (source, agreement::objection(&found.agreement)) {
+        _ if differing.is_empty() => vec!["a repair would change nothing".to_owned()],
+        (Some(source), _) if found.agreement.is_empty() => {
+            vec![format!(
+                "a repair overwrites every copy that differs from that of {source}"
+            )]
         }
-        None => Vec::from_iter(differing.iter().filter_map(line)).join("\n"),
-    }
+        (Some(source), _) => Vec::from_iter(found.agreement.iter().map(|entry| {
+            let (name, effect) = (agreement::database(entry), agreement::effect(entry, source));
+            format!("a repair of `{name}` {effect}")
+        })),
+        (None, Some(why)) => vec![format!("a repair would be refused: {why}")],
+        (None, None) => Vec::from_iter(differing.iter().filter_map(line)),
+    };
+    lines.join("\n")
 }
 
-/// Says where a node has put what was overwritten.
-pub(super) fn kept_text(kept: &Value) -> String {
-    let [node, database, dir] =
-        ["node", "database", "dir"].map(|it| kept[it].as_str().unwrap_or_default());
-    format!("{node} keeps what was overwritten of `{database}` in its data directory, under {dir}/")
+/// Says where the nodes have put what was overwritten.
+pub(super) fn kept_text(kept: &[Value]) -> String {
+    let lines = Vec::from_iter(kept.iter().map(|entry| {
+        let [node, database, dir] =
+            ["node", "database", "dir"].map(|it| entry[it].as_str().unwrap_or_default());
+        (format!("`{database}` on {node}"), format!("{dir}/"))
+    }));
+    format!(
+        "The former rows are kept in the data directories:{}",
+        agreement::columns(&lines)
+    )
 }

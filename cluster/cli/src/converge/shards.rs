@@ -1,5 +1,6 @@
 //! The part of `tidegate converge` that asks the primary of every shard.
 
+use std::sync::OnceLock;
 use std::time::Instant;
 
 use futures_util::future::join_all;
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 use tidegate_databases::shards::ShardReport;
 use tidegate_databases::shards::map::FIRST;
 
-use super::{BROKEN_OFF, ConvergeArgs, Found, GRACE, check, report};
+use super::{BROKEN_OFF, ConvergeArgs, Found, GRACE, check, late, report};
 use crate::address::Node;
 use crate::answers;
 use crate::moving::spinner;
@@ -64,20 +65,29 @@ pub(super) async fn check_each(
             }
             found
         };
+        let before_repair = OnceLock::new();
         let checking = async {
             if shard.capacity.is_none() {
                 return Ok(Found::default());
             }
             let status = primary.get_json("/status").await?;
-            let tell = |found: &Found| bar.suspend(|| report(&label(found.clone()), output));
+            let tell = |found: &Found| {
+                let found = before_repair.get_or_init(|| label(found.clone()));
+                bar.suspend(|| report(found, output));
+            };
             // Without a progress bar of its own.
             check(&primary, &status, args, deadline, Output::Json, tell).await
         };
         let outcome = tokio::time::timeout_at((deadline + GRACE).into(), checking).await;
-        let outcome = outcome.unwrap_or_else(|_| Err(Failure::failed(BROKEN_OFF)));
+        let outcome = outcome.unwrap_or_else(|_| Err(late(primary.base())));
+        // The differences still stand after a repair that was refused.
         let mut found = outcome.unwrap_or_else(|failure| Found {
             note: failure.message,
-            ..Found::default()
+            ..before_repair
+                .get()
+                .filter(|_| failure.exit == Exit::Failure)
+                .cloned()
+                .unwrap_or_default()
         });
         let is_whole = found.expected > 0 && found.verdicts.len() >= found.expected;
         let why = shard

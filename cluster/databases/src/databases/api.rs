@@ -166,12 +166,6 @@ impl Databases {
         self.replication.differing_copies()
     }
 
-    /// Returns this node's copy of any database, or of the catalog. It is not opened.
-    #[doc(hidden)]
-    pub fn copy(&self, id: Id) -> Arc<Database> {
-        self.local.get(id)
-    }
-
     /// Whether the named databases let this node be ready; `None` until they are enabled. It names none of them, because
     /// probes have no token.
     pub fn readiness(&self) -> Option<Result<String, String>> {

@@ -100,14 +100,21 @@ impl Replication {
             let own = ledger
                 .faults
                 .iter()
-                .filter(|(id, it)| stops(it) && ledger.upstream.offers(**id));
+                .filter(|(id, it)| awaits_repair(it) && ledger.upstream.offers(**id));
             return own
                 .map(|(id, _)| (*id, self.host.parts().node.to_string()))
                 .collect();
         }
         let mut all = Vec::new();
         for replica in ledger.replicas.all.values() {
-            let is_stopped = |id: &&Id| replica.mirror.get(**id).fault.as_ref().is_some_and(stops);
+            let is_stopped = |id: &&Id| {
+                replica
+                    .mirror
+                    .get(**id)
+                    .fault
+                    .as_ref()
+                    .is_some_and(awaits_repair)
+            };
             all.extend(
                 replica
                     .wrong
@@ -168,7 +175,7 @@ impl Replication {
         if asked.repairs {
             // The catalog comes first.
             let mut faults = self.host.ledger().faults.clone();
-            faults.retain(|id, it| stops(it) && asked.only.is_none_or(|only| only == *id));
+            faults.retain(|id, it| awaits_repair(it) && asked.only.is_none_or(|only| only == *id));
             for id in faults.into_keys() {
                 self.repair(id).await;
             }
@@ -309,6 +316,11 @@ impl Replication {
     }
 }
 
+/// A missing or damaged copy is replaced unasked.
+fn awaits_repair(fault: &Fault) -> bool {
+    stops(fault) && !fault.is_damage()
+}
+
 fn is_since(pass: &PassReport, began: Instant) -> bool {
     pass.ended >= began + pass.took
 }
@@ -320,7 +332,7 @@ fn is_equal(ledger: &Ledger, id: Id, began: Instant) -> bool {
 /// Waiting longer would not change its verdict.
 fn is_decided(ledger: &Ledger, id: Id, began: Instant) -> bool {
     is_equal(ledger, id, began)
-        || ledger.faults.get(&id).is_some_and(stops)
+        || ledger.faults.get(&id).is_some_and(awaits_repair)
         || ledger.upstream.mirror.get(id).fault.is_some()
 }
 
