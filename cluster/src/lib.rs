@@ -28,8 +28,8 @@ pub mod health;
 pub mod metrics;
 mod monitor;
 mod openapi;
-mod scrub;
 mod repairs;
+mod scrub;
 mod signals;
 pub mod telemetry;
 

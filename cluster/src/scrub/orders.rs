@@ -149,7 +149,12 @@ impl Orders {
         if request.accept {
             let has_primary = self.node.parts().primary.borrow().is_some();
             let accept = move |engine: &Engine| accept(engine, has_primary);
-            let is_accepted = copy.with(&self.node, accept).await?;
+            let mut is_accepted = false;
+            if let LocalCopy::Named(id) = copy {
+                let accepted = self.node.local_copy(id).accept().await;
+                is_accepted = accepted.map_err(|why| why.message)?;
+            }
+            is_accepted |= copy.with(&self.node, accept).await?;
             self.lock().accepted += usize::from(is_accepted);
         }
         let depth = match request.pages_only {

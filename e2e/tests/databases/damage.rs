@@ -1,5 +1,8 @@
 //! One database's faulty copy concerns only that database.
 
+mod indexes;
+mod ways_out;
+
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
@@ -71,6 +74,17 @@ async fn write(node: &Node, name: &str, id: i64) -> Result<()> {
 
 async fn scan(node: &Node) -> Result<i64> {
     number(&node.client().in_database("shop"), SCAN).await
+}
+
+async fn scrubs(node: &Node, flags: &[&str], exit: i32) -> Result<()> {
+    let url = node.client().url();
+    let (code, said) = tidegate(
+        &[&["scrub", &url, "--database=shop"], flags].concat(),
+        LIMIT,
+    )
+    .await?;
+    ensure!(code == exit, "scrub {flags:?}: {code} {said}");
+    Ok(())
 }
 
 async fn wait_abstaining(dir: &Path) -> Result<()> {
@@ -206,29 +220,37 @@ async fn a_primary_with_a_damaged_catalog_makes_way_and_fetches_it() -> Result<(
 }
 
 #[tokio::test]
-async fn a_static_primary_serves_what_is_intact_until_a_switchover() -> Result<()> {
-    let mut pair = pair(&["--ack=1", IDLE]).await?;
-    let client = pair.primary.client();
-    fill(&client).await?;
-    zero_pages(&dir_of(&pair.primary, "shop").await?, "user900@").await?;
-    assert!(scan(&pair.primary).await.is_err());
-    for part in [
-        "shop is damaged",
-        "db restore shop",
-        "scrub --database shop --accept",
-    ] {
-        shows(&client, "/status", 200, part).await?;
+async fn a_copy_that_does_not_open_is_fetched_although_it_has_no_checksums() -> Result<()> {
+    let (cluster, [first, second, _], _dir) = shops().await?;
+    for node in [second, first].map(|it| &cluster.nodes[it]) {
+        let dir = dir_of(node, "shop").await?;
+        zero_pages(&dir, "SQLite format 3").await?;
+        std::fs::remove_dir_all(dir.join("incoming-sums"))?;
+        wait_healed(node, ROWS).await?;
     }
-    let (_, list) = tidegate(&["db", "list", "--url", &client.url()], LIMIT).await?;
-    assert!(list.contains("shop is damaged"), "{list}");
-    restart(&mut pair.replica, None)?;
-    pair.replica.wait_ready(LIMIT).await?;
-    write(&pair.primary, "shop", ROWS + 1).await?;
-    let (status, told) = client
-        .post("/admin/v1/switchover", &json!({"to": "n2"}))
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_scrub_heals_a_database_that_nobody_reads() -> Result<()> {
+    let (cluster, [first, second, _], _dir) = shops().await?;
+    for node in [second, first].map(|it| &cluster.nodes[it]) {
+        let dir = dir_of(node, "shop").await?;
+        assert!(damage::checksums(&dir).is_complete);
+        zero_pages(&dir, "user900@").await?;
+        eventually(async || {
+            let file = std::fs::read(dir.join(DATABASE_FILE))?;
+            ensure!(
+                String::from_utf8_lossy(&file).contains("user900@"),
+                "{}",
+                node.log_tail()
+            );
+            ensure!(damage::kept(&dir).is_empty());
+            Ok(())
+        })
         .await?;
-    assert_eq!(status, 200, "{told}");
-    wait_healed(&pair.primary, ROWS + 1).await
+    }
+    Ok(())
 }
 
 #[tokio::test]

@@ -340,7 +340,7 @@ impl Follower {
     }
 }
 
-const MISLED: &str =
+pub(super) const MISLED: &str =
     "the source is damaged and its rows cannot be trusted; waiting for another primary";
 
 /// A restart would lose what is committed behind a damaged frame, and an edited file gives wrong rows without an error.

@@ -123,6 +123,12 @@ impl FollowerState {
         matches!(self.phase, Phase::CatchingUp | Phase::Following)
     }
 
+    /// True while it waits for another source, because this one may have sent wrong rows.
+    #[doc(hidden)]
+    pub fn is_misled(&self) -> bool {
+        self.detail == super::healing::MISLED
+    }
+
     /// Changes that this node lacks, as far as it knows.
     pub fn changes_behind(&self) -> u64 {
         self.head.get().saturating_sub(self.applied.get())

@@ -41,7 +41,6 @@ mod links;
 mod low_disk_failover;
 pub mod membership;
 mod named_election;
-mod named_handover;
 mod network;
 mod operator;
 mod preference;
@@ -339,10 +338,6 @@ impl Control {
             );
             tasks.spawn("damage", self.clone().give_way_when_damaged(stop.clone()));
             tasks.spawn("lease", tenure::renew(self.clone(), stop.clone()));
-            tasks.spawn(
-                "named handover",
-                self.clone().keep_named_served(stop.clone()),
-            );
             tasks.spawn("tenure", tenure::obey(self.clone(), stop.clone()));
             tasks.spawn("in-sync set", tenure::keep_in_sync(self.clone(), stop));
         }

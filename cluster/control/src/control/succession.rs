@@ -42,9 +42,9 @@ pub(crate) fn is_doubtful(status: &NodeStatus) -> bool {
 }
 
 /// A member that could take over.
-pub(super) struct Successor {
+struct Successor {
     id: MemberId,
-    pub name: String,
+    name: String,
     candidacy: Candidacy,
 }
 
@@ -164,7 +164,7 @@ impl Control {
     }
 
     /// In sync or not, the best first. Among equals that is the one that started last: a rolling restart is done with it.
-    pub(super) fn successors(&self, looked: &BTreeMap<MemberId, Looked>) -> Vec<Successor> {
+    fn successors(&self, looked: &BTreeMap<MemberId, Looked>) -> Vec<Successor> {
         let (primary, peers) = (
             self.agreed().primary,
             self.parts.status.borrow().peers.clone(),
@@ -200,7 +200,7 @@ impl Control {
         all
     }
 
-    /// Hands over whenever this node leads with a damaged copy, and a sound member can take its place.
+    /// Hands over whenever this node leads with a faulty copy of any database, and a sound member can take its place.
     pub(super) async fn give_way_when_damaged(
         self: Arc<Self>,
         stop: CancellationToken,
@@ -209,10 +209,12 @@ impl Control {
             let mut pause = DAMAGE_PAUSE_MIN;
             loop {
                 tokio::time::sleep(pause).await;
-                if self.parts.engine.damage().is_none() {
+                self.tell_named_of_members();
+                let heirs = self.heirs();
+                if heirs.is_empty() {
                     pause = DAMAGE_PAUSE_MIN;
-                } else if let Some(to) = self.sound_successor().await {
-                    tracing::warn!(to, "the primary's database is damaged: handing over");
+                } else if let Some(to) = self.sound_successor(&heirs).await {
+                    tracing::warn!(to, "a database of the primary is damaged: handing over");
                     if let Err(why) = self.move_to(&to, false).await {
                         tracing::warn!(to, "the handover did not go as asked: {why}");
                         pause = (pause * 2).min(DAMAGE_PAUSE_MAX);
@@ -224,15 +226,30 @@ impl Control {
         Ok(())
     }
 
-    async fn sound_successor(&self) -> Option<String> {
+    pub(super) fn tell_named_of_members(&self) {
+        if let Some(named) = self.named.get() {
+            let level = self.records().values().map(|it| it.level).min();
+            named.allow_abstention(level >= Some(membership::ABSTENTION_LEVEL));
+        }
+    }
+
+    /// Returns the members that hold what this node's faulty copies should. `default` comes before named databases.
+    fn heirs(&self) -> Vec<MemberId> {
+        if self.parts.engine.damage().is_none() {
+            return self.named().map(|it| it.heirs()).unwrap_or_default();
+        }
+        let holders = self.agreed().holders();
+        holders.into_iter().flat_map(|it| it.members).collect()
+    }
+
+    async fn sound_successor(&self, heirs: &[MemberId]) -> Option<String> {
         let agreed = self.agreed();
         if !self.leads_in(agreed.epoch) || membership::is_paused(&self.records()) {
             return None;
         }
-        let (looked, holders) = (self.probe().await, agreed.holders());
+        let looked = self.probe().await;
         let next = self.successors(&looked).into_iter().find(|it| {
-            let is_holder = holders.iter().any(|set| set.members.contains(&it.id));
-            is_holder && !it.candidacy.is_damaged && !it.candidacy.is_doubtful
+            heirs.contains(&it.id) && !it.candidacy.is_damaged && !it.candidacy.is_doubtful
         })?;
         self.leads_in(agreed.epoch).then_some(next.name)
     }

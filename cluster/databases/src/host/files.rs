@@ -225,10 +225,16 @@ impl Files {
 
     /// Of a database that was just closed. Not synced: without a matching mark it is only opened at the next start.
     pub(crate) fn note(&self, id: Id, mark: Mark) {
-        let note = serde_json::json!(Note {
-            mark,
-            file: self.stamp(id)
-        });
+        self.write_note(id, mark, self.stamp(id));
+    }
+
+    /// Makes the next survey open the database, although its file looks untouched.
+    pub(crate) fn distrust(&self, id: Id, mark: Mark) {
+        self.write_note(id, mark, None);
+    }
+
+    fn write_note(&self, id: Id, mark: Mark, file: Option<Stamp>) {
+        let note = serde_json::json!(Note { mark, file });
         if let Err(error) = std::fs::write(self.note_path(id), note.to_string()) {
             tracing::debug!(%id, %error, "cannot write the mark of a closed database");
         }

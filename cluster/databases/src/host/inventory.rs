@@ -1,5 +1,6 @@
 //! These methods read and change the ledger's entries of this node's copies.
 
+use std::collections::BTreeSet;
 use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -34,6 +35,11 @@ impl Host {
 
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
         lock(&self.ledger)
+    }
+
+    /// Returns the copies that this process has served after another program changed them.
+    pub(crate) fn edited(&self) -> MutexGuard<'_, BTreeSet<Id>> {
+        lock(&self.edited)
     }
 
     pub(crate) fn update(&self, id: Id, change: impl FnOnce(&mut Entry)) {
@@ -200,6 +206,9 @@ impl Host {
         for &id in ids {
             let is_live = view.state(id) == Some(State::Live);
             ledger.checks.set_live(id, is_live);
+            if !is_live {
+                self.edited().remove(&id);
+            }
             ledger.update(id, now, |entry| {
                 entry.is_dropped = entry.mark.is_some()
                     && !matches!(

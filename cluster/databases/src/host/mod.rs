@@ -12,6 +12,7 @@ mod role;
 mod signal;
 pub mod tally;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -22,6 +23,7 @@ use self::parts::Parts;
 use self::signal::Signal;
 use self::tally::Tally;
 use crate::model::ledger::Ledger;
+use crate::model::name::Id;
 use crate::model::term::Term;
 use crate::model::view::View;
 use crate::peers::Peers;
@@ -36,6 +38,7 @@ pub(crate) struct Host {
     ledger: Mutex<Ledger>,
     /// Held while the file of a note is written or deleted.
     noting: Mutex<()>,
+    edited: Mutex<BTreeSet<Id>>,
     news: Signal,
     progress: Signal,
     stir: Signal,
@@ -59,6 +62,7 @@ impl Host {
             term,
             ledger: Mutex::default(),
             noting: Mutex::default(),
+            edited: Mutex::default(),
             news: Signal::default(),
             progress: Signal::default(),
             stir: Signal::default(),

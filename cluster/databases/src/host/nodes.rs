@@ -42,7 +42,7 @@ impl Host {
     }
 
     /// Returns whether another node may have copies of this primary's databases.
-    pub(super) fn has_replicas(&self) -> bool {
+    pub(crate) fn has_replicas(&self) -> bool {
         !self.other_nodes().is_empty() || !self.parts().followers.status().borrow().is_empty()
     }
 

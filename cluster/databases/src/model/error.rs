@@ -64,7 +64,7 @@ pub(crate) fn unknown(name: impl Display) -> Unavailable {
 }
 
 /// Tells an operator what to do about a faulty copy on the primary.
-pub(crate) fn ways_out(id: Id, name: &str) -> String {
+pub(crate) fn ways_out(id: Id, name: &str, has_replicas: bool) -> String {
     let (restore, which) = match id {
         Id::CATALOG => ("restore".to_owned(), "--all".to_owned()),
         _ => (
@@ -72,9 +72,12 @@ pub(crate) fn ways_out(id: Id, name: &str) -> String {
             format!("--database {name}"),
         ),
     };
+    let run = match has_replicas {
+        true => "Run `tidegate switchover` to a node that has a sound copy. If none has, run",
+        false => "Run",
+    };
     format!(
-        "Switch over to a node that has a sound copy. If none has, run `tidegate {restore}`, or take this copy as it is \
-         with `tidegate scrub {which} --accept`"
+        "{run} `tidegate {restore}`, or take this copy as it is with `tidegate scrub {which} --accept`"
     )
 }
 

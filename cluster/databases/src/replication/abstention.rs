@@ -14,8 +14,10 @@ use crate::model::term::Leading;
 impl Replication {
     /// Returns whether every member knows of notes, as far as the member list and the replicas' reports tell.
     pub(super) fn may_abstain(&self) -> bool {
+        // A former primary still has the reports of its own epoch.
+        let leads = self.host.term().leading.is_some();
         (self.host.parts().member == 0 || self.members_know_notes.load(Ordering::Acquire))
-            && !self.host.ledger().replicas.has_earlier_release()
+            && !(leads && self.host.ledger().replicas.has_earlier_release())
     }
 
     pub(super) fn rules(&self, leading: &Leading) -> Rules {

@@ -185,10 +185,12 @@ impl NamedDatabases for Replication {
 
     /// Only where the others can do better: a database that is lost everywhere must not stop the rest.
     fn cannot_write(&self) -> Option<String> {
-        // A catalog that is still served permits an orderly handover.
+        // A catalog that was read and is still served permits an orderly handover.
+        let term = self.host.term_number();
+        let is_read = self.host.view().term == Some(term);
         let (id, _) = self
             .first_fault()
-            .filter(|(_, it)| !it.is_partial() || !self.may_abstain())?;
+            .filter(|(_, it)| !it.is_partial() || !is_read || !self.may_abstain())?;
         let can_take_over = {
             let replicas = &self.host.ledger().replicas;
             let mut members = replicas

@@ -24,6 +24,9 @@ const RETRY: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// A follower that has failed so often makes way for the next.
 const FAILURES_MAX: u64 = 3;
+/// A follower that cannot go on gets so long to find a source, or to learn what is wrong with its source.
+const STUCK_MAX: Duration = Duration::from_secs(1);
+const ASK_EVERY: Duration = Duration::from_millis(200);
 const FINGERPRINT_MAX: Duration = Duration::from_secs(3600);
 
 /// The databases that are taken, and those that wait until a time.
@@ -37,10 +40,12 @@ enum Chore {
 }
 
 impl Chore {
-    /// A primary's damaged copy still feeds the sound ones, but can neither replace nor verify any.
+    /// A primary's damaged copy still feeds the intact ones, but can neither replace nor verify any.
     fn is_possible(self, ledger: &Ledger, id: Id) -> bool {
         ledger.upstream.offers(id)
-            || self == Self::Copy && ledger.upstream.feeds(id) && !ledger.faults.contains_key(&id)
+            || self == Self::Copy
+                && ledger.upstream.feeds(id)
+                && ledger.faults.get(&id).is_none_or(Fault::is_stall)
     }
 }
 
@@ -135,16 +140,6 @@ impl Replication {
         }
         let _stream = database.stream().await.ok()?;
         let follower = database.follower.borrow().clone()?;
-        let mut state = follower.state.clone();
-        let setbacks = |it: &FollowerState| it.failures + it.proof.passes.inconclusive;
-        let failures = setbacks(&state.borrow());
-        let fails = |it: &FollowerState| {
-            setbacks(it) >= failures + FAILURES_MAX
-                || matches!(
-                    it.phase,
-                    Phase::Stalled | Phase::IoError | Phase::Forked | Phase::Stopped
-                )
-        };
         let is_done = |ledger: &Ledger| {
             let is_level = ledger
                 .upstream
@@ -164,7 +159,7 @@ impl Replication {
         // A new stream asks for a check by itself, and one that is running may have begun too early.
         let ask = async {
             loop {
-                tokio::time::sleep(Duration::from_millis(200)).await;
+                tokio::time::sleep(ASK_EVERY).await;
                 let now = follower.state.borrow();
                 let is_due =
                     chore != Chore::Copy || self.host.ledger().checks.verified(id).is_none();
@@ -173,40 +168,54 @@ impl Replication {
                 }
             }
         };
-        let failed = async {
-            state.wait_for(fails).await.ok();
-            if self.begin_replacing(id, &follower).await {
-                state.wait_for(fails).await.ok();
-            }
-        };
         tokio::select! {
             () = self.host.until(is_done) => Some(()),
-            () = failed => None,
+            () = self.await_failure(id, &follower) => None,
             never = ask => never,
         }
     }
 
-    /// Has a follower that cannot go on take a snapshot, if the primary permits that. Rows that are known to differ, or
-    /// were edited, wait for an operator.
-    async fn begin_replacing(&self, id: Id, follower: &FollowerHandle) -> bool {
-        let is_stuck = |it: &FollowerState| matches!(it.phase, Phase::Stalled | Phase::IoError);
-        let (mut state, dir) = (follower.state.clone(), self.host.files().dir(id));
-        let now = state.borrow().clone();
-        let may_replace = now.proof.diverged.is_none()
-            && lock(&self.replaceable).contains(&id)
-            && damage::edited(&dir).is_none();
-        // A follower replaces a damaged copy unasked.
-        is_stuck(&now)
-            && (damage::recorded(&dir).is_some()
-                || may_replace && follower.request_repair("its stream has stalled"))
-            && tokio::time::timeout(RETRY, state.wait_for(|it| !is_stuck(it)))
-                .await
-                .is_ok()
+    /// Returns when a follower has failed too often, or stays stuck. It replaces a damaged copy unasked, and is asked
+    /// here to replace a stalled one.
+    async fn await_failure(&self, id: Id, follower: &FollowerHandle) {
+        let mut state = follower.state.clone();
+        let setbacks = |it: &FollowerState| it.failures + it.proof.passes.inconclusive;
+        let setbacks_max = setbacks(&state.borrow()) + FAILURES_MAX;
+        let has_failed = |it: &FollowerState| {
+            setbacks(it) >= setbacks_max || matches!(it.phase, Phase::Forked | Phase::Stopped)
+        };
+        let is_stuck = |it: &FollowerState| {
+            matches!(it.phase, Phase::Stalled | Phase::IoError) || it.is_misled()
+        };
+        let mut has_asked = false;
+        while (state.wait_for(|it| has_failed(it) || is_stuck(it)).await)
+            .is_ok_and(|it| !has_failed(&it))
+        {
+            has_asked = has_asked || self.begin_replacing(id, follower);
+            let freed = tokio::time::timeout(STUCK_MAX, state.wait_for(|it| !is_stuck(it)));
+            if !matches!(freed.await, Ok(Ok(_))) {
+                return;
+            }
+        }
+    }
+
+    /// Has a stalled copy replaced, if the primary permits that. Rows that are known to differ, or were edited, wait for
+    /// an operator.
+    fn begin_replacing(&self, id: Id, follower: &FollowerHandle) -> bool {
+        let is_permitted = lock(&self.replaceable).contains(&id);
+        is_permitted
+            && follower.state.borrow().proof.diverged.is_none()
+            && damage::edited(&self.host.files().dir(id)).is_none()
+            && follower.request_repair("its stream has stalled")
     }
 
     /// `Some` if the database is closed on both nodes, and has the same rows at the same mark.
     async fn compare_closed(&self, database: &Arc<Database>) -> Option<()> {
         let (id, began) = (database.id, Instant::now());
+        // Only a follower's check releases the damaged files that a snapshot has replaced.
+        if !damage::kept(&self.host.files().dir(id)).is_empty() {
+            return None;
+        }
         let url = self.host.ledger().upstream.url.clone()?;
         let theirs = self.host.peers().ask::<Option<Print>>(
             &url,

@@ -66,7 +66,7 @@ impl Reports {
             lagging: replicas
                 .map(|it| late(&it.behind))
                 .fold(late(&ledger.upstream.behind), usize::max),
-            faulty: ledger.faults.len(),
+            faulty: ledger.faults.len() + self.host.edited().len(),
             faulty_on_primary: ledger.upstream.lost().count(),
             quarantined,
             shard,
@@ -80,13 +80,21 @@ impl Reports {
             .faults
             .iter()
             .filter(|(id, _)| view.state(**id) == Some(State::Live));
-        live.map(|(id, fault)| (*id, fault.word())).collect()
+        let edited = self
+            .host
+            .edited()
+            .clone()
+            .into_iter()
+            .map(|id| (id, "edited"));
+        live.map(|(id, fault)| (*id, fault.word()))
+            .chain(edited)
+            .collect()
     }
 
     /// Says what ends the fault of a copy.
     pub(crate) fn advice(&self, id: Id) -> String {
         if self.host.term().leading.is_some() {
-            return ways_out(id, &self.catalog.label(id));
+            return ways_out(id, &self.catalog.label(id), self.host.has_replicas());
         }
         let ledger = self.host.ledger();
         let advice = match ledger.faults.get(&id).map(|it| it.word()) {

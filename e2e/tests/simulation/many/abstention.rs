@@ -7,11 +7,15 @@ use tidegate_e2e::rng::Rng;
 use super::member::{CATALOG, LOGS, Member, id};
 use super::reign::Mistake;
 
+pub fn damage() -> Fault {
+    Fault::Stalled("damaged: ".into())
+}
+
 impl Member {
     /// Gives a copy a fault that leaves its history whole, and returns the event.
     pub fn spoil(&mut self, log: usize, rng: &mut Rng) -> &'static str {
         let (fault, event) = match rng.below(3) {
-            0 => (Fault::Stalled("damaged: ".into()), "damaged copies"),
+            0 => (damage(), "damaged copies"),
             1 => (Fault::Stalled(String::new()), "stalled copies"),
             _ => (Fault::Diverged(String::new()), "diverged copies"),
         };

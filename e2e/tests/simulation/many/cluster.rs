@@ -9,6 +9,7 @@ use tidegate::control::state::{Command, State};
 use tidegate_databases::ledger::{Mark, Rules};
 use tidegate_e2e::rng::Rng;
 
+use super::abstention::damage;
 use super::member::{self, CATALOG, Change, DEFAULT, LOGS, Member, Record, dropped_in};
 use super::reign::{Mistake, Reign};
 
@@ -215,7 +216,8 @@ impl Cluster {
         }
         for log in 0..LOGS {
             let is_level = log != DEFAULT && replica.mark(log) == own.mark(log);
-            let is_faulty = replica.faults[log].is_some();
+            let endures = own.faults[log].is_some() && replica.faults[log] == Some(damage());
+            let is_faulty = replica.faults[log].is_some() && !endures;
             let is_offered = own.serves(log) && !(is_faulty && own.faults[log].is_some());
             if is_level && !is_faulty
                 || !is_offered

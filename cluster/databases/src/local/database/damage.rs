@@ -2,29 +2,30 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::disk::DATABASE_FILE;
-use tidegate_engine::{Engine, Error, damage};
+use tidegate_engine::{Engine, Error, Options, damage};
 use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::Unavailable;
 
 use super::Database;
 use crate::model::error::{Result, ways_out};
-use crate::model::ledger::absent;
+use crate::model::ledger::{Mark, absent};
 use crate::peers::retry::WAIT_MAX;
 
 impl Database {
-    /// Takes a copy that the primary refuses to open as it is, on an operator's word. Returns false for any other copy.
+    /// Takes a copy as it is, on an operator's word, if the primary refuses to open it or has an alarm about its edit.
+    /// Returns false for any other copy.
     #[doc(hidden)]
-    pub async fn accept_withheld(self: &Arc<Self>) -> Result<bool> {
+    pub async fn accept(self: &Arc<Self>) -> Result<bool> {
+        let was_edited = self.host.edited().remove(&self.id);
         if !self.is_withheld() {
-            return Ok(false);
+            return Ok(was_edited);
         }
         let files = tokio::time::timeout(WAIT_MAX, self.files.clone().lock_owned()).await;
         let (files, this) = (files.map_err(|_| self.too_slow())?, self.clone());
         let accept = move || {
             let (_files, host, id) = (files, &this.host, this.id);
             let dir = host.files().dir(id);
-            if !this.is_withheld() || host.mark(id).is_none() || !dir.join(DATABASE_FILE).exists() {
+            if !this.is_withheld() || host.files().bytes(id) == 0 {
                 return Ok(false);
             }
             tracing::warn!(
@@ -51,18 +52,33 @@ impl Database {
             code: "SQLITE_IOERR",
             message: format!(
                 "database `{name}` cannot be used on the primary ({fault}). {}",
-                ways_out(self.id, &name)
+                ways_out(self.id, &name, self.host.has_replicas())
             ),
         })
     }
 
-    /// Judges what the opening has found, before anything is written or served. This blocks.
-    pub(super) fn check_opened(&self, engine: &Engine) -> Result<(), Error> {
+    /// Opens the engine, and judges what that has found before anything is written or served. This blocks.
+    pub(super) fn open_checked(
+        &self,
+        options: Options,
+        mark: Option<Mark>,
+    ) -> Result<Arc<Engine>, Error> {
+        let opened = Engine::open_for(options, Some(self.tenant.clone()));
+        if let (Err(Error::Corrupt(_) | Error::Format(_) | Error::Io(_)), Some(mark)) =
+            (&opened, mark)
+        {
+            self.host.files().distrust(self.id, mark);
+        }
+        let engine = opened?;
         self.host.enter_findings(self.id);
         self.check_servable()
             .map_err(|why| Error::Io(why.message))?;
         // Only a node without replicas gets here with an edited file, which is its owner's to edit.
-        engine.edit().map_or(Ok(()), |_| engine.accept_edit())
+        if engine.edit().is_some() {
+            self.host.edited().insert(self.id);
+            engine.accept_edit()?;
+        }
+        Ok(engine)
     }
 
     /// Enters the open engine's damage. Returns whether the primary may go on serving the copy.

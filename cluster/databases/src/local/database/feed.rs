@@ -49,12 +49,15 @@ impl Database {
         }
     }
 
-    /// Waits until its history no longer ends here, or its copy has a fault. Keeps nothing open.
+    /// Waits until its history no longer ends here, or its copy is not served. Keeps nothing open.
     async fn moved(&self, epoch: u64, seq: Seq) {
         let mut engine = self.mount.current();
         loop {
             let head = engine.borrow_and_update().as_ref().map(|it| it.head());
-            let mark = self.host.sound_mark(self.id);
+            let mark = match self.host.term().leading {
+                Some(_) => self.host.ledger().own.get(self.id).head(),
+                None => self.host.sound_mark(self.id),
+            };
             if mark.is_none_or(|mark| (mark.epoch, mark.seq) > (epoch, seq.get())) {
                 return;
             }

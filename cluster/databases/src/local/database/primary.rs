@@ -193,8 +193,7 @@ impl Database {
             ack_missing: asked.ack.saturating_sub(leading.ack),
             ..asked.clone()
         };
-        let engine = Engine::open_for(options, Some(self.tenant.clone()))?;
-        self.check_opened(&engine)?;
+        let engine = self.open_checked(options, mark)?;
         engine.obey(leading.fence.clone());
         // A statement that has waited through a change of role may arrive before the catalog is read.
         engine.wind_down(

@@ -19,7 +19,7 @@ use super::Database;
 use super::task::TICK;
 use crate::host::files::read_mark;
 use crate::local::demand::Purpose;
-use crate::model::ledger::{Fault, Mark};
+use crate::model::ledger::{Fault, Mark, stops};
 use crate::model::term::Term;
 
 /// The positions of a busy stream are entered no more often.
@@ -218,6 +218,8 @@ impl Database {
                 entry.set_damage(damage.as_ref());
             } else if found.is_some() || state.phase == Phase::Following && tracked.mark.is_some() {
                 entry.fault = found;
+            } else if state.is_misled() {
+                entry.fault.take_if(|it| stops(it));
             }
             has_data = entry.mark.is_some() && !matches!(entry.fault, Some(Fault::Missing(_)));
         });
@@ -235,10 +237,8 @@ impl Database {
                 && !matches!(ledger.faults.get(&self.id), Some(Fault::Diverged(_)));
             let is_fed = is_asked || ledger.upstream.behind.since(self.id).is_some();
             let is_damaged = ledger.faults.get(&self.id).is_some_and(Fault::is_damage);
-            let is_needed = match ledger.upstream.offers(self.id) {
-                true => is_fed || is_unverified || is_damaged,
-                false => is_fed && !is_damaged && ledger.upstream.feeds(self.id),
-            };
+            let is_needed = is_fed && ledger.upstream.feeds(self.id)
+                || (is_unverified || is_damaged) && ledger.upstream.offers(self.id);
             ledger.upstream.url.clone().filter(|_| is_needed)
         };
         let primary = self.host.parts().primary.borrow().clone();

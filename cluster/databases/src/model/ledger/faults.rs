@@ -23,6 +23,11 @@ impl Fault {
         self.text() == ABSENT
     }
 
+    /// The copy cannot go on, and no checksum tells why.
+    pub(crate) fn is_stall(&self) -> bool {
+        matches!(self, Self::Stalled(_)) && !self.is_damage()
+    }
+
     /// A primary serves the intact pages of such a copy.
     pub(crate) fn is_partial(&self) -> bool {
         matches!(self, Self::Stalled(_)) && self.is_damage()

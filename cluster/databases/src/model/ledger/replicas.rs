@@ -164,7 +164,7 @@ impl Replicas {
         for id in &ids {
             let number = notes.as_ref().and_then(|it| it.get(id).copied());
             replica.abstentions.enter(*id, number);
-            if replica.mirror.get(*id).fault.is_some() {
+            if replica.mirror.get(*id).fault.is_some() && !replica.endures(*id) {
                 replica.streamed.remove(id);
             }
             replica.compare(*id, own.get(*id), now);
@@ -197,7 +197,7 @@ impl Replicas {
         let mark = |member| {
             self.all
                 .get(&member)?
-                .mark(id)
+                .confirmed(id)
                 .filter(|it| it.nonce == head.nonce)
         };
         let excused = |member| self.all.get(&member).filter(|it| it.is_excused(id));
@@ -219,7 +219,11 @@ impl Replicas {
             .filter_map(|member| self.all.get(member));
         members
             .filter(|it| it.is_linked(now))
-            .filter(|it| !it.wrong.contains(&id) || it.abstentions.goes_on && it.is_excused(id))
+            .filter(|it| {
+                !it.wrong.contains(&id)
+                    || it.endures(id)
+                    || it.abstentions.goes_on && it.is_excused(id)
+            })
             .count()
     }
 
@@ -236,7 +240,7 @@ impl Replicas {
             delay: it
                 .delaying
                 .iter(now)
-                .next()
+                .find(|(id, _)| !it.abstentions.spared.contains(id))
                 .map_or(Duration::ZERO, |(_, delay)| delay),
         };
         self.all.iter().map(see).collect()
@@ -258,11 +262,21 @@ impl Replica {
 
     /// How far its copy has come, if that counts.
     pub fn mark(&self, id: Id) -> Option<Mark> {
-        let reported = self.mirror.get(id);
-        reported
+        self.reach(id)
+            .filter(|_| self.mirror.get(id).fault.is_none())
+    }
+
+    /// Returns how far its copy has come, if that acknowledges writes.
+    fn confirmed(&self, id: Id) -> Option<Mark> {
+        self.reach(id)
+            .filter(|_| self.mirror.get(id).fault.is_none() || self.endures(id))
+    }
+
+    pub(super) fn reach(&self, id: Id) -> Option<Mark> {
+        self.mirror
+            .get(id)
             .mark
             .max(self.streamed.get(&id).copied())
-            .filter(|_| reported.fault.is_none())
     }
 
     fn is_unfit(&self, is_member: bool) -> bool {

@@ -50,6 +50,8 @@ pub(super) struct Abstentions {
     pub doubts: BTreeSet<Id>,
     /// The primary serves these from a damaged file.
     pub impaired: BTreeSet<Id>,
+    /// It has stalled in these like all other replicas. It keeps counting there, because the primary may be wrong.
+    pub spared: BTreeSet<Id>,
     /// It was in the in-sync set in this epoch, or in the last set that acknowledged anything.
     pub has_belonged: bool,
     /// Its release knows no notes.
@@ -92,20 +94,23 @@ impl Abstentions {
 impl Replica {
     /// Writes to this database do not wait for it.
     pub(super) fn is_excused(&self, id: Id) -> bool {
-        self.abstentions.has_note(id) && self.mirror.get(id).fault.is_some()
+        self.abstentions.has_note(id) && self.mirror.get(id).fault.is_some() && !self.endures(id)
+    }
+
+    /// Its copy and the primary's both have damaged pages. It goes on acknowledging, because nothing can replace it.
+    pub(super) fn endures(&self, id: Id) -> bool {
+        self.abstentions.impaired.contains(&id) && self.has_fault(id, Fault::is_partial)
+    }
+
+    fn has_fault(&self, id: Id, is_meant: fn(&Fault) -> bool) -> bool {
+        self.mirror.get(id).fault.as_ref().is_some_and(is_meant)
     }
 
     /// Returns whether this fault concerns the whole node. A new member first copies everything.
     pub(super) fn is_disqualified_by(&self, id: Id, is_member: bool) -> bool {
-        let is_absent = || {
-            self.mirror
-                .get(id)
-                .fault
-                .as_ref()
-                .is_some_and(Fault::is_absence)
-        };
-        !self.is_excused(id)
-            && (!self.abstentions.are_allowed || id == Id::CATALOG || !is_member && is_absent())
+        let is_absent = self.has_fault(id, Fault::is_absence);
+        !self.abstentions.has_note(id)
+            && (!self.abstentions.are_allowed || id == Id::CATALOG || !is_member && is_absent)
     }
 
     fn counts_in(&self, id: Id) -> bool {
@@ -151,11 +156,13 @@ impl Ledger {
     #[doc(hidden)]
     pub fn rule(&mut self, member: MemberId, rules: &Rules, now: Instant) -> Ruling {
         let are_allowed = rules.may_abstain && !self.replicas.has_earlier_release();
+        let spared = self.spared(member, rules, now);
         let Some(replica) = self.replicas.all.get_mut(&member) else {
             return Ruling::default();
         };
         (replica.abstentions.are_allowed, replica.abstentions.goes_on) =
             (are_allowed, rules.goes_on);
+        replica.abstentions.spared = spared;
         let ruling = self.ruling_for(member, rules, now);
         if let Some(replica) = self.replicas.all.get_mut(&member) {
             for (id, _) in &ruling.readmit {
@@ -173,15 +180,22 @@ impl Ledger {
         let (replica, awaited) = (&self.replicas.all[&member], &self.replicas.awaited);
         let is_member = awaited.members.contains(&member);
         let wrong = || replica.wrong.iter().copied();
-        let faulty = wrong()
-            .filter(|id| !replica.is_excused(*id) && !replica.is_disqualified_by(*id, is_member));
+        let faulty = wrong().filter(|id| {
+            !replica.abstentions.has_note(*id)
+                && !replica.abstentions.spared.contains(id)
+                && !replica.is_disqualified_by(*id, is_member)
+        });
         let doubted = self.replicas.doubts(replica);
         let doubted =
             doubted.filter(|id| *id != Id::CATALOG && awaited.candidates.contains(&member));
-        let has_all = |id: Id, note: &Noted| match (replica.mark(id), self.own.get(id).head()) {
-            (Some(at), Some(head)) => note.goal.is_some_and(|goal| at.has_reached(goal, head)),
-            (Some(at), None) => is_member && self.is_farthest(id, at, rules, now),
-            (None, _) => false,
+        let has_all = |id: Id, note: &Noted| {
+            let own = self.own.get(id);
+            replica.mark(id).is_some_and(|at| {
+                (note.goal.zip(own.head())).is_some_and(|(goal, head)| at.has_reached(goal, head))
+                    || own.sound_mark().is_none()
+                        && is_member
+                        && self.is_farthest(id, at, rules, now)
+            })
         };
         let returned = replica
             .abstentions
@@ -195,6 +209,7 @@ impl Ledger {
                 .take(LISTED_MAX)
                 .collect(),
             replace: wrong()
+                .filter(|id| replica.has_fault(*id, Fault::is_stall) && self.is_served(*id))
                 .filter(|id| self.stalls_alone(member, *id, now))
                 .take(LISTED_MAX)
                 .collect(),
@@ -215,7 +230,7 @@ impl Ledger {
         ids
     }
 
-    /// Returns whether a copy at this mark has every acknowledged write of a database that the primary does not serve.
+    /// Returns whether a copy at this mark has every acknowledged write of a database that is faulty on the primary.
     /// Every member must have reported: after a removal, a silent one may be the last that holds a write.
     fn is_farthest(&self, id: Id, at: Mark, rules: &Rules, now: Instant) -> bool {
         let Some(others) = &rules.others else {
@@ -227,7 +242,16 @@ impl Ledger {
             let Some(replica) = all.find(|it| it.node == *node && it.is_known(now)) else {
                 return false;
             };
-            marks.push(replica.mark(id).or(replica.mirror.get(id).bound()));
+            // A restart forgets why a copy abstains, and its rows may be wrong. So one without a note leads instead.
+            if replica.abstentions.has_belonged
+                && replica.counts_in(id)
+                && replica.mark(id) == Some(at)
+                && !self.serves_more_than(replica)
+            {
+                return false;
+            }
+            let bound = replica.mirror.get(id).bound().and(replica.reach(id));
+            marks.push(replica.mark(id).or(bound));
         }
         marks.iter().filter(|it| it.is_none()).count() <= rules.losses_max
             && marks.iter().all(|it| *it <= Some(at))
@@ -242,19 +266,27 @@ impl Ledger {
         }
     }
 
-    /// If no replica can apply a change, the primary may be the one that is wrong. An operator decides then.
-    fn stalls_alone(&self, member: MemberId, id: Id, now: Instant) -> bool {
-        let stalled = self.replicas.all[&member].mirror.get(id);
-        let Some(head) = self.own.get(id).sound_mark() else {
-            return false;
+    /// Returns the stalled copies of a member whose abstention would let no write go on.
+    fn spared(&self, member: MemberId, rules: &Rules, now: Instant) -> BTreeSet<Id> {
+        let may_spare = !rules.goes_on && self.replicas.awaited.members.contains(&member);
+        let Some(replica) = self.replicas.all.get(&member).filter(|_| may_spare) else {
+            return BTreeSet::new();
         };
+        let is_spared = |id: &Id| {
+            replica.has_fault(*id, Fault::is_stall) && !self.stalls_alone(member, *id, now)
+        };
+        replica.wrong.iter().copied().filter(is_spared).collect()
+    }
+
+    /// If no replica can apply a change, the primary may be the one that is wrong.
+    fn stalls_alone(&self, member: MemberId, id: Id, now: Instant) -> bool {
+        let (stalled, head) = (self.replicas.all[&member].reach(id), self.own.get(id).mark);
         let others = self.replicas.all.iter();
         let mut others = others
             .filter(|(other, it)| **other != member && it.is_linked(now))
             .peekable();
-        matches!(stalled.fault, Some(Fault::Stalled(_)))
-            && (others.peek().is_none()
-                || others.any(|(_, it)| it.mark(id) > stalled.mark || it.mark(id) == Some(head)))
+        others.peek().is_none()
+            || others.any(|(_, it)| it.mark(id) > stalled || it.mark(id) == head)
     }
 
     /// Returns the members that could serve all that the primary can, and one of these faulty databases too. So each
