@@ -31,6 +31,7 @@ use crate::{clock, disk};
 
 /// A client that keeps meeting a fault of the engine causes an index check only this often.
 const SUSPICION_INTERVAL: Duration = Duration::from_secs(60);
+const ACCEPTED: &str = "an operator has accepted the database as it is";
 
 /// How often a database is scrubbed. `Duration::MAX` means only when there is a reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,7 +126,7 @@ pub fn scrub_due(dir: &Path, schedule: &Schedule) -> Option<Depth> {
 /// Does what [`Engine::accept_damage`] does, for a closed database.
 pub fn accept(dir: &Path) -> Result<()> {
     let _lock = disk::lock_dir(dir)?;
-    note_accepted(dir)?;
+    note_unlogged(dir, ACCEPTED)?;
     table::remove(dir)?;
     let mark = dir.join(HIGH_WATER_FILE);
     if mark.exists() {
@@ -134,16 +135,15 @@ pub fn accept(dir: &Path) -> Result<()> {
     Record::Edited.remove(dir).and(Record::Damaged.remove(dir))
 }
 
-/// The last event that may have changed rows without the change log: an edit, accepted or not, or accepted damage.
-/// Backups from before it do not lead to the present rows.
+/// The last event after which earlier backups and their log may not lead to the present rows: an edit, accepted or not,
+/// accepted damage or rows, or the repair of an index.
 pub fn unlogged_change(dir: &Path) -> Option<Damage> {
     let records = edited(dir).into_iter().chain(Record::Accepted.read(dir));
     records.max_by_key(|it| it.found_ms)
 }
 
-fn note_accepted(dir: &Path) -> Result<()> {
-    let detail = "an operator has accepted the database as it is".to_owned();
-    Record::Accepted.write(dir, &Damage::new(Kind::Edited, detail, false))
+fn note_unlogged(dir: &Path, detail: &str) -> Result<()> {
+    Record::Accepted.write(dir, &Damage::new(Kind::Edited, detail.to_owned(), false))
 }
 
 impl Engine {
@@ -181,8 +181,8 @@ impl Engine {
     /// An operator has chosen this copy's rows over those of the others, which earlier backups may hold. Blocks.
     #[doc(hidden)]
     pub fn accept_rows(&self) -> Result<()> {
-        note_accepted(self.store().dir())?;
-        self.accept_edit()
+        note_unlogged(self.store().dir(), ACCEPTED)?;
+        Record::Edited.remove(self.store().dir())
     }
 
     /// The edited file counts as damaged, for this reason. Blocks.
@@ -202,7 +202,7 @@ impl Engine {
             ));
         }
         let damage = self.damage();
-        note_accepted(self.store().dir())?;
+        note_unlogged(self.store().dir(), ACCEPTED)?;
         guard.abandon()?;
         if let Some(rolled_back) = self.rolled_back() {
             let mark = self.shared().high_water.lock();

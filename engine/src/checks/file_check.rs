@@ -43,7 +43,7 @@ pub(crate) fn check(dir: &Path, tables: &[Table], progress: &Progress) -> Result
         "running the engine's full integrity check, which reads every row"
     );
     let store = Store::open_as_it_is(dir)?;
-    let found = integrity::check(&mut store.reader()?)?;
+    let found = integrity::check_for_damage(&mut store.reader()?)?;
     store.close()?;
     Ok(found)
 }

@@ -12,6 +12,8 @@ use crate::error::Result;
 
 /// Problems that one check reports at most.
 const PROBLEMS_MAX: usize = 100;
+/// The engine's check gives only sentences. These mark the problems that are no damage.
+const HARMLESS: [&str; 3] = ["never used", "NULL value in", "CHECK constraint failed in"];
 
 /// What a check found.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -39,20 +41,44 @@ impl Integrity {
 /// Checks the whole file as the reader sees it. An error that the check itself meets, such
 /// as a page that is no page, is a problem of the file and reported as one.
 pub fn check(source: &mut impl Reads) -> Result<Integrity> {
-    ask(source, "integrity_check")
+    ask(source, "integrity_check", PROBLEMS_MAX, is_problem)
+}
+
+/// Does the same, but leaves out rows that break a rule and pages without an owner, which all copies may share. A copy is
+/// judged alike where it is made and where it arrives.
+pub(crate) fn check_for_damage(source: &mut impl Reads) -> Result<Integrity> {
+    let is_damage = |line: &str| is_problem(line) && !HARMLESS.iter().any(|it| line.contains(it));
+    let mut found = check(source)?;
+    let is_cut_off = found.problems.len() >= PROBLEMS_MAX;
+    found.problems.retain(|it| is_damage(it));
+    match is_cut_off && found.is_ok() {
+        true => ask(source, "integrity_check", u32::MAX as usize, is_damage),
+        false => Ok(found),
+    }
 }
 
 /// The same without comparing indexes with their tables, which reads the file in its order.
 pub(crate) fn quick_check(source: &mut impl Reads) -> Result<Integrity> {
-    ask(source, "quick_check")
+    ask(source, "quick_check", PROBLEMS_MAX, is_problem)
 }
 
-fn ask(source: &mut impl Reads, pragma: &str) -> Result<Integrity> {
+fn ask(
+    source: &mut impl Reads,
+    pragma: &str,
+    limit: usize,
+    counts: impl Fn(&str) -> bool,
+) -> Result<Integrity> {
     let mut problems = Vec::new();
-    let sql = format!("PRAGMA {pragma}({PROBLEMS_MAX})");
+    let sql = format!("PRAGMA {pragma}({limit})");
     let outcome = source.read(&sql, &[], |row| {
         let said = row.get(0).as_text().unwrap_or("an unspecified problem");
-        problems.extend(said.lines().filter(|l| is_problem(l)).map(str::to_owned));
+        let room = PROBLEMS_MAX - problems.len();
+        problems.extend(
+            said.lines()
+                .filter(|l| counts(l))
+                .take(room)
+                .map(str::to_owned),
+        );
         Ok(())
     });
     match outcome {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use crate::adapter::{Connection, table_exists};
-use crate::checks::integrity::{self, Integrity};
+use crate::checks::integrity;
 use crate::checks::trees::{self, Table};
 use crate::error::{Error, Result};
 use crate::log::view::begin_snapshot;
@@ -17,9 +17,6 @@ use crate::names;
 use crate::progress::{Progress, Step};
 use crate::sqlite_file::Pages;
 use crate::sqlite_file::walk::Seen;
-
-/// The engine's check gives only sentences. These mark the problems that are no damage.
-const HARMLESS: [&str; 3] = ["never used", "NULL value in", "CHECK constraint failed in"];
 
 /// Says what is wrong, if anything is. `pace` is called with the size of each page, and its error ends the check.
 pub(crate) fn check(
@@ -88,8 +85,6 @@ fn check_table(
 
 fn confirm(connection: &mut Connection, doubt: &str) -> Result<Option<String>> {
     tracing::info!(doubt, "running the engine's full integrity check");
-    let mut problems = integrity::check(connection)?.problems;
-    problems.retain(|problem| !HARMLESS.iter().any(|words| problem.contains(words)));
-    let found = Integrity { problems };
+    let found = integrity::check_for_damage(connection)?;
     Ok((!found.is_ok()).then(|| format!("{doubt}: {}", found.summary())))
 }

@@ -141,6 +141,10 @@ impl Engine {
         let needs_sums = |known: &Damage| known.kind == Kind::Page && !is_covered;
         if let Some(known) = known.filter(|it| Some(it.kind) <= cured && !needs_sums(it)) {
             tracing::warn!("the database is sound again; the damage was that {known}");
+            if known.kind == Kind::Index {
+                // The index may have admitted a duplicate, at which a restore of the log would fail.
+                super::note_unlogged(self.store().dir(), "a damaged index was repaired")?;
+            }
             guard.clear(&known)?;
         }
         found.damage = self.damage();
