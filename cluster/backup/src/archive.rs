@@ -19,6 +19,7 @@ mod chain;
 mod doubts;
 mod find;
 mod making;
+mod overtaking;
 mod repair;
 mod rotation;
 mod states;
@@ -91,6 +92,8 @@ pub struct Archive {
     distrusted: BTreeSet<String>,
     /// How many of this node's convergence passes are known to have found a difference.
     diverged_passes: u64,
+    /// This primary has moved past archived commits that it lacked.
+    has_overtaken: bool,
 }
 
 /// What is to be done next.
@@ -139,6 +142,7 @@ impl Archive {
             copy_damage: None,
             distrusted: BTreeSet::new(),
             diverged_passes: 0,
+            has_overtaken: false,
         }
     }
 

@@ -22,11 +22,18 @@ pub const WAIT_MAX: Duration = Duration::from_secs(600);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// Begins the reason of a request if the objects are whole, but may hold other rows than the database.
-pub(super) const IN_DOUBT: &str = "rows_in_doubt";
+const IN_DOUBT: &str = "rows_in_doubt";
 
 /// Why this base backup, or the log after it, may hold wrong rows.
 pub(super) fn doubt(folder: &Folder, base: &Base) -> Option<String> {
     read(folder, &name(folder, base)).filter(|why| why.starts_with(IN_DOUBT))
+}
+
+/// Records such a doubt as far as the destination allows, and returns its text.
+pub(super) fn cast_doubt(folder: &Folder, base: &Base, why: &str) -> String {
+    let why = format!("{IN_DOUBT}: {why}");
+    request(folder, &name(folder, base), &why).ok();
+    why
 }
 
 /// The name of the request that concerns this base backup.

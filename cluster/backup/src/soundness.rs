@@ -28,7 +28,7 @@ pub(crate) fn check(view: &mut ReadView<'_>, engine: &Engine, slot: &EngineSlot)
     }
 }
 
-fn refusal(why: &str) -> Error {
+pub(crate) fn refusal(why: &str) -> Error {
     let message = format!(
         "{COPY_DAMAGED}: this node takes no backup of its copy ({why}): run `tidegate scrub` on it, and follow the advice"
     );

@@ -13,6 +13,7 @@ use tidegate_replica::archive::line::Mark;
 use super::base::Base;
 use super::destination::{HEADS, PIECES, read_ahead};
 use super::folder::{BASES, COPIES, Folder};
+use super::pieces::Piece;
 use super::plan::Point;
 use super::segment::LogSegment;
 use crate::Error;
@@ -345,6 +346,13 @@ fn read(folder: &Folder, mark: Mark, contents: Option<&Path>) -> Result<LogSegme
     let mut stored = stored.ok_or_else(|| format!("{} is gone", folder.link_place(mark)))?;
     if let Some(scratch) = contents {
         stored.verify(scratch)?;
+    } else if !stored.link.upload.is_empty() {
+        let before = format!("{}.{}-", folder.link_name(mark), stored.link.upload);
+        for piece in Piece::all(&before, &stored.link.pieces, true) {
+            if !folder.is_there(&piece.name)? {
+                return Err(Error::missing(folder.site(), &piece.name));
+            }
+        }
     }
     Ok(stored.link)
 }

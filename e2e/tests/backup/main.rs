@@ -7,6 +7,7 @@ mod exact;
 mod faults;
 mod losses;
 mod repairs;
+mod rollbacks;
 mod sources;
 mod starts;
 mod stores;

@@ -10,7 +10,7 @@ use tidegate::backup::folder::{BASES, Folder};
 use tidegate::backup::found::Writer;
 use tidegate::backup::pieces::hash;
 use tidegate_e2e::Node;
-use tidegate_e2e::listed::{LIMIT, run, wait_count};
+use tidegate_e2e::listed::{LIMIT, run, status, wait_count};
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_engine::damage;
 
@@ -21,12 +21,17 @@ const PAGE_BYTES: usize = 4096;
 /// The first bytes of the leaf pages of indexes and of tables.
 const INDEX: u8 = 0x0a;
 const TABLE: u8 = 0x0d;
+const SHOP: [&str; 2] = ["--database", "shop"];
 const ACCOUNTS: [&str; 2] = [
     "CREATE TABLE account (id INTEGER PRIMARY KEY, login UNIQUE, iban)",
     "INSERT INTO account SELECT value, 'user' || value || 'a', 'DE' || value || 'a' FROM generate_series(1, 999)",
 ];
 
-async fn with_accounts(dir: &Path, ids: &[&str], more: &[&str]) -> Result<(Vec<Node>, PathBuf)> {
+pub async fn with_accounts(
+    dir: &Path,
+    ids: &[&str],
+    more: &[&str],
+) -> Result<(Vec<Node>, PathBuf)> {
     let (mut nodes, folder) = archiving(dir, ids, more).await?;
     wait_archived(&mut nodes[0]).await?;
     for sql in ACCOUNTS {
@@ -34,6 +39,41 @@ async fn with_accounts(dir: &Path, ids: &[&str], more: &[&str]) -> Result<(Vec<N
     }
     wait_archived(&mut nodes[0]).await?;
     Ok((nodes, folder))
+}
+
+/// Adds a named database with the rows of `default`.
+async fn add_shop(node: &mut Node, folder: &Path) -> Result<()> {
+    let url = node.client().url();
+    answer(&["db", "enable", "--url", &url]).await?;
+    answer(&["db", "fork", "default", "shop", "--url", &url]).await?;
+    wait_iban(node, folder, &SHOP, "DE700a").await
+}
+
+/// Finds the folders of `default` and `shop` in a data directory.
+fn both_copies(dir: &Path) -> Result<Vec<PathBuf>> {
+    let mut found = Vec::new();
+    for file in files(dir)?.iter().filter(|it| it.ends_with(DATABASE)) {
+        if std::fs::read(file)?.windows(6).any(|it| it == b"DE700a") {
+            found.extend(file.parent().map(Path::to_owned));
+        }
+    }
+    ensure!(found.len() == 2, "{found:?}");
+    Ok(found)
+}
+
+fn edit(dir: &Path) -> Result<()> {
+    for copy in both_copies(dir)? {
+        let sqlite = rusqlite::Connection::open(copy.join(DATABASE))?;
+        sqlite.execute_batch("UPDATE account SET iban = 'edited' WHERE id = 700")?;
+    }
+    Ok(())
+}
+
+pub async fn accept(node: &Node, more: &[&str]) -> Result<()> {
+    let url = node.client().url();
+    answer(&[&["scrub", &url, "--accept"], more].concat())
+        .await
+        .map(drop)
 }
 
 /// Calls `change` with each page of this kind that holds the word, and the place of the word's last byte.
@@ -62,7 +102,7 @@ fn flip_in(dir: &Path, kind: u8, word: &str) -> Result<()> {
     Ok(file.write_all_at(&bytes, 0)?)
 }
 
-async fn restart(node: &mut Node, meanwhile: impl FnOnce(&Path) -> Result<()>) -> Result<()> {
+pub async fn restart(node: &mut Node, meanwhile: impl FnOnce(&Path) -> Result<()>) -> Result<()> {
     node.stop_in_order()?;
     meanwhile(&node.options().data_dir)?;
     node.spawn()?;
@@ -88,7 +128,7 @@ fn forge_base(folder: &Path, change: impl FnOnce(&mut [u8])) -> Result<()> {
 }
 
 /// Restores, has SQLite check the result, and returns the IBAN of row 700 with what the command said.
-async fn restored_iban(folder: &Path, more: &[&str]) -> Result<(String, String)> {
+pub async fn restored_iban(folder: &Path, more: &[&str]) -> Result<(String, String)> {
     let dir = TempDir::new()?;
     let file = dir.path().join("plain.db");
     let words = [&["restore", text(folder)?, "--file", text(&file)?], more].concat();
@@ -100,7 +140,7 @@ async fn restored_iban(folder: &Path, more: &[&str]) -> Result<(String, String)>
     Ok((one("SELECT iban FROM account WHERE id = 700")?, said))
 }
 
-async fn wait_iban(node: &mut Node, folder: &Path, more: &[&str], iban: &str) -> Result<()> {
+pub async fn wait_iban(node: &mut Node, folder: &Path, more: &[&str], iban: &str) -> Result<()> {
     let has_it = async || {
         restored_iban(folder, more)
             .await
@@ -110,7 +150,7 @@ async fn wait_iban(node: &mut Node, folder: &Path, more: &[&str], iban: &str) ->
         .await
 }
 
-async fn verify(folder: &Path) -> Result<(i32, String)> {
+pub async fn verify(folder: &Path) -> Result<(i32, String)> {
     tidegate(&["backup", "verify", "--deep", text(folder)?], LIMIT).await
 }
 
@@ -152,7 +192,7 @@ async fn a_bad_base_backup_fails_verification_and_a_restore_rebuilds_or_avoids_i
 }
 
 #[tokio::test]
-async fn a_copy_with_a_bad_index_gives_no_base_backup() -> Result<()> {
+async fn a_copy_with_a_bad_index_gives_no_base_backup_until_it_is_repaired() -> Result<()> {
     let dir = TempDir::new()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let (node, before) = (&mut nodes[0], objects(&folder, "base.json")?);
@@ -161,6 +201,12 @@ async fn a_copy_with_a_bad_index_gives_no_base_backup() -> Result<()> {
         Ok(damage::write_sums(dir)?)
     })
     .await?;
+    run(
+        node,
+        "INSERT INTO account VALUES (1000, 'user700a', 'a duplicate')",
+    )
+    .await?;
+    wait_archived(node).await?;
     let (code, said) = base(node).await?;
     ensure!(code == 1 && said.contains("copy_damaged"), "{said}");
     wait_alarm(node, "does not match its table").await?;
@@ -169,7 +215,32 @@ async fn a_copy_with_a_bad_index_gives_no_base_backup() -> Result<()> {
         code == 1 && objects(&folder, "base.json")? == before,
         "{said}"
     );
-    ensure!(restored_iban(&folder, &[]).await?.0 == "DE700a");
+    // No restore can pass the duplicate in the log, so the repair must give a new base backup.
+    ensure!(verify(&folder).await?.0 == 1);
+    run(node, "DELETE FROM account WHERE id = 1000").await?;
+    run(node, "REINDEX account").await?;
+    answer(&["scrub", &node.client().url()]).await?;
+    wait_iban(node, &folder, &[], "DE700a").await
+}
+
+#[tokio::test]
+async fn a_base_backup_whose_rows_break_a_rule_restores_and_they_hide_no_bad_index() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
+    let edit = "UPDATE account SET iban = NULL WHERE id < 200; INSERT INTO t VALUES (1); PRAGMA writable_schema = ON; \
+                UPDATE sqlite_schema SET sql = replace(sql, 'iban', 'iban NOT NULL') WHERE name = 'account'";
+    let open = |dir: &Path| rusqlite::Connection::open(dir.join(DATABASE));
+    restart(&mut nodes[0], |dir| Ok(open(dir)?.execute_batch(edit)?)).await?;
+    let from = text(&folder)?;
+    let has_it = async || restored_rows(from, &[]).await.is_ok_and(|it| it == 1);
+    nodes[0]
+        .wait_for("to archive the edit", LIMIT, has_it)
+        .await?;
+    nodes[0].stop_in_order()?;
+    ensure!(verify(&folder).await?.0 == 0);
+    forge_base(&folder, |file| change_pages(file, INDEX, "user700a", flip))?;
+    let (code, said) = verify(&folder).await?;
+    ensure!(code == 1 && said.contains("integrity check"), "{said}");
     Ok(())
 }
 
@@ -178,18 +249,85 @@ async fn a_damaged_lone_node_archives_its_log_and_takes_a_base_backup_once_it_is
 -> Result<()> {
     let dir = TempDir::new()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
-    let (node, before) = (&mut nodes[0], objects(&folder, "base.json")?);
+    let (node, from) = (&mut nodes[0], text(&folder)?);
+    add_shop(node, &folder).await?;
     restart(node, |_| Ok(())).await?;
-    flip_in(&node.options().data_dir, TABLE, "DE700a")?;
-    ensure!(run(node, "SELECT max(iban) FROM account").await.is_err());
-    insert(node, 2).await?;
-    wait_alarm(node, "copy_damaged").await?;
-    ensure!(base(node).await?.0 == 1 && objects(&folder, "base.json")? == before);
-    ensure!(restored_rows(text(&folder)?, &[]).await? == 2);
-    ensure!(restored_iban(&folder, &[]).await?.0 == "DE700a");
+    let (before, url) = (objects(&folder, "base.json")?, node.client().url());
+    node.client()
+        .in_database("shop")
+        .execute("SELECT * FROM t", &[])
+        .await
+        .rows()?;
+    for copy in both_copies(&node.options().data_dir)? {
+        flip_in(&copy, TABLE, "DE700a")?;
+    }
+    for name in ["default", "shop"] {
+        let (client, which) = (node.client().in_database(name), ["--database", name]);
+        ensure!(
+            tidegate(&["scrub", &url, "--database", name], LIMIT)
+                .await?
+                .0
+                == 1
+        );
+        client
+            .execute("INSERT INTO t VALUES (1)", &[])
+            .await
+            .rows()?;
+        let has_it = async || restored_rows(from, &which).await.is_ok_and(|it| it == 1);
+        node.wait_for("to archive its log", LIMIT, has_it).await?;
+        wait_alarm(node, "copy_damaged").await?;
+        let (code, said) = tidegate(&["backup", "base", &url, "--database", name], LIMIT).await?;
+        ensure!(code == 1 && said.contains("copy_damaged"), "{said}");
+        ensure!(restored_iban(&folder, &which).await?.0 == "DE700a");
+    }
+    ensure!(objects(&folder, "base.json")? == before);
+    accept(node, &[]).await?;
+    wait_iban(node, &folder, &[], "DE700c").await?;
+    let (code, said) = tidegate(&["backup", &url], LIMIT).await?;
+    ensure!(code == 1 && said.contains("all but 1"), "{said}");
+    accept(node, &SHOP).await?;
+    wait_iban(node, &folder, &SHOP, "DE700c").await
+}
 
-    restart(node, |dir| Ok(damage::accept(dir)?)).await?;
-    wait_iban(node, &folder, &[], "DE700c").await
+#[tokio::test]
+async fn a_base_backup_that_meets_a_damaged_page_is_taken_from_a_sound_copy() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut nodes, folder) = with_accounts(dir.path(), &["n1", "n2"], &[]).await?;
+    insert(&mut nodes[0], 1).await?;
+    wait_count(&mut nodes[1], 1).await?;
+    restart(&mut nodes[1], |_| Ok(())).await?;
+    wait_writes(&mut nodes[0], false).await?;
+    flip_in(&nodes[1].options().data_dir, TABLE, "DE700a")?;
+    let (code, said) = base(&nodes[0]).await?;
+    ensure!(code == 0, "{said}");
+    ensure!(nodes[1].log().contains("the database is damaged"));
+    insert(&mut nodes[0], 1).await?;
+    ensure!(restored_iban(&folder, &[]).await?.0 == "DE700a");
+    let verified = answer(&["backup", "verify", "--deep", text(&folder)?]).await?;
+    let periods = verified[0]["stretches"].as_array().context("periods")?;
+    ensure!(periods.len() == 1, "{verified}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_archive_follows_a_repair_from_a_replica() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut nodes, folder) = with_accounts(dir.path(), &["n1", "n2"], &[]).await?;
+    add_shop(&mut nodes[0], &folder).await?;
+    ensure!(converge(&nodes[0], &[]).await?.0 == 0);
+    nodes[1].stop_in_order()?;
+    for copy in both_copies(&nodes[1].options().data_dir)? {
+        flip_in(&copy, TABLE, "DE700a")?;
+        damage::write_sums(&copy)?;
+    }
+    nodes[1].spawn()?;
+    let client = nodes[1].client();
+    let differs = async || status(&client, "state").await == "diverged";
+    nodes[1].wait_for("to differ", LIMIT, differs).await?;
+    let (code, said) = converge(&nodes[0], &["--repair", "--from", "n2"]).await?;
+    ensure!(code == 0, "{said}");
+    wait_iban(&mut nodes[1], &folder, &[], "DE700c").await?;
+    wait_iban(&mut nodes[1], &folder, &SHOP, "DE700c").await
 }
 
 #[tokio::test]
@@ -223,32 +361,13 @@ async fn a_base_backup_is_renewed_when_its_uploader_is_found_diverged() -> Resul
 async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores() -> Result<()> {
     let dir = TempDir::new()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
-    let (node, named) = (&mut nodes[0], ["--database", "shop"]);
-    answer(&["db", "enable", "--url", &node.client().url()]).await?;
-    answer(&[
-        "db",
-        "fork",
-        "default",
-        "shop",
-        "--url",
-        &node.client().url(),
-    ])
-    .await?;
-    wait_iban(node, &folder, &named, "DE700a").await?;
-    restart(node, |dir| {
-        for file in files(dir)?.iter().filter(|it| it.ends_with(DATABASE)) {
-            if std::fs::read(file)?.windows(6).any(|it| it == b"DE700a") {
-                rusqlite::Connection::open(file)?
-                    .execute_batch("UPDATE account SET iban = 'edited' WHERE id = 700")?;
-            }
-        }
-        Ok(())
-    })
-    .await?;
+    let node = &mut nodes[0];
+    add_shop(node, &folder).await?;
+    restart(node, edit).await?;
     let shop = node.client().in_database("shop");
     shop.execute("INSERT INTO t VALUES (1)", &[]).await.rows()?;
     wait_iban(node, &folder, &[], "edited").await?;
-    wait_iban(node, &folder, &named, "edited").await?;
+    wait_iban(node, &folder, &SHOP, "edited").await?;
     let (code, said) = verify(&folder).await?;
     ensure!(code == 0, "{said}");
 
@@ -270,27 +389,16 @@ async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores
 }
 
 #[tokio::test]
-async fn the_archive_follows_a_database_whose_lost_commits_were_accepted() -> Result<()> {
+async fn a_listed_period_ends_before_a_log_segment_that_lacks_a_piece() -> Result<()> {
     let dir = TempDir::new()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
-    let (node, earlier) = (&mut nodes[0], dir.path().join("earlier.db"));
-    restart(node, |dir| {
-        Ok(std::fs::copy(dir.join(DATABASE), &earlier).map(drop)?)
-    })
-    .await?;
-    run(node, "UPDATE account SET iban = 'lost'").await?;
-    let lost = answer(&["backup", "base", &node.client().url()]).await?["position"].to_string();
-    insert(node, 2).await?;
-    restart(node, |dir| {
-        std::fs::copy(&earlier, dir.join(DATABASE))?;
-        Ok(damage::accept(dir)?)
-    })
-    .await?;
-    wait_iban(node, &folder, &[], "DE700a").await?;
-    insert(node, 1).await?;
-    ensure!(restored_rows(text(&folder)?, &[]).await? == 1);
-    ensure!(restored_iban(&folder, &["--at", &lost]).await?.0 == "lost");
-    let (code, said) = verify(&folder).await?;
-    ensure!(code == 0, "{said}");
+    run(&nodes[0], "INSERT INTO t VALUES (zeroblob(17000000))").await?;
+    wait_archived(&mut nodes[0]).await?;
+    nodes[0].kill()?;
+    std::fs::remove_file(objects(&folder, "-e1.")?.pop().context("a piece")?)?;
+    let (_, said) = tidegate(&["backup", "list", text(&folder)?, "--output=json"], LIMIT).await?;
+    let listed: serde_json::Value = serde_json::from_str(&said).context(said)?;
+    let end = listed[0]["stretches"][0]["to"]["position"].to_string();
+    ensure!(restored_rows(text(&folder)?, &["--at", &end]).await? == 0);
     Ok(())
 }

@@ -4,32 +4,30 @@
 //! |---|---|
 //! | is damaged | gets log segments from it, but no base backup and no digests |
 //! | was found diverged | gets a new base backup, if its newest state relies on that copy |
-//! | is the primary's, and was edited or accepted | begins anew, because no log segment leads to its rows |
+//! | is the primary's, and was edited, accepted or reindexed | begins anew, because no log segment leads to its rows |
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_engine::damage::{self, Damage};
-use tidegate_engine::{Engine, ReadView, Role, Seq, clock};
+use tidegate_engine::damage::{self, Damage, Kind};
+use tidegate_engine::{Engine, Role, clock};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::{NodeStatus, State};
-use tidegate_replica::archive::line::Mark;
-use tidegate_replica::archive::reading::Reading;
 
+use super::overtaking::{move_past, newest, with_engine};
 use super::tip::Tip;
 use super::{Archive, Course};
-use crate::folder::BASES;
 use crate::{Error, renewal, soundness};
-
-/// Clients' writes wait for at most so many empty records at a time.
-const TICKS_MAX: u64 = 1_000;
 
 impl Archive {
     /// Notes that a node's rows were found to differ from its primary's.
     #[doc(hidden)]
     pub fn distrust(&mut self, node: &str) {
         self.distrusted.insert(node.to_owned());
+        if node == self.maker.node {
+            self.making.distrust();
+        }
     }
 
     /// Does so for this node and its replicas. The count of passes shows a divergence that is already repaired.
@@ -47,9 +45,12 @@ impl Archive {
         }
     }
 
-    /// Notes whether the copy in this directory is damaged.
-    pub(super) fn note_soundness(&mut self, dir: &Path) {
-        let found = soundness::require_undamaged(dir).err();
+    /// Notes whether the copy in this directory is damaged. Fails if even the rows that it can read may be wrong.
+    pub(super) fn note_soundness(&mut self, dir: &Path) -> Result<(), String> {
+        let damage = damage::recorded(dir);
+        let found = damage
+            .as_ref()
+            .map(|it| soundness::refusal(&it.detail).to_string());
         if found.is_some() != self.copy_damage.is_some() {
             self.making.end_pause();
             self.making.forget_problem();
@@ -58,7 +59,9 @@ impl Archive {
                 self.course = Course::Look;
             }
         }
-        self.copy_damage = found.map(|why| why.to_string());
+        self.copy_damage.clone_from(&found);
+        let is_edited = damage.is_some_and(|it| it.kind == Kind::Edited);
+        found.filter(|_| is_edited).map_or(Ok(()), Err)
     }
 
     /// Decides after a [look](Self::look) whether the archive can be continued. Only a node that `serves` may commit for that.
@@ -79,11 +82,14 @@ impl Archive {
             damage::unlogged_change(engine.store().dir()),
         );
         drop(engine);
+        if self.was_there && matches!(self.course, Course::Begin(None) | Course::Wait(_)) {
+            self.review_position(slot)?;
+        }
         // A base backup is named by its position, so an idle database needs another one.
         if let Some(tip) = self.tip().filter(|tip| tip.base.position == head.get())
             && renewal::doubt(&self.folder, &tip.base).is_some()
         {
-            tick(slot, 1)?;
+            move_past(slot, head.get())?;
         }
         // After the clock was set back, no base backup would count as later.
         match change.filter(|it| it.found_ms <= clock::now_ms()) {
@@ -133,10 +139,10 @@ impl Archive {
         if is_earlier(own.committed_ms) {
             let rest_ms = (change.found_ms / 1000 + 1) * 1000 - clock::now_ms();
             std::thread::sleep(Duration::from_millis(rest_ms.clamp(0, 1000).unsigned_abs()));
-            tick(slot, 1)?;
+            with_engine(slot, Engine::tick)?;
         }
-        if writes || matches!(self.course, Course::Wait(_)) {
-            self.overtake(slot, own.mark)?;
+        if writes && let Some(end) = self.end_of_epoch(own.mark)? {
+            move_past(slot, end)?;
         }
         match outdated {
             Some(_) if writes => {
@@ -148,57 +154,9 @@ impl Archive {
         Ok(())
     }
 
-    /// Moves the primary past all that is archived of its epoch. A restore takes the highest position for the newest
-    /// state, and the archive may hold commits that the database has lost.
-    fn overtake(&self, slot: &EngineSlot, own: Mark) -> Result<(), Error> {
-        let is_of_epoch = |mark: &Mark| mark.epoch == own.epoch;
-        let base = self
-            .folder
-            .list_bases(BASES)?
-            .into_iter()
-            .rfind(is_of_epoch);
-        let last = self
-            .folder
-            .list_segments(Seq::ZERO)?
-            .into_iter()
-            .rfind(is_of_epoch);
-        let mut end = base.max(last).map_or(0, |mark| mark.at.get());
-        match last.map_or(Ok(None), |mark| self.folder.segment(mark)) {
-            Ok(Some(stored)) => end = end.max(stored.link.end().map_or(0, |it| it.position)),
-            Err(error @ Error::Unavailable(_)) => return Err(error),
-            Ok(None) | Err(_) => {}
-        }
-        while let Some(behind) = end.checked_sub(newest(slot)?.mark.at.get()) {
-            tick(slot, behind.clamp(1, TICKS_MAX))?;
-        }
-        Ok(())
-    }
-
     /// Raises the alarm. The request also outlasts a restart, and makes restores warn.
     fn doubt(&mut self, tip: &Tip, why: &str) {
-        let why = format!("{}: {why}", renewal::IN_DOUBT);
-        renewal::request(&self.folder, &renewal::name(&self.folder, &tip.base), &why).ok();
+        let why = renewal::cast_doubt(&self.folder, &tip.base, why);
         self.note_at(why, Some(tip));
     }
-}
-
-/// The name and the time of the database's newest state.
-fn newest(slot: &EngineSlot) -> Result<Reading, Error> {
-    with_engine(slot, |engine| {
-        let (store, mut connection) = (engine.store(), engine.store().reader()?);
-        Reading::of_view(&mut ReadView::begin(&mut connection, store.gate())?, store)
-    })
-}
-
-fn tick(slot: &EngineSlot, records: u64) -> Result<(), Error> {
-    with_engine(slot, |engine| engine.tick_by(records))
-}
-
-/// The database is not held while the destination is asked.
-fn with_engine<T>(
-    slot: &EngineSlot,
-    work: impl FnOnce(&Engine) -> tidegate_engine::Result<T>,
-) -> Result<T, Error> {
-    let engine = slot.get().ok_or(tidegate_engine::Error::Closed);
-    engine.and_then(|it| work(&it)).map_err(Error::failed)
 }

@@ -1,12 +1,14 @@
 //! A base on its way: pages of one view, and what they hold.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::capture::Capture;
-use crate::Error;
 use crate::base::{Base, Maker};
 use crate::folder::Folder;
+use crate::{Error, renewal};
 
 /// After one that failed none is made for so long, and for twice as long after each further one: it costs a copy of
 /// everything.
@@ -21,6 +23,8 @@ pub(super) struct Making {
     failed: Option<(Instant, Duration)>,
     /// Why it failed.
     problem: Option<String>,
+    /// This node was found diverged after the thread had begun.
+    is_distrusted: Arc<AtomicBool>,
 }
 
 impl Making {
@@ -38,9 +42,24 @@ impl Making {
     /// Begins to write one.
     pub(super) fn begin(&mut self, folder: &Folder, maker: &Maker, mut last: Capture, way: &str) {
         let (folder, maker, way) = (folder.clone(), maker.clone(), way.to_owned());
+        self.is_distrusted = Arc::default();
+        let is_distrusted = self.is_distrusted.clone();
         self.thread = Some(std::thread::spawn(move || {
-            make(&folder, &maker, &mut last, &way)
+            let base = make(&folder, &maker, &mut last, &way)?;
+            if is_distrusted.load(Ordering::Relaxed) {
+                let why = format!(
+                    "{} was found diverged while it uploaded a base backup",
+                    maker.node
+                );
+                renewal::cast_doubt(&folder, &base, &why);
+            }
+            Ok(base)
         }));
+    }
+
+    /// Puts the one that is being written in doubt. Its upload may outlast the repair of this node.
+    pub(super) fn distrust(&self) {
+        self.is_distrusted.store(true, Ordering::Relaxed);
     }
 
     /// One that was finished since.

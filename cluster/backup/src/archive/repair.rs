@@ -146,9 +146,11 @@ impl Archive {
     pub fn damage(&self) -> Option<String> {
         let damage = self.repair.damage.as_ref().map(|damage| {
             let why = &damage.why;
-            format!(
-                "archive_damaged: {why}; a new base backup is needed, and is taken automatically, or at once by `tidegate backup base`"
-            )
+            let next = self.copy_damage.as_ref().map_or_else(
+                || "and is taken automatically, or at once by `tidegate backup base`".to_owned(),
+                |obstacle| format!("but {obstacle}"),
+            );
+            format!("archive_damaged: {why}; a new base backup is needed, {next}")
         });
         damage.or_else(|| self.auditor.problem().map(str::to_owned))
     }

@@ -21,7 +21,7 @@ impl Archive {
             slot.get().ok_or("the database was closed")
         });
         self.shared = Some(slot.clone());
-        if is_urgent || self.is_due(now) || !self.distrusted.is_empty() {
+        if is_urgent || self.is_due(now) {
             let (own, floor) =
                 reading::standing(open()?.store()).map_err(|error| error.to_string())?;
             self.look(&own, floor, now)?;
@@ -56,6 +56,8 @@ impl Archive {
     /// Has the next visit begin anew, with a base backup.
     pub fn restart(&mut self) {
         (self.course, self.looked) = (Course::Begin(None), None);
+        // A damaged copy is then noticed again, and goes on with its log instead.
+        self.copy_damage = None;
     }
 
     /// Has the next visits take a base backup to which the log segments lead, so that no second is lost.

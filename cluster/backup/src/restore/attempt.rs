@@ -72,7 +72,15 @@ impl<'a> Attempt<'a> {
             Err(error) if self.obstacle.get() == Obstacle::Contents => error,
             outcome => return outcome,
         };
-        let (restoring, rebuilt) = self.judge(self.fetch_base(plan)?.rebuild_bad_indexes())?;
+        let (restoring, rebuilt) = match self.fetch_base(plan)?.rebuild_bad_indexes() {
+            Ok(rebuilt) => rebuilt,
+            Err(full @ EngineError::NoSpace(_)) => return Err(of_engine(full)),
+            // A malformed table can fail in any way.
+            Err(_) => {
+                self.obstacle.set(Obstacle::Contents);
+                return Err(error);
+            }
+        };
         let done = self.complete(plan, restoring, finish)?;
         let base = plan.base.dir();
         warnings.push(match rebuilt.is_empty() {
@@ -131,7 +139,8 @@ impl<'a> Attempt<'a> {
             let (mut stored, passed) = (stored?, stages.next().map_or(0, |stage| stage.states));
             for state in &stored.link.states.clone()[..passed] {
                 let mut batch = stored.next_batch(state, restoring.store().dir())?;
-                if self.judge(copy.apply(&mut batch))? != Seq::new(state.position) {
+                let place = |it: Error| it.within(&format!("at position {}", state.position));
+                if self.judge(copy.apply(&mut batch)).map_err(place)? != Seq::new(state.position) {
                     return Err(Error::Failed(format!(
                         "{} does not end at the position that it declares",
                         stored.at()

@@ -67,6 +67,7 @@ impl Archives {
                 not_ready(format!("{node} does not write this archive at the moment")).into(),
             );
         }
+        self.require_undamaged(id)?;
         let folder = self.folder(config, id).await.map_err(failed)?;
         tokio::select! {
             done = timeout(renewal::WAIT_MAX, self.renew(&folder, id, least)) => done.ok().transpose(),

@@ -2,14 +2,15 @@
 
 use axum::response::Response;
 use tidegate_backup::copy::{self, Refused};
-use tidegate_backup::named;
+use tidegate_backup::{COPY_DAMAGED, named};
 use tidegate_node::config::BackupConfig;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::NodeStatus;
 
 use super::Archives;
 use crate::local::demand::Hold;
-use crate::model::error::{Result, not_enabled, not_ready, unknown};
+use crate::model::error::{Result, not_enabled, not_ready, refused, unknown};
+use crate::model::ledger::Fault;
 use crate::model::name::Id;
 use crate::model::records::State;
 use crate::peers::retry::WAIT_MAX;
@@ -28,20 +29,43 @@ impl Archives {
             .await
             .map_err(|error| Refused::Now(error.message))?;
         let ids: Vec<Id> = self.host.view().live.values().copied().collect();
+        let mut faulty = Vec::new();
         for id in ids.iter().chain([&Id::CATALOG]) {
-            let (slot, status, _open) = self
-                .open_current(*id)
-                .await
-                .map_err(|error| Refused::Now(error.message))?;
-            copy::put(
-                slot,
-                status,
-                named::place(&config.to),
-                config.access.clone(),
-            )
-            .await?;
+            match self.back_up_one(config, *id).await {
+                // One faulty copy does not cost the other databases their backups.
+                Err(Refused::Now(why))
+                    if self.host.has_fault(*id) || why.contains(COPY_DAMAGED) =>
+                {
+                    faulty.push(format!("database `{}`: {why}", self.host.view().label(*id)));
+                }
+                outcome => outcome?,
+            }
         }
-        Ok(ids.len())
+        match faulty.first() {
+            Some(first) => Err(Refused::Now(format!(
+                "all but {} of the named databases were backed up; {first}",
+                faulty.len()
+            ))),
+            None => Ok(ids.len()),
+        }
+    }
+
+    async fn back_up_one(&self, config: &BackupConfig, id: Id) -> Result<(), Refused> {
+        let opened = self.open_current(id).await;
+        let (slot, status, _open) = opened.map_err(|error| Refused::Now(error.message))?;
+        let (to, access) = (named::place(&config.to), config.access.clone());
+        copy::put(slot, status, to, access).await.map(drop)
+    }
+
+    /// Refuses at once a copy that would never become current.
+    pub(super) fn require_undamaged(&self, id: Id) -> Result<()> {
+        let fault = self.host.ledger().own.get(id).fault.clone();
+        fault.filter(Fault::is_damage).map_or(Ok(()), |fault| {
+            let (node, detail) = (&self.host.parts().node, fault.detail());
+            Err(refused(format!(
+                "{COPY_DAMAGED}: {node} takes no backup of its copy ({detail})"
+            )))
+        })
     }
 
     /// Its status is the node's, with its own id.
@@ -55,6 +79,7 @@ impl Archives {
         ) {
             return Err(unknown(id).into());
         }
+        self.require_undamaged(id)?;
         let database = self.local.get(id);
         let goal = self.host.primary_mark(id);
         let hold = database.open().await?;

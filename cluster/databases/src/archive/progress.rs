@@ -52,7 +52,9 @@ pub(crate) struct Book {
     pub damaged: HashSet<Id>,
     /// The diverged copies that the ledger showed last, with their nodes.
     pub diverged: HashSet<(Id, String)>,
-    /// The nodes of such copies, until a job has looked at what they uploaded.
+    /// The damaged copies of this node that it showed last.
+    pub damaged_copies: HashSet<Id>,
+    /// A job must review these archives even if they are level, and distrust what these nodes have uploaded.
     pub distrusted: HashMap<Id, HashSet<String>>,
     pub problems: BTreeMap<Id, String>,
     /// The last failure of a check or of a base backup.

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use super::Archives;
 use super::base_backups::Requests;
 use super::progress::Book;
-use crate::model::ledger::Fault;
+use crate::model::ledger::{Entry, Fault, Mark};
 use crate::model::name::Id;
 use crate::model::records::State;
 
@@ -47,9 +47,15 @@ impl Archives {
         }
     }
 
+    /// Returns the mark to which this node's copy can bring the archive.
+    pub(super) fn goal(&self, id: Id) -> Option<Mark> {
+        let leads = self.host.term().leading.is_some();
+        goal_of(self.host.ledger().own.get(id), leads)
+    }
+
     /// Has what is committed now archived at once. False if that takes longer than `patience`.
     pub(crate) async fn flush_archive(&self, id: Id, patience: Duration) -> bool {
-        let Some(mark) = self.host.sound_mark(id) else {
+        let Some(mark) = self.goal(id) else {
             return false;
         };
         let (began, progress) = (Instant::now(), &self.progress);
@@ -67,7 +73,7 @@ impl Archives {
 
     /// This primary has commits that the archive is not known to have, whichever node writes it.
     pub(crate) fn awaits_archive(&self, id: Id) -> bool {
-        let mark = self.host.sound_mark(id);
+        let mark = self.goal(id);
         let book = self.progress.book();
         self.host.parts().config.backup.is_some()
             && mark.is_some_and(|mark| {
@@ -96,13 +102,14 @@ impl Archives {
 
     /// Enters the databases whose marks have moved.
     fn note_changes(&self) {
+        let leads = self.host.term().leading.is_some();
         loop {
             let after = self.progress.book().version;
             let page = self.host.inventory_page(after);
             let mut book = self.progress.book();
             book.version = page.version;
             for (id, entry) in page.entries {
-                if entry.sound_mark().is_some_and(|mark| {
+                if goal_of(&entry, leads).is_some_and(|mark| {
                     book.reach.get(&id) != Some(&(mark.epoch, mark.seq))
                         || book.distrusted.contains_key(&id)
                 }) {
@@ -135,6 +142,20 @@ impl Archives {
         book.diverged = all;
     }
 
+    /// Enters the databases whose damage has ended here. Accepting a file changes its rows, but not its mark.
+    fn note_cured(&self) {
+        let ledger = self.host.ledger();
+        let damaged = ledger.faults.iter().filter(|(_, it)| it.is_damage());
+        let damaged: HashSet<Id> = damaged.map(|(id, _)| *id).collect();
+        drop(ledger);
+        let mut book = self.progress.book();
+        for id in &book.damaged_copies - &damaged {
+            book.distrusted.entry(id).or_default();
+            book.enter(id, true);
+        }
+        book.damaged_copies = damaged;
+    }
+
     async fn dispatch(self: &Arc<Self>, config: &BackupConfig, writes: bool) {
         let (mut open, mut closed) = (JoinSet::new(), JoinSet::new());
         let start = |jobs: &mut JoinSet<()>, id| {
@@ -147,6 +168,7 @@ impl Archives {
         loop {
             self.note_changes();
             self.note_diverged();
+            self.note_cured();
             if !self.progress.book().behind.is_empty() {
                 for database in self.local.resident() {
                     // This is not left to the job, which may wait for its turn or for the destination.
@@ -198,8 +220,9 @@ impl Archives {
             }
             _ => tokio::time::sleep(PERIOD / 4).await,
         }
+        let leads = self.host.term().leading.is_some();
         self.host.with_steady_entry(id, |view, entry| {
-            let mark = entry.sound_mark().filter(|_| {
+            let mark = goal_of(entry, leads).filter(|_| {
                 view.state(id)
                     .is_none_or(|it| it.has_files() && !it.is_elsewhere())
             });
@@ -219,5 +242,14 @@ impl Archives {
                 book.urgent.remove(&id);
             }
         });
+    }
+}
+
+/// A primary goes on committing to a copy with damaged pages, so it goes on archiving that copy's log.
+fn goal_of(entry: &Entry, leads: bool) -> Option<Mark> {
+    if leads {
+        entry.head()
+    } else {
+        entry.sound_mark()
     }
 }

@@ -103,8 +103,8 @@ fn has_base(folder: &Folder, epoch: u64) -> Result<bool, Error> {
 pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<(Vec<Row>, Map), Error> {
     let scratch = Scratch::temporary()?;
     let staged = Plan::within(catalog, Target::End, epoch)
-        .and_then(|plan| restore::stage(catalog, &plan, scratch.dir()));
-    let (copy, _) = staged.map_err(|error| error.within("the catalog of named databases"))?;
+        .and_then(|plan| restore::in_node(catalog, &plan, scratch.dir(), Ok));
+    let copy = staged.map_err(|error| error.within("the catalog of named databases"))?;
     let rows = copy
         .store()
         .reader()
