@@ -67,7 +67,9 @@ impl Databases {
     /// The ids of the catalog and of the live databases.
     #[doc(hidden)]
     pub fn live_ids(&self) -> Vec<Id> {
-        let mut ids = Vec::from_iter(self.is_enabled().then_some(Id::CATALOG));
+        // The catalog takes its identity from the cluster's, once and for all.
+        let has_catalog = self.is_enabled() && !self.host.cluster_id().is_empty();
+        let mut ids = Vec::from_iter(has_catalog.then_some(Id::CATALOG));
         ids.extend(self.host.view().live.values());
         ids
     }
