@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
@@ -84,7 +85,10 @@ struct DrillArguments {
     /// Does the same with kills and power cuts.
     #[arg(long, value_name = "N", conflicts_with_all = ["shards", "from"])]
     crashes: Option<u64>,
-    /// Inside a lab, this file has the outcomes of the earlier seeds.
+    /// Plays so many seeds at once.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    jobs: u64,
+    /// Inside a lab, this file gets the outcomes.
     #[arg(long, hide = true)]
     tally: Option<PathBuf>,
 }
@@ -97,71 +101,108 @@ fn main() -> Result<ExitCode> {
     }
 }
 
-/// Each seed has a lab of its own, in which this program runs again.
+/// What the jobs of a drill share.
+#[derive(Default)]
+struct Progress {
+    seeds: u64,
+    /// The faults that have struck, and those that running seeds still owe.
+    assigned: u64,
+    failed: Vec<u64>,
+    tally: Tally,
+}
+
+impl Progress {
+    /// Gives the next seed, and its number of faults in a dense mode.
+    fn assign(&mut self, arguments: &DrillArguments, elapsed: Duration) -> Option<(u64, u64)> {
+        let is_late = elapsed.as_secs() >= arguments.minutes * 60;
+        let faults = arguments.damages.or(arguments.crashes);
+        let share = (faults.unwrap_or(0) - self.assigned).min(FAULTS_PER_SEED);
+        let is_done = match faults {
+            Some(_) => share == 0 || (is_late && arguments.minutes > 0),
+            None => is_late && self.seeds >= arguments.jobs,
+        };
+        (!is_done).then(|| {
+            self.assigned += share;
+            self.seeds += 1;
+            (arguments.seed + self.seeds - 1, share)
+        })
+    }
+}
+
 fn drill(arguments: &DrillArguments) -> Result<ExitCode> {
     if let Some(file) = &arguments.tally {
         lab::enter_with(&[], |dir| play(arguments, dir, file))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let (began, mut seed, mut failed) = (Instant::now(), arguments.seed, Vec::new());
-    let file = tempfile::NamedTempFile::new()?;
-    loop {
+    let (began, progress) = (Instant::now(), Mutex::new(Progress::default()));
+    std::thread::scope(|scope| {
+        let job = || play_seeds(arguments, &progress, began);
+        let jobs = Vec::from_iter((0..arguments.jobs).map(|_| scope.spawn(job)));
+        jobs.into_iter()
+            .try_for_each(|job| job.join().expect("no job panics"))
+    })?;
+    let Progress {
+        seeds,
+        failed,
+        tally,
+        ..
+    } = progress.into_inner().expect("no job panics");
+    let (first, seconds) = (arguments.seed, began.elapsed().as_secs());
+    println!("{tally}{seeds} seeds from {first} in {seconds} s; failed: {failed:?}");
+    Ok(ExitCode::from(u8::from(!failed.is_empty())))
+}
+
+/// Each seed has a lab of its own, in which this program runs again.
+fn play_seeds(
+    arguments: &DrillArguments,
+    progress: &Mutex<Progress>,
+    began: Instant,
+) -> Result<()> {
+    let lock = || progress.lock().expect("no job panics");
+    let next = || lock().assign(arguments, began.elapsed());
+    while let Some((seed, share)) = next() {
+        let file = tempfile::NamedTempFile::new()?;
         let mut again = Vec::from_iter(std::env::args().skip(1));
         again.push(format!("--seed={seed}"));
         again.push(format!("--tally={}", file.path().display()));
+        again.extend(arguments.damages.map(|_| format!("--damages={share}")));
+        again.extend(arguments.crashes.map(|_| format!("--crashes={share}")));
         let again = Vec::from_iter(again.iter().map(String::as_str));
         match lab::enter_with(&again, |_| bail!("the drill cannot begin inside a lab")) {
             Ok(Entered::Done) => {}
             Ok(Entered::Skipped(why)) => bail!("the drill needs namespaces: {why}"),
-            Err(_) => failed.push(seed),
+            Err(_) => lock().failed.push(seed),
         }
-        let is_late = began.elapsed().as_secs() >= arguments.minutes * 60;
+        let tally: Tally = serde_json::from_slice(&std::fs::read(&file)?).unwrap_or_default();
         // Seeds that fail before their first fault must not go on for ever.
-        let done = read_tally(file.path()).injected.max(failed.len() as u64);
-        let is_done = |count| done >= count || (is_late && arguments.minutes > 0);
-        if (arguments.damages.or(arguments.crashes)).map_or(is_late, is_done) {
-            break;
-        }
-        seed += 1;
+        lock().assigned -= share.saturating_sub(tally.injected.max(1));
+        lock().tally.add(tally);
     }
-    print!("{}", read_tally(file.path()));
-    let seconds = began.elapsed().as_secs();
-    println!(
-        "seeds {} to {seed} in {seconds} s; failed: {failed:?}",
-        arguments.seed
-    );
-    Ok(ExitCode::from(u8::from(!failed.is_empty())))
+    Ok(())
 }
 
 /// Plays one seed inside its lab. A failure ends the process.
 fn play(arguments: &DrillArguments, dir: &Path, file: &Path) -> Result<()> {
-    let mut tally = read_tally(file);
-    let share = |all: u64| all.saturating_sub(tally.injected).min(FAULTS_PER_SEED);
-    let damages = arguments.damages.map(share).map(Dense::Damages);
+    let damages = arguments.damages.map(Dense::Damages);
     let plan = Plan {
         seed: arguments.seed,
         has_databases: arguments.databases,
         has_shards: arguments.shards,
         from: arguments.from.clone(),
-        dense: damages.or(arguments.crashes.map(share).map(Dense::Crashes)),
+        dense: damages.or(arguments.crashes.map(Dense::Crashes)),
         keep_in: arguments.keep_in.clone(),
     };
-    let earlier = tally.failures.len();
+    let mut tally = Tally::default();
     let played = drill::play(dir, &plan, &mut tally);
     std::fs::write(file, serde_json::to_vec(&tally)?)?;
     if let Err(error) = played {
-        match tally.failures.get(earlier) {
+        match tally.failures.first() {
             Some(cause) if plan.dense.is_some() => println!("{cause}"),
             _ => println!("{error:#}"),
         }
         std::process::exit(1);
     }
     Ok(())
-}
-
-/// The file is empty before the first seed.
-fn read_tally(file: &Path) -> Tally {
-    serde_json::from_slice(&std::fs::read(file).unwrap_or_default()).unwrap_or_default()
 }
 
 #[tokio::main]

@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use tidegate_e2e::lab::{self, Entered};
+use tidegate_e2e::released::{FOURTH, Release};
 use tidegate_e2e::skipped::skip;
 use tidegate_e2e::storm::drill::{self, Dense, Plan, Tally};
 
@@ -30,6 +31,18 @@ fn two_shards_keep_every_guarantee_through_moves_and_losses() -> Result<()> {
         ..Plan::default()
     };
     play(52_143, plan)
+}
+
+#[test]
+fn three_members_with_tls_keep_every_guarantee_through_a_rolling_update() -> Result<()> {
+    let Some(release) = Release::find(FOURTH)? else {
+        return Ok(());
+    };
+    let plan = Plan {
+        from: Some(release.program),
+        ..Plan::default()
+    };
+    play(4, plan)
 }
 
 #[test]

@@ -143,11 +143,11 @@ impl Drill {
         bail!("the feed has ended")
     }
 
-    /// Does the same as new embedded replicas of `default`.
-    pub(super) async fn sync_canary(&mut self, node: &str) -> Result<()> {
+    /// Does the same as new embedded replicas.
+    pub(super) async fn sync_canary(&mut self, node: &str, database: Database) -> Result<()> {
         let who = format!("an embedded replica of {node}");
         for mut replica in Embedded::both()? {
-            replica.sync(&self.site.url(node)).await?;
+            replica.sync(&self.client_of(node, database).url()).await?;
             match replica.read(stored) {
                 Ok(rows) => self.checker.saw(&who, &rows),
                 Err(error) => self.checker.invented(&who, &format!("{error:#}")),

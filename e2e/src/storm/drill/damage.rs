@@ -1,20 +1,22 @@
 //! One copy of one database is damaged, and clients, peers and the archive meet the damage.
 //!
-//! `choice` says what a seed damages, and `healing` what must happen afterwards.
+//! `choice` says what a seed damages, `meeting` who meets it, and `healing` what must happen afterwards.
 
 mod choice;
 mod healing;
+mod meeting;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use serde_json::json;
 
 use super::Drill;
 use super::canaries::Database;
 use super::faults::Kind;
-use super::plan::Offer;
 use super::tally::FAILED;
+use super::tenants::LASTING;
 use crate::checker::canary::{MARK, PAD};
 use crate::checker::guarantees::Rule;
 use crate::checker::stored::DATABASE_FILE;
@@ -137,9 +139,11 @@ impl Drill {
     async fn inflict(&mut self, case: &mut Case) -> Result<bool> {
         let Choice { harm, part, .. } = case.choice;
         if part == Part::Mirror {
-            self.sync_canary(&case.node).await.ok();
+            self.sync_canary(&case.node, case.choice.database)
+                .await
+                .ok();
         }
-        let Some(file) = case.file() else {
+        let Some(file) = case.file(&self.site.dir) else {
             return Ok(false);
         };
         let earlier = std::fs::read(&file).unwrap_or_default();
@@ -163,7 +167,10 @@ impl Drill {
             harm,
             part,
             root,
-            mark: MARK.as_bytes(),
+            mark: match case.choice.database {
+                Database::Catalog => &LASTING.as_bytes()[..LASTING.len() - 1],
+                _ => MARK.as_bytes(),
+            },
             earlier: &earlier,
         };
         case.wound = aim.inflict(&file, &mut self.rng)?;
@@ -175,11 +182,24 @@ impl Drill {
     async fn stir(&mut self, case: &mut Case) {
         if case.choice.database != Database::Catalog {
             case.updates += self.update_canary(&case.node, case.choice.database).await;
+        } else if self.tenants.is_none() {
+            self.write_catalog(&case.node).await;
         }
         match case.choice.part {
             Part::Log => {}
-            Part::Mirror => drop(self.sync_canary(&case.node).await),
+            Part::Mirror => drop(self.sync_canary(&case.node, case.choice.database).await),
             _ => self.provoke_checkpoint(case).await,
+        }
+    }
+
+    /// Creates a spare database, or drops it if it exists.
+    async fn write_catalog(&self, node: &str) {
+        let (client, body) = (
+            self.client_of(node, Database::Default),
+            json!({"name": "spare"}),
+        );
+        if let Ok((409, _)) = client.post("/admin/v1/databases/create", &body).await {
+            client.post("/admin/v1/databases/drop", &body).await.ok();
         }
     }
 
@@ -219,6 +239,9 @@ impl Drill {
             self.scrub(&case.node, case.choice.database != Database::Default)
                 .await;
         }
+        for node in self.site.with_rows().iter().filter(|it| **it != case.node) {
+            self.query_canary(node, case.choice.database).await.ok();
+        }
         if case.choice.has_second_fault {
             self.add_second_fault(case).await?;
         }
@@ -233,39 +256,6 @@ impl Drill {
         while !client.is_ready().await && !case.record().exists() && Instant::now() < deadline {
             tokio::time::sleep(PERIOD).await;
         }
-    }
-
-    /// Each of these may fail, but must not pass a wrong value on.
-    async fn meet(&mut self, case: &mut Case, meeting: Meeting) -> Result<()> {
-        let (node, database) = (&case.node, case.choice.database);
-        let url = self.site.url(node);
-        match meeting {
-            Meeting::Query => self.query_canary(node, database).await?,
-            Meeting::Update => case.updates += self.update_canary(node, database).await,
-            Meeting::Feed => self.follow_canary(node, database).await?,
-            Meeting::Sync => self.sync_canary(node).await?,
-            Meeting::Converge => self.try_command(&["converge", "--url", &url]).await,
-            Meeting::Compact => self.try_command(&["compact", &url]).await,
-            Meeting::Base => {
-                self.try_command(&["backup", "base", &url]).await;
-                self.inspect_archive().await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// The command stands in for the daily scrub. A node that has found damage needs none.
-    pub(super) async fn scrub(&mut self, node: &str, is_of_all: bool) {
-        if self.newest >= Offer::Scrub && self.alarm_of(node).is_none() {
-            let command = ["scrub", "--url", &self.site.url(node), "--all"];
-            self.try_command(&command[..3 + usize::from(is_of_all)])
-                .await;
-        }
-    }
-
-    async fn try_command(&mut self, command: &[&str]) {
-        let ran = self.site.run(command, COMMAND_MAX).await;
-        self.note_command(command, &ran.unwrap_or_else(|it| (-1, it.to_string())));
     }
 
     /// Any fault strikes. If a tenant's copy is damaged, a member is killed, and `default` must go on taking writes.
@@ -302,7 +292,7 @@ impl Drill {
 }
 
 impl Case {
-    fn file(&self) -> Option<PathBuf> {
+    fn file(&self, site: &Path) -> Option<PathBuf> {
         let is_database = |path: &PathBuf| {
             std::fs::read(path).is_ok_and(|bytes| bytes.starts_with(b"SQLite format 3"))
         };
@@ -311,7 +301,9 @@ impl Case {
             Part::Log => self.dir.join(LOG_FILE),
             Part::Sums => self.dir.join(SUMS_FILE),
             Part::Mirror => {
-                (files(&self.dir.join("mirrors")).ok()?.into_iter()).find(is_database)?
+                let mut all = files(&site.join(&self.node).join("mirrors")).ok()?;
+                all.sort_by_cached_key(|it| it.metadata().and_then(|it| it.modified()).ok());
+                all.into_iter().rfind(is_database)?
             }
         };
         file.exists().then_some(file)

@@ -44,12 +44,11 @@ impl Drill {
                 .await?;
         }
         let (Dense::Damages(count) | Dense::Crashes(count)) = dense;
-        let end = self.tally.injected + count;
-        while self.tally.injected < end {
+        while self.tally.injected < count {
             self.rng = Rng::new(seeds.next_u64());
             match dense {
                 Dense::Damages(_) => self.damage().await?,
-                Dense::Crashes(_) => self.crash(end - self.tally.injected).await?,
+                Dense::Crashes(_) => self.crash(count - self.tally.injected).await?,
             }
             if !self.checker.is_content() {
                 return Ok(());
@@ -57,7 +56,11 @@ impl Drill {
         }
         self.settle().await?;
         for node in self.site.with_rows() {
-            self.scrub(&node, self.site.shape.has_databases).await;
+            let has_ended = self.scrub(&node, self.site.shape.has_databases).await;
+            ensure!(has_ended, "{node} cannot be scrubbed");
+        }
+        if self.site.shape.has_databases && self.site.shape.has_archive {
+            self.restore_named_canary().await?;
         }
         Ok(())
     }
@@ -81,6 +84,12 @@ impl Drill {
         for (node, step) in nodes.iter().zip(steps) {
             let kind = self.start_after_crash(node, &folder)?;
             crashes.push([format!("kind: {kind}"), format!("at: {step}")]);
+        }
+        if self.rng.percent(20) {
+            // The recovery is interrupted too.
+            self.pause(300).await;
+            self.kill(&nodes[0])?;
+            self.start_after_crash(&nodes[0], &folder)?;
         }
         self.latest = format!("{nodes:?} writing {database:?}: {crashes:?}");
         self.step(format!("crash: {}", self.latest));

@@ -464,7 +464,7 @@ fn first_json(said: &str) -> Result<Value> {
     serde_json::from_str(said.lines().next().unwrap_or_default()).with_context(|| said.to_owned())
 }
 
-fn unix_time() -> Duration {
+pub(super) fn unix_time() -> Duration {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default()

@@ -105,7 +105,6 @@ pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
     let mut seeds = Rng::new(seed);
     let shape = Shape::of(plan, &mut seeds)?;
     let mut drill = runtime.block_on(Drill::new(dir, shape, plan))?;
-    drill.tally = std::mem::take(tally);
     let ran = runtime.block_on(drill.run(&mut seeds));
     drill.check_alarms();
     if let Err(error) = ran {
@@ -113,7 +112,7 @@ pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
     }
     drill.step("the end");
     let summary = format!("seed {seed}, {}", drill.summary());
-    *tally = std::mem::take(&mut drill.tally);
+    tally.add(std::mem::take(&mut drill.tally));
     if let Some(keep_in) = keep_in {
         std::fs::create_dir_all(keep_in)?;
         std::fs::write(
@@ -172,6 +171,11 @@ impl Drill {
 
     async fn run(&mut self, seeds: &mut Rng) -> Result<()> {
         let shape = self.site.shape;
+        // The nodes' logs have the time of day.
+        self.step(format!(
+            "the time is @{:.1}",
+            inspection::unix_time().as_secs_f64()
+        ));
         for sql in receipts::SETUP.iter().filter(|_| shape.offer >= Offer::Db) {
             self.over_mysql(None, async |wire| wire.run(sql).await)
                 .await?;

@@ -22,6 +22,21 @@ pub struct Tally {
 }
 
 impl Tally {
+    /// Adds the counts of another seed.
+    pub fn add(&mut self, other: Self) {
+        self.injected += other.injected;
+        self.failures.extend(other.failures);
+        for (circumstance, more) in other.outcomes {
+            let counts = self.outcomes.entry(circumstance).or_default();
+            for (outcome, count) in more {
+                *counts.entry(outcome).or_default() += count;
+            }
+        }
+        for (role, times) in other.healings {
+            self.healings.entry(role).or_default().extend(times);
+        }
+    }
+
     pub(super) fn note(&mut self, circumstances: &[String], outcome: &str) {
         self.injected += 1;
         for circumstance in circumstances.iter().cloned().chain(["all".to_owned()]) {

@@ -33,6 +33,9 @@ pub(super) enum Meeting {
     Feed,
     Sync,
     Converge,
+    Repair,
+    /// The damaged node is to become the primary.
+    Switchover,
     Compact,
     Base,
 }
@@ -46,7 +49,7 @@ impl Drill {
             (Database::Named, 4 * named),
             (Database::Catalog, 2 * named),
         ]);
-        let mirrored = u64::from(shape.syncs && database == Database::Default);
+        let mirrored = u64::from(shape.syncs && database != Database::Catalog);
         let part = self.weighted(&[
             (Part::Table, 7),
             (Part::Index, 4),
@@ -81,7 +84,7 @@ impl Drill {
             database,
             moment,
             meeting: self.choose_meeting(database, part),
-            hits_primary: self.rng.percent(50),
+            hits_primary: self.rng.percent(50) || part == Part::Mirror,
             has_second_fault: self.rng.percent(second_fault_percent),
         }
     }
@@ -92,15 +95,17 @@ impl Drill {
         }
         let shape = self.site.shape;
         let offered = u64::from(shape.offer >= Offer::Changes);
-        let of_default = offered * u64::from(database == Database::Default);
+        let has_rows = offered * u64::from(database != Database::Catalog);
         self.weighted(&[
-            (Meeting::Query, 3),
+            (Meeting::Query, 2),
+            (Meeting::Switchover, u64::from(shape.is_managed())),
             (Meeting::Update, 3),
             (Meeting::Feed, 2 * offered),
-            (Meeting::Sync, of_default * u64::from(shape.syncs)),
-            (Meeting::Converge, 2 * u64::from(shape.nodes > 1)),
-            (Meeting::Compact, of_default),
-            (Meeting::Base, 6 * of_default * u64::from(shape.has_archive)),
+            (Meeting::Sync, has_rows * u64::from(shape.syncs)),
+            (Meeting::Converge, u64::from(shape.nodes > 1)),
+            (Meeting::Repair, u64::from(shape.nodes > 1)),
+            (Meeting::Compact, has_rows),
+            (Meeting::Base, 6 * has_rows * u64::from(shape.has_archive)),
         ])
     }
 }

@@ -45,6 +45,8 @@ impl Drill {
             ));
             self.terminate(&case.node)?;
             self.site.start(&case.node)?;
+            self.wait_for_start(case).await;
+            self.scrub(&case.node, database != Database::Default).await;
         }
         was_helped |= self.wait_until_sound(case).await?;
         let (kept, due) = (self.agreed_canary(database).await?, case.updates);
@@ -101,7 +103,7 @@ impl Drill {
         }
         self.folder_of(&case.node, database).await?;
         if case.choice.part == Part::Mirror {
-            self.sync_canary(&case.node).await?;
+            self.sync_canary(&case.node, database).await?;
         }
         if let Ok(record) = std::fs::read_to_string(case.record()) {
             bail!("its record says: {}", record.trim());
