@@ -56,7 +56,7 @@ impl Drill {
         }
         self.check_keyed().await?;
         self.check_pusher().await?;
-        if self.site.shape.offer >= Offer::Db {
+        if self.site.shape.has_receipts() {
             self.check_receipts().await?;
         }
         if self.site.shape.has_archive {

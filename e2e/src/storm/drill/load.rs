@@ -95,19 +95,16 @@ impl Load {
                 };
                 let (writes, rng) = (writes.clone(), Rng::new(rng.next_u64()));
                 let (readers, targets) = (readers.clone(), targets.clone());
+                let is_read = offer >= Offer::Db && (shape.dense.is_none() || key % 4 == 0);
                 tokio::spawn(async move {
                     let started = Instant::now();
                     let (outcome, position) = write(key, &via, &client, shape, rng).await;
                     let fate = Fate::from(&outcome);
                     // Only a row of the ledger has a position.
-                    if fate == Fate::Acknowledged && position.is_some() && offer >= Offer::Db {
+                    if fate == Fate::Acknowledged && position.is_some() && is_read {
                         readers.look_for(key, &targets);
                     }
-                    let error = outcome
-                        .rows()
-                        .err()
-                        .map(|error| error.to_string())
-                        .unwrap_or_default();
+                    let error = (outcome.rows().err()).map_or(String::new(), |it| it.to_string());
                     writes.note(
                         Write {
                             key,

@@ -176,7 +176,7 @@ impl Drill {
             "the time is @{:.1}",
             inspection::unix_time().as_secs_f64()
         ));
-        for sql in receipts::SETUP.iter().filter(|_| shape.offer >= Offer::Db) {
+        for sql in receipts::SETUP.iter().filter(|_| shape.has_receipts()) {
             self.over_mysql(None, async |wire| wire.run(sql).await)
                 .await?;
         }

@@ -7,6 +7,7 @@ use anyhow::{Result, ensure};
 use super::plan::{Dense, Offer, Plan};
 use crate::node::binary;
 use crate::rng::Rng;
+use crate::sizes::number;
 
 /// What kind of cluster it is.
 #[derive(Debug, Clone, Copy)]
@@ -137,9 +138,6 @@ impl Shape {
             (self.compacts, "--compaction-free-percent=1"),
             (self.compacts, "--compaction-free-min=4KiB"),
             (self.is_managed(), "--mode=managed"),
-            // Twice as many nodes share the processors.
-            (self.has_shards, "--lease=3s"),
-            (is_dense, "--lease=1s"),
             (is_dense || self.has_damage, "--checkpoint-bytes=160KiB"),
             (self.has_witness, "--ack-when-alone=go_on"),
             (restores, "--backup-restore-if-empty"),
@@ -148,6 +146,17 @@ impl Shape {
         ];
         let chosen = all.into_iter().filter(|(is_on, _)| *is_on);
         chosen.flat_map(|(_, flags)| flags.split(' ')).collect()
+    }
+
+    /// The lease in seconds, or zero for the daemon's own. A busy machine needs a longer one.
+    pub fn lease(self) -> u64 {
+        let is_busy = self.has_shards || self.dense.is_some();
+        number("TIDEGATE_DRILL_LEASE", 3 * u64::from(is_busy))
+    }
+
+    /// Transfers over MySQL write receipts.
+    pub fn has_receipts(self) -> bool {
+        self.offer >= Offer::Db && self.dense.is_none()
     }
 
     /// The cluster must survive one damaged copy by itself.

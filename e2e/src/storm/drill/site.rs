@@ -258,6 +258,9 @@ impl Site {
             format!("--ack={}", shape.ack),
             "--log-format=text".to_owned(),
         ];
+        if shape.lease() > 0 {
+            settings.push(format!("--lease={}s", shape.lease()));
+        }
         if shape.offer >= Offer::Backup {
             settings.push(format!("--mysql-addr=0.0.0.0:{MYSQL_PORT}"));
         }
@@ -318,7 +321,8 @@ impl Site {
     }
 
     pub fn client(&self, name: &str) -> Client {
-        Client::new(name, self.machines[name].options.ports).with_patience(PATIENCE)
+        let lease = Duration::from_secs(self.shape.lease());
+        Client::new(name, self.machines[name].options.ports).with_patience(PATIENCE.max(lease))
     }
 
     pub fn url(&self, name: &str) -> String {
