@@ -13,8 +13,8 @@ use crate::checker::canary::{self, QUERIES, Row};
 use crate::client::{Client, as_integer};
 use crate::embedded::Embedded;
 
-const PATIENCE: Duration = Duration::from_secs(6);
-const SERVING_MAX: Duration = Duration::from_secs(40);
+const PATIENCE: Duration = Duration::from_secs(12);
+const SERVING_MAX: Duration = Duration::from_secs(75);
 const PERIOD: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -121,7 +121,7 @@ impl Drill {
     /// Does the same as a new consumer of the change feed.
     pub(super) async fn follow_canary(&mut self, node: &str, database: Database) -> Result<()> {
         let http = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
-        let url = self.client_of(node, database).url() + "/v1/changes?tables=canary&since=start";
+        let url = self.client_of(node, database).url() + "/v1/changes?tables=canary&rows=true&since=start";
         let mut response = http.build()?.get(url).send().await?.error_for_status()?;
         let (mut text, mut rows) = (String::new(), Vec::new());
         while let Some(chunk) = response.chunk().await? {

@@ -77,7 +77,8 @@ impl Load {
         }
     }
 
-    /// Writes until the runtime ends. A write that waits holds up no other.
+    /// Writes until the runtime ends. A write that waits holds up no other, except in a dense mode, whose load
+    /// shrinks on a busy machine.
     pub fn start(&self, seed: u64, shape: Shape) {
         let (offer, is_light) = (shape.offer, shape.has_shards || shape.dense.is_some());
         let (writes, targets, turn) =
@@ -96,8 +97,8 @@ impl Load {
                 let (writes, rng) = (writes.clone(), Rng::new(rng.next_u64()));
                 let (readers, targets) = (readers.clone(), targets.clone());
                 let is_read = offer >= Offer::Db && (shape.dense.is_none() || key % 4 == 0);
-                tokio::spawn(async move {
-                    let started = Instant::now();
+                let started = Instant::now();
+                let writing = tokio::spawn(async move {
                     let (outcome, position) = write(key, &via, &client, shape, rng).await;
                     let fate = Fate::from(&outcome);
                     // Only a row of the ledger has a position.
@@ -105,18 +106,19 @@ impl Load {
                         readers.look_for(key, &targets);
                     }
                     let error = (outcome.rows().err()).map_or(String::new(), |it| it.to_string());
-                    writes.note(
-                        Write {
-                            key,
-                            via,
-                            position,
-                            error,
-                        },
-                        fate,
-                        started,
-                    );
+                    let write = Write {
+                        key,
+                        via,
+                        position,
+                        error,
+                    };
+                    writes.note(write, fate, started);
                     drop(turn);
                 });
+                if shape.dense.is_some() {
+                    writing.await.ok();
+                    tokio::time::sleep(started.elapsed().min(PERIOD * 10)).await;
+                }
             }
         });
     }

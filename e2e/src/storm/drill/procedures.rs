@@ -51,6 +51,8 @@ impl Procedure {
                 Offer::Serve
             }
             Self::OnDemandBackup | Self::LoseObject | Self::ReplaceCluster => Offer::Backup,
+            // This needs the reserve of disk space.
+            Self::FillWithRows => Offer::Db,
             _ => Offer::Changes,
         }
     }
