@@ -167,6 +167,10 @@ async fn a_static_primary_serves_what_is_intact_until_it_is_switched_over() -> R
     ensure!(nodes[0].client().is_ready().await);
     let (code, said) = order(&nodes[0], "status", &[]).await?;
     ensure!(code == 1 && said.contains(" damaged "), "{said}");
+    let mut empty = NodeOptions::primary("n3", &dir.path().join("n3"))?;
+    empty.role = "replica".to_owned();
+    empty.know(&[nodes[0].options()]);
+    wait_told(&mut Node::start(empty)?, "detail", "gives no snapshot").await?;
     let (code, said) = order(&nodes[0], "switchover", &["--to", "n2"]).await?;
     ensure!(code == 0, "{said}");
     wait_rebuilt(&mut nodes[0]).await?;

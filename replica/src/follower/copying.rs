@@ -7,7 +7,7 @@ use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tokio_util::sync::CancellationToken;
 
-use super::{Follower, Healing, NO_SOURCE, Open, blocking, moved, overwritten};
+use super::{Follower, NO_SOURCE, Open, blocking, moved, overwritten};
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::follower::state::Phase;
@@ -55,7 +55,7 @@ impl Follower {
         self.prover.void("a snapshot was installed");
         let mount = self.mount.clone();
         blocking(move || mount.install(checked)).await?;
-        self.healing = Healing::default();
+        self.healing.note_replaced();
         match self.repair.take() {
             Some(why) => {
                 self.draft.repairs += 1;

@@ -33,6 +33,8 @@ const OPENING_PAUSE: Duration = Duration::from_secs(5);
 /// The pause after a snapshot has failed its check doubles between these bounds.
 const REJECTED_PAUSE_MIN: Duration = Duration::from_secs(10);
 const REJECTED_PAUSE_MAX: Duration = Duration::from_secs(3600);
+/// The pause between rebuilds whose results are never proven grows to this.
+const RELAPSE_PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// What a follower remembers about damage between its attempts.
 #[derive(Default)]
@@ -48,6 +50,9 @@ pub(super) struct Healing {
     /// The source whose snapshot has failed its check, and when it is asked again.
     rejected: Option<(String, Instant)>,
     rejected_pause: Duration,
+    /// When the last unproven rebuild ended, and how long the next one waits. A disk that damages every copy must not
+    /// keep the source busy with snapshots.
+    rebuilt: Option<(Instant, Duration)>,
     next_opening: Option<Instant>,
     doubt: Arc<Notify>,
 }
@@ -56,6 +61,20 @@ impl Healing {
     /// True while the copy waits for its replacement.
     pub(super) fn is_out_of_service(&self) -> bool {
         self.damage.is_some() && !self.is_endured
+    }
+
+    /// A snapshot has replaced the copy.
+    pub(super) fn note_replaced(&mut self) {
+        let pause = self.rebuilt.map_or(PERIOD_MIN, |(_, pause)| pause * 4);
+        let rebuilt = (Instant::now(), pause.min(RELAPSE_PAUSE_MAX));
+        *self = Self {
+            rebuilt: self.damage.is_some().then_some(rebuilt),
+            ..Self::default()
+        };
+    }
+
+    fn has_relapsed(&self) -> bool {
+        self.rebuilt.is_some_and(|(at, pause)| at.elapsed() < pause)
     }
 
     pub(super) fn note_standing(&mut self, ours: &Standing, node: &str) {
@@ -107,6 +126,12 @@ impl Follower {
         let source = self.examine_source(stop).await;
         let is_sound = |it: &Examined| !it.condition.is_damaged();
         let obstacle = match source {
+            // A primary that restarts cannot tell of its damage before it has opened its database.
+            Ok(source) if self.healing.is_endured && !source.description.is_open => return None,
+            Ok(source) if is_sound(&source) && self.healing.has_relapsed() => {
+                self.healing.is_endured = false;
+                "its last replacement was damaged too, so the disk may be failing".to_owned()
+            }
             Ok(source) if is_sound(&source) && self.next_snapshot() <= Instant::now() => {
                 self.healing.is_endured = false;
                 match self.rebuild(open, &damage, source, stop).await {
@@ -124,6 +149,7 @@ impl Follower {
                 self.repair = None;
                 return None;
             }
+            Ok(source) if is_sound(&source) => "the last snapshot failed its check".to_owned(),
             Ok(_) => "the source is damaged too".to_owned(),
             Err(_) if self.healing.is_endured => return None,
             Err(error) => error.to_string(),
@@ -327,6 +353,7 @@ impl Follower {
             return;
         }
         (self.healing.is_edited, self.healing.was_primary) = (false, false);
+        self.healing.rebuilt = None;
         // The task holds the engine, so no further snapshot is installed before it ends.
         let engine = engine.clone();
         tokio::task::spawn_blocking(move || {

@@ -25,7 +25,7 @@ pub struct Candidacy {
     pub started_ms: i64,
     /// Its copy of `default` is damaged.
     pub is_damaged: bool,
-    /// It has stalled, or differs from its primary.
+    /// It has stalled, differs from its primary, or was edited.
     pub is_doubtful: bool,
     /// In an election: it is unsound only because its file is damaged or edited, and its position is true.
     pub is_last_resort: bool,

@@ -331,12 +331,7 @@ impl Control {
     /// Makes a damaged or edited copy unsound. The candidacy says whether its position counts nevertheless.
     fn weigh_damage(&self, holding: Option<&mut Holding>) -> Candidacy {
         let mut candidacy = self.candidacy();
-        let is_edited = self
-            .parts
-            .engine
-            .get()
-            .is_some_and(|it| it.edit().is_some());
-        if let Some(holding) = holding.filter(|_| candidacy.is_damaged || is_edited) {
+        if let Some(holding) = holding.filter(|_| candidacy.is_damaged || self.is_edited()) {
             candidacy.is_last_resort = std::mem::take(&mut holding.is_sound);
         }
         candidacy

@@ -68,6 +68,7 @@ impl Control {
         let are_named_ready = self.named().is_none_or(|it| it.is_ready());
         let is_damaged = self.parts.engine.damage().is_some();
         let is_fit = !self.is_unfit() && !is_damaged;
+        let is_edited = self.is_edited();
         let status = self.parts.status.borrow();
         let has_space = status.disk.free_bytes >= low_disk_failover::ENOUGH;
         Candidacy {
@@ -76,9 +77,16 @@ impl Control {
             is_ready: status.state == State::Ready && are_named_ready && is_fit && has_space,
             started_ms: self.started_ms,
             is_damaged,
-            is_doubtful: is_doubtful(&status),
+            is_doubtful: is_doubtful(&status) || is_edited,
             is_last_resort: false,
         }
+    }
+
+    /// True if another program has changed this member's file, and nothing has proven it since. A ready member is
+    /// proven, and its probes touch no file.
+    pub(super) fn is_edited(&self) -> bool {
+        let is_ready = self.parts.status.borrow().state == State::Ready;
+        !is_ready && (self.parts.engine.get()).is_some_and(|it| it.edit().is_some())
     }
 
     /// Has the best of the in-sync replicas lead: an operator's wish, from any member.

@@ -84,7 +84,7 @@ impl Concern {
     }
 }
 
-fn refuses_writes(engine: &Engine) -> bool {
+pub(super) fn refuses_writes(engine: &Engine) -> bool {
     engine.damage().is_some_and(|damage| damage.at_startup)
 }
 
@@ -124,6 +124,9 @@ impl RoleKeeper {
             if is_proven && reviewed.damage().is_some_and(|it| it.kind == Kind::Edited) {
                 tracing::warn!("the edited database is sound: its rows equal those of a replica");
                 reviewed.accept_damage()?;
+            } else if is_proven {
+                // A lone node has gained a replica, which has copied the edit.
+                reviewed.accept_edit()?;
             }
             Ok(before.renewed(&reviewed))
         };

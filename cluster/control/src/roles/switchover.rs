@@ -12,7 +12,7 @@ use tidegate_engine::NextEpoch;
 use tidegate_node::error::Error;
 use tidegate_node::status::State;
 
-use super::damage::loses_commits;
+use super::damage::{loses_commits, refuses_writes};
 use super::orders::{Outcome, Told};
 use super::{RoleKeeper, Task};
 use crate::control::wire::{Answer, Question};
@@ -99,10 +99,12 @@ impl RoleKeeper {
             .last()
             .map(|opening| opening.node.as_str());
         let is_leader = leader == Some(from);
-        if !is_leader || held != seq || engine.rolled_back().is_some() {
+        let is_damaged = refuses_writes(&engine);
+        if !is_leader || held != seq || is_damaged || engine.rolled_back().is_some() {
             self.close(engine).await?;
             self.follow()?;
             let message = match is_leader {
+                true if is_damaged => format!("the database of {} is damaged", self.parts.id),
                 true => format!("{} is at {held}, {from} at {seq}", self.parts.id),
                 false => format!("{} does not know {from} as the primary", self.parts.id),
             };

@@ -85,12 +85,12 @@ impl Forwarder {
             return false;
         };
         // A managed primary starts as a replica, and its edit is judged only by its first consistency check.
-        let awaits_verdict = status.control.is_some()
-            && engine.tenant().is_none()
-            && matches!(
-                status.state,
-                State::Recovering | State::CatchingUp | State::Verifying
-            );
+        let awaits_verdict = engine.tenant().is_none()
+            && match status.state {
+                State::Recovering => true,
+                State::CatchingUp | State::Verifying => status.control.is_some(),
+                _ => false,
+            };
         engine.damage().is_some_and(|it| it.kind == Kind::Edited)
             || (awaits_verdict && engine.edit().is_some())
     }

@@ -80,3 +80,41 @@ async fn replicas_that_stall_on_the_primarys_bad_index_replace_it() -> Result<()
     .await?;
     check_whole(&mut cluster.nodes).await
 }
+
+#[tokio::test]
+async fn members_that_were_all_edited_alike_confirm_each_other() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut cluster, _) = trio(dir.path()).await?;
+    cluster.nodes.iter_mut().try_for_each(Node::kill)?;
+    for node in &mut cluster.nodes {
+        edit(node, "UPDATE t SET a = 'edited' WHERE rowid = 1")?;
+        node.spawn()?;
+    }
+    cluster.wait_ready().await?;
+    check_whole(&mut cluster.nodes).await
+}
+
+#[tokio::test]
+async fn a_wrong_row_under_right_checksums_is_named_and_releases_no_kept_file() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
+    fill(&mut nodes).await?;
+    let node = &mut nodes[1];
+    node.stop()?;
+    // A rebuild has left this, and its result is wrong.
+    let kept = node.options().data_dir.join("damaged/1");
+    std::fs::create_dir_all(&kept)?;
+    std::fs::copy(node.database(), kept.join("tidegate.db"))?;
+    edit(node, EDIT)?;
+    tidegate_engine::damage::write_sums(&node.options().data_dir)?;
+    node.spawn()?;
+    wait_state(node, "diverged").await?;
+    wait_told(node, "proof", "t row 150").await?;
+    ensure!(order(node, "scrub", &[]).await?.0 == 0);
+    ensure!(kept.exists() && !node.log().contains("another program"));
+    let (code, said) = order(node, "converge", &["--repair"]).await?;
+    ensure!(code == 0, "{said}");
+    node.wait_for("to release its files", LIMIT, async || !kept.exists())
+        .await?;
+    check_whole(&mut nodes).await
+}
