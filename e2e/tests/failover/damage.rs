@@ -12,6 +12,9 @@ use tidegate_e2e::listed::{
 };
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::{Node, NodeOptions};
+use tidegate_proto::peer::v1::SnapshotRequest;
+use tidegate_replica::dial;
+use tidegate_replica::settings::Settings;
 
 mod wrong_rows;
 
@@ -105,6 +108,19 @@ async fn wait_rebuilt(node: &mut Node) -> Result<()> {
     Ok(())
 }
 
+async fn check_gives_no_snapshot(node: &Node) -> Result<()> {
+    let mut peer = dial::dial(&node.options().peer_url(), &Settings::default()).await?;
+    let request = dial::request(SnapshotRequest {
+        protocol_version: tidegate_proto::PROTOCOL_VERSION,
+        cluster_id: String::new(),
+        node_id: "n3".to_owned(),
+    });
+    let mut chunks = peer.snapshot(request).await?.into_inner();
+    let refusal = chunks.message().await.err().context("a snapshot began")?;
+    ensure!(refusal.message().contains("gives no snapshot"), "{refusal}");
+    Ok(())
+}
+
 /// Every node has all rows and the right value, and writes go on.
 async fn check_whole(nodes: &mut [Node]) -> Result<()> {
     run_soon(&nodes[0], "INSERT INTO t VALUES ('after')").await?;
@@ -157,6 +173,25 @@ async fn a_member_whose_database_does_not_open_is_rebuilt() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_write_that_only_a_damaged_member_has_survives_the_election() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut cluster, primary) = trio(dir.path()).await?;
+    cluster.nodes.swap(0, primary);
+    let nodes = &mut cluster.nodes;
+    nodes[2].kill()?;
+    run_soon(&nodes[0], "UPDATE t SET a = 7 WHERE rowid = 1").await?;
+    nodes[0].kill()?;
+    nodes[1].stop()?;
+    Harm::Bit.strike(&nodes[1].database())?;
+    nodes[1..].iter_mut().try_for_each(Node::spawn)?;
+    wait_rebuilt(&mut nodes[1]).await?;
+    check_whole(&mut nodes[1..]).await?;
+    let rows = run(&nodes[2], "SELECT a FROM t WHERE rowid = 1").await?;
+    ensure!(as_integer(&rows[0][0]) == Some(7), "{rows:?}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_static_primary_serves_what_is_intact_until_it_is_switched_over() -> Result<()> {
     let dir = TempDir::new()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
@@ -167,10 +202,7 @@ async fn a_static_primary_serves_what_is_intact_until_it_is_switched_over() -> R
     ensure!(nodes[0].client().is_ready().await);
     let (code, said) = order(&nodes[0], "status", &[]).await?;
     ensure!(code == 1 && said.contains(" damaged "), "{said}");
-    let mut empty = NodeOptions::primary("n3", &dir.path().join("n3"))?;
-    empty.role = "replica".to_owned();
-    empty.know(&[nodes[0].options()]);
-    wait_told(&mut Node::start(empty)?, "detail", "gives no snapshot").await?;
+    check_gives_no_snapshot(&nodes[0]).await?;
     let (code, said) = order(&nodes[0], "switchover", &["--to", "n2"]).await?;
     ensure!(code == 0, "{said}");
     wait_rebuilt(&mut nodes[0]).await?;

@@ -302,12 +302,27 @@ impl Serving {
         let followers = &self.peer.followers;
         match followers.attach_member(hello, &self.stop) {
             Ok(attached) => {
-                slots::note_version(&self.engine, &hello.node, &self.build)?;
-                slots::save(&self.engine, followers, &hello.node)?;
+                let recorded = slots::note_version(&self.engine, &hello.node, &self.build)
+                    .and_then(|()| slots::save(&self.engine, followers, &hello.node));
+                match recorded {
+                    Err(_) if self.engine.damage().is_some() => self.end_when_cured(),
+                    recorded => recorded?,
+                }
                 Ok(Ok(attached))
             }
             Err(no_slot) => Ok(Err(no_slot)),
         }
+    }
+
+    /// A damaged source may be unable to record a follower, and must still pass its commits on. The slot in memory
+    /// holds the log meanwhile, and the next stream makes the records.
+    fn end_when_cured(&self) {
+        let (mut damages, stop) = (self.engine.damages(), self.stop.clone());
+        self.runtime.spawn(async move {
+            let cured = async { damages.wait_for(Option::is_none).await.is_ok() };
+            stop.run_until_cancelled(cured).await;
+            stop.cancel();
+        });
     }
 
     fn accept(&self, cluster: ClusterId, ours: Standing, facts: SourceFacts) -> Greeting {

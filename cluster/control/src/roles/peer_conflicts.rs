@@ -341,8 +341,8 @@ fn rolled_back(own: &Own, name: &str, seq: Seq) -> Objection {
         leader: name.to_owned(),
         text: format!(
             "{name} holds position {seq} of epoch {}, this node only {}: its data was rolled back (an old backup, \
-             a lost disk). The data on {name} is not overwritten. Put the newer data back in place, or start \
-             {name} empty to accept the loss; then restart this node",
+             a lost disk). The data on {name} is not overwritten. Promote {name}, put the newer data back in place, \
+             or start {name} empty to accept the loss; then restart this node",
             own.standing.history.epoch(),
             own.standing.seq,
         ),

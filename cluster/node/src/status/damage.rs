@@ -31,6 +31,9 @@ pub fn advice(damage: &Damage, status: &NodeStatus) -> String {
         (_, true) => {
             "This node hands over to a sound in-sync member, unless failover is paused (`tidegate switchover`), and then rebuilds itself"
         }
+        _ if status.peers.is_empty() => {
+            "Stop this node, run `tidegate promote` on a sound replica, and start this node with that one as --peer"
+        }
         _ if has_stopped => {
             "Run `tidegate promote` on a sound replica, and this node rebuilds itself"
         }
