@@ -183,3 +183,39 @@ fn the_rewrites_can_be_turned_off() {
     set_query_rewrites(true);
     assert_eq!(text, sql);
 }
+
+#[test]
+fn a_glob_with_a_prefix_and_an_equality_of_rows_are_scans() {
+    gains("SELECT * FROM ship WHERE built GLOB '19*'", "(built>");
+    gains(
+        "SELECT * FROM berth WHERE (port, quay) = (?, ?)",
+        "(port=? AND quay=?)",
+    );
+}
+
+#[test]
+fn the_range_of_a_glob_holds_all_its_matches() {
+    let fill = "INSERT OR IGNORE INTO ship(id, built) VALUES (1, 'a'), (2, 'ab'), (3, 'Ab'), (4, 'b'), (5, 'a''b'), \
+                (6, 'é1'), (7, 19), (8, 'a&'), (9, 'a' || char(1114111, 1114111))";
+    for pattern in [
+        "a*",
+        "a",
+        "a''*",
+        "é?",
+        "1*",
+        "a&*",
+        "a[b&]",
+        "*b",
+        "a\u{10FFFF}*",
+    ] {
+        let sql = format!("SELECT id FROM ship WHERE built GLOB '{pattern}' ORDER BY +id");
+        let (written, faster) = both(&sql, |c, sql| {
+            run_all(c, &[fill]);
+            rows(c, sql)
+        });
+        assert!(
+            !written.is_empty() && written == faster,
+            "{pattern}: {faster:?}"
+        );
+    }
+}

@@ -1,5 +1,5 @@
 //! The next page by key: `(a, b) < (?, ?)`, or `a < ? OR a = ? AND b < ?`. The engine finds no range in either, so the
-//! bound on `a` that follows from the condition is added.
+//! bound on `a` that follows from the condition is added. So are the equalities that `(a, b) = (?, ?)` stands for.
 
 use turso_parser::ast::*;
 
@@ -53,6 +53,20 @@ fn of_row_value(term: &Expr, scope: &Scope<'_>) -> Option<String> {
     let Expr::Binary(left, operator, right) = unbracketed(term) else {
         return None;
     };
+    if *operator == Operator::Equals {
+        let equality = |(column, value): (&Expr, &Expr)| {
+            let column =
+                Own::of(column, scope).filter(|it| it.table.is_some() && is_constant(value))?;
+            Some(format!("{} = ({value})", column.text(scope)))
+        };
+        let pairs = pair(left)?
+            .iter()
+            .zip(pair(right)?)
+            .map(|(column, value)| (&**column, &**value));
+        return pairs
+            .filter_map(equality)
+            .reduce(|all, next| format!("{all} AND {next}"));
+    }
     let (first, value) = (pair(left)?.first()?, pair(right)?.first()?);
     let column =
         Own::of(first, scope).filter(|column| column.table.is_some() && is_constant(value))?;

@@ -11,7 +11,7 @@
 //! | [`extremes`] | scans for `max(id) + 1` | a subquery for each `max` and `min` |
 //! | [`keyset`] | scans for `(a, b) < (?, ?)` | a bound on `a` too |
 //! | [`pages`] | sorts all rows unless an index gives the whole order | a bound on the first term |
-//! | [`prefixes`] | scans for `LIKE 'a%'` | a range too |
+//! | [`prefixes`] | scans for `LIKE 'a%'` and `GLOB 'a*'` | a range too |
 //! | [`row_ids`] | prefers two equalities on an index to a list of row ids | `IS TRUE` behind them |
 //! | [`key_indexes`] | sorts the index of a MySQL column by its keys | INDEXED BY the index of those |
 //! | [`joins`] | joins towards an indexed range, and groups a whole table for a subquery | CROSS JOIN, and `+` |

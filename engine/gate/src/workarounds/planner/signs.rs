@@ -23,7 +23,7 @@ impl Signs {
         self.seen |= match expr {
             Expr::InSelect { .. }
             | Expr::Like {
-                op: LikeOperator::Like,
+                op: LikeOperator::Like | LikeOperator::Glob,
                 not: false,
                 ..
             } => true,
