@@ -33,6 +33,7 @@ mod held_frames;
 mod inner_queries;
 mod interrupt;
 mod join;
+pub(crate) mod journal;
 mod json;
 mod json_tables;
 mod kept_queries;
@@ -139,6 +140,9 @@ pub struct Connection {
     ignores_violations: bool,
     /// See [`Self::without_journal`].
     skips_journal: bool,
+    /// See [`Self::limit_transaction`].
+    journal: Opaque<Option<Box<journal::Journal>>>,
+    has_lacked_undo: bool,
     /// The schema version of the statements in the cache that [`Self::prepare_anew`] has marked.
     marked_under: Option<u32>,
     /// That of the last snapshot: no statement in the cache is older.
@@ -249,6 +253,8 @@ impl Database {
             is_half_written: false,
             ignores_violations: false,
             skips_journal: false,
+            journal: Opaque::new(None),
+            has_lacked_undo: false,
             marked_under: None,
             snapshot_under: None,
         })
@@ -625,6 +631,17 @@ impl Connection {
         &mut self,
         statement: &mut tc::Statement,
         params: impl Iterator<Item = ValueRef<'p>>,
+        each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
+    ) -> Result<i64> {
+        self.journaled(statement, |it, statement| {
+            it.drive_to_end(statement, params, each)
+        })
+    }
+
+    fn drive_to_end<'p>(
+        &mut self,
+        statement: &mut tc::Statement,
+        params: impl Iterator<Item = ValueRef<'p>>,
         mut each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<i64> {
         self.check_own_schema();
@@ -638,6 +655,7 @@ impl Connection {
             }
             undo::prepare(statement);
             let outcome = step_to_end(statement, &mut each);
+            let outcome = journal::settle(statement, outcome.as_ref().err()).and(outcome);
             counted = Some(Counted::of(statement));
             self.is_half_written |=
                 matches!(&outcome, Err(error) if undo::is_incomplete(statement, error));

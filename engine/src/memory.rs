@@ -45,6 +45,13 @@ pub(crate) fn limit() -> Option<usize> {
     Some(RESULTS.limit.load(Ordering::Relaxed)).filter(|bytes| *bytes != usize::MAX)
 }
 
+/// The bytes of pages that a transaction may hold in memory, for its COMMIT or for an undo, if it may change `bytes_max`.
+pub(crate) fn held_pages_max(bytes_max: u64) -> u64 {
+    limit().map_or(bytes_max, |limit| {
+        (limit as u64 / 8).max(32 << 20).min(bytes_max)
+    })
+}
+
 /// Bytes that results hold now.
 pub fn reserved_bytes() -> usize {
     RESULTS.reserved.load(Ordering::Relaxed)

@@ -65,7 +65,7 @@ pub struct Options {
     /// An interactive transaction may last this long in all.
     pub transaction_time_max: Duration,
     /// Bytes of pages that one transaction may change, a client's or a batch on a replica. Its
-    /// COMMIT costs twice as much memory.
+    /// COMMIT costs up to twice as much memory, but no more than a quarter of a limit that is set.
     pub transaction_bytes_max: u64,
     /// Bytes of values in one result; a larger one is an error.
     pub result_bytes_max: usize,

@@ -165,11 +165,11 @@ impl Sizes {
                 (memory / 8).clamp(16 * MIB, 256 * MIB),
                 &by_memory,
             ),
-            // Twice as much while it is committed.
+            // The engine's index of the write-ahead log takes up to 1/20 of this. A batch may have 8 GiB.
             transaction_bytes_max: size(
                 "largest transaction",
                 None,
-                (memory / 8).max(32 * MIB),
+                (memory.min(1536 * MIB) * 4).max(memory / 8),
                 &by_memory,
             ),
             request_memory: size(

@@ -15,7 +15,7 @@ use crate::supervision;
 /// The engine searches the whole cache for each spill.
 const BYTES_MAX: u64 = 256 << 20;
 /// A loan is returned in steps of so many pages.
-const STEP_PAGES: usize = 32;
+pub(super) const STEP_PAGES: usize = 32;
 
 thread_local! {
     static LOAN: RefCell<Option<Loan>> = const { RefCell::new(None) };
@@ -70,6 +70,12 @@ pub(super) fn adjust() {
     }
 }
 
+/// Sets the capacity of a cache. False, and no change, while more pages than that cannot leave it.
+pub(super) fn resize(pager: &tc::Pager, pages: usize) -> bool {
+    // The type of the outcome is not exported.
+    (pager.change_page_cache_size(pages)).is_ok_and(|outcome| format!("{outcome:?}") == "Done")
+}
+
 impl Loan {
     fn after_spill(&mut self) {
         if self.memory.is_some() {
@@ -81,11 +87,8 @@ impl Loan {
         }
     }
 
-    /// False, and no change, while more pages than that cannot leave the cache.
     fn resize(&mut self, pages: usize) -> bool {
-        let outcome = self.pager.change_page_cache_size(self.usual_pages + pages);
-        // The type of the outcome is not exported.
-        let is_done = outcome.is_ok_and(|outcome| format!("{outcome:?}") == "Done");
+        let is_done = resize(&self.pager, self.usual_pages + pages);
         if is_done && let Some(memory) = &mut self.memory {
             memory.resize(pages * self.page_bytes);
             self.pages = pages;

@@ -26,7 +26,7 @@ use super::data_file::{Hooks, sync_error};
 use super::held_frames::HeldFrames;
 use super::translate::contain;
 use super::verified::{self, Part};
-use super::{Connection, Database, cache_loan, covering, recording, spared};
+use super::{Connection, Database, cache_loan, covering, journal, recording, spared};
 use crate::error::{Error, Result};
 use crate::reserve::Reserve;
 use crate::sqlite_file::log::HEADER_BYTES;
@@ -288,6 +288,7 @@ impl tc::File for LogFile {
     ) -> tc::Result<tc::Completion> {
         self.log.hooks.note_frames(pos, &buffers);
         cache_loan::note_frames();
+        journal::note_frames(&buffers);
         let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
         let written = match self.log.held.hold(&self.file, pos, &buffers) {
             true => {

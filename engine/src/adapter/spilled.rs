@@ -111,15 +111,10 @@ impl Connection {
     /// Runs `work`, whose CREATE and ALTER statements keep no statement journal: the engine holds that in memory, with
     /// a copy of each page that is changed. When one of them fails, see [`Self::take_half_written`].
     pub(crate) fn without_journal<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
-        self.skip_journal(true);
+        self.skips_journal = true;
         let done = work(self);
-        self.skip_journal(false);
+        self.skips_journal = false;
         done
-    }
-
-    /// The same for a caller that cannot lend the connection.
-    pub(crate) fn skip_journal(&mut self, skips: bool) {
-        self.skips_journal = skips;
     }
 
     /// Bytes of the pages that the open transaction has moved out of the cache, if they are more

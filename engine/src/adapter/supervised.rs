@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 
 use turso_core as tc;
 
-use super::{Bindings, Connection, cache_loan};
+use super::{Bindings, Connection, cache_loan, journal};
 use crate::error::Result;
 use crate::statement_gate::inner_queries;
 use crate::supervision;
@@ -126,7 +126,7 @@ fn ask_every(connection: &tc::Connection, instructions: usize) {
     if connection.progress_ops() != instructions {
         let handler = Box::new(|| {
             cache_loan::adjust();
-            supervision::should_stop()
+            journal::should_stop() || supervision::should_stop()
         });
         connection.set_progress_handler(instructions, Some(handler));
     }

@@ -11,11 +11,12 @@ use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
 use crate::batch::cache_budget::{CacheBudget, Need};
 use crate::batch::spool::Spool;
-use crate::bulk;
+use crate::bulk::{self, Excess};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::tail;
 use crate::log::view::read_head;
+use crate::memory;
 use crate::reserve::Claim;
 use crate::schema::objects::Objects;
 use crate::schema::triggers;
@@ -71,7 +72,7 @@ impl Applier {
     /// With a bound: see [`Options::transaction_bytes_max`](crate::Options). A batch beyond it is
     /// [`Error::SnapshotRequired`], because a snapshot comes in pieces.
     pub fn with_bytes_max(self, bytes_max: u64) -> Self {
-        Self { bytes_max, ..self }.with_room(bytes_max / 2)
+        Self { bytes_max, ..self }.with_room(memory::held_pages_max(bytes_max) / 2)
     }
 
     /// With up to so many bytes of pages in memory while a transaction needs them: see `batch::cache_budget`.
@@ -283,11 +284,13 @@ fn in_transaction<T>(
         let begun = connection.watermark()?;
         let done = work(connection)?;
         check_open(connection)?;
-        let left = bytes_max.saturating_sub(cache_budget);
-        if let Some(bytes) = bulk::fit_commit(connection, (begun, from), left)? {
+        // Too many rows are no reason to refuse it now: their keys have been in memory already.
+        if let Some(Excess::Bytes(bytes)) =
+            bulk::fit_commit(connection, (begun, from), (bytes_max, cache_budget))?
+        {
             return Err(Error::SnapshotRequired(format!(
                 "a batch changes {} MiB, more than the {} MiB that this node has memory for",
-                (bytes + cache_budget) >> 20,
+                bytes >> 20,
                 bytes_max >> 20
             )));
         }

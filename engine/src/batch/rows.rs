@@ -147,8 +147,11 @@ pub(crate) fn delete_rows(
     for stretch in stretches(&keys[..present], DELETE_RANGE) {
         match stretch {
             Stretch::Range(keys) => {
-                let ends = [keys[0], keys[keys.len() - 1]].map(ValueRef::Integer);
-                run(connection, &delete("BETWEEN ? AND ?"), ends.into_iter())?;
+                // The engine may hold the keys and the pages of one statement in memory.
+                for keys in keys.chunks(DELETE_LIST_MAX) {
+                    let ends = [keys[0], keys[keys.len() - 1]].map(ValueRef::Integer);
+                    run(connection, &delete("BETWEEN ? AND ?"), ends.into_iter())?;
+                }
             }
             Stretch::Scattered(keys) if keys.len() < DELETE_LIST_MIN => {
                 let sql = delete("= ?");

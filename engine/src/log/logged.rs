@@ -25,8 +25,9 @@ use turso_parser::ast::{CreateTableBody, Expr, Limit, Literal, OneSelect, Select
 use turso_parser::lexer::Lexer;
 use turso_parser::token::TokenType;
 
+use crate::adapter::journal::{IN_RANGES, too_large};
 use crate::adapter::{Connection, Watermark};
-use crate::bulk;
+use crate::bulk::{self, Excess};
 use crate::change::Seq;
 use crate::ddl::{self, DdlEffect};
 use crate::error::{Error, Result};
@@ -109,6 +110,17 @@ impl Ledger {
         })
     }
 
+    /// The same for a client's transaction, which has these savepoints, and is stopped when it exceeds `bytes_max`.
+    pub(crate) fn begin_limited(
+        connection: &mut Connection,
+        bytes_max: u64,
+        savepoints: &[String],
+    ) -> Result<Self> {
+        let ledger = Self::begin(connection)?;
+        connection.limit_transaction(ledger.begun, bytes_max, savepoints);
+        Ok(ledger)
+    }
+
     /// The head before the transaction.
     pub fn before(&self) -> Seq {
         self.before
@@ -116,13 +128,12 @@ impl Ledger {
 
     /// An error if the transaction has changed more than a COMMIT has memory for.
     pub fn check_size(&self, connection: &mut Connection, bytes_max: u64) -> Result<()> {
-        match bulk::fit_commit(connection, (self.begun, self.before), bytes_max)? {
+        match bulk::fit_commit(connection, (self.begun, self.before), (bytes_max, 0))? {
             None => Ok(()),
-            Some(bytes) => Err(Error::TooLarge(format!(
-                "the transaction changes {} MiB, more than the {} MiB that this node has memory for; nothing was \
-                 changed. Split it into smaller transactions",
-                bytes >> 20,
-                bytes_max >> 20
+            Some(Excess::Bytes(_)) => Err(too_large(bytes_max)),
+            Some(Excess::Rows(rows_max)) => Err(Error::TooLarge(format!(
+                "the transaction changes more than the {rows_max} rows that this node has memory for (node.memory); \
+                 nothing was changed. {IN_RANGES}"
             ))),
         }
     }

@@ -20,12 +20,12 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::activity::Phase;
+use crate::activity::{Phase, TIME_LIMIT};
 use crate::adapter::{Connection, cache_loan};
-use crate::bulk;
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::logged::Ledger;
+use crate::memory;
 use crate::statement_gate::Kind;
 use crate::stats::Family;
 use crate::threads::commit::CommitFailure;
@@ -160,10 +160,10 @@ impl Groups {
             Ok(connection) => connection,
             Err(error) => return (Ended::Failed(error), 0, Vec::new()),
         };
-        // Schema statements have their own way with many pages: see `bulk`.
+        // A schema statement writes most pages once, and gains nothing from a larger cache.
         let loan_max = match is_ddl(&jobs[0]) {
             true => 0,
-            false => self.shared.options.transaction_bytes_max / 2,
+            false => memory::held_pages_max(self.shared.options.transaction_bytes_max) / 2,
         };
         let (ended, outcomes) = connection.with_cache_loan(loan_max, |connection| {
             let mut attempt = Attempt {
@@ -268,7 +268,11 @@ impl Attempt<'_> {
 
     fn begin(&mut self) -> Result<Ledger> {
         self.connection.execute("BEGIN IMMEDIATE", &[])?;
-        Ledger::begin(self.connection)
+        Ledger::begin_limited(
+            self.connection,
+            self.shared.options.transaction_bytes_max,
+            &[],
+        )
     }
 
     fn run_one(&mut self, ledger: &mut Ledger, job: &WriteJob, alone: bool) -> Next {
@@ -295,7 +299,8 @@ impl Attempt<'_> {
         if self.careful && !alone && self.connection.execute(SAVEPOINT, &[]).is_err() {
             return Next::Unclear;
         }
-        let outcome = self.run_statement(ledger, job, limits, alone);
+        let outcome =
+            passing::run(self.shared, self.connection, ledger, job, limits).map_err(with_advice);
         cancel.note(Phase::Committing);
         if self.connection.is_broken() || self.connection.is_autocommit() {
             let error = outcome.err().unwrap_or_else(|| Error::TransactionGone {
@@ -326,22 +331,6 @@ impl Attempt<'_> {
         }
         self.outcomes.push(outcome);
         Next::GoOn
-    }
-
-    fn run_statement(
-        &mut self,
-        ledger: &mut Ledger,
-        job: &WriteJob,
-        limits: RunLimits,
-        alone: bool,
-    ) -> Outcome {
-        let (shared, sql) = (self.shared, job.statement.sql());
-        let mut run = |c: &mut Connection| passing::run(shared, c, ledger, job, limits);
-        let bytes_max = shared.options.transaction_bytes_max;
-        match alone && is_ddl(job) && bulk::is_bulk(self.connection, sql, bytes_max)? {
-            true => self.connection.without_journal(run),
-            false => run(self.connection),
-        }
     }
 
     /// A write with a key leaves all of itself and its record, or nothing.
@@ -427,6 +416,21 @@ pub(crate) fn not_busy(error: Error, shared: &Shared) -> Error {
         }
         other => other,
     }
+}
+
+/// Tells a client whose write has run out of time how to get more.
+fn with_advice(mut error: Error) -> Error {
+    if let Error::Sql {
+        code: "SQLITE_INTERRUPT",
+        message,
+    } = &mut error
+        && message.starts_with(TIME_LIMIT)
+    {
+        message.push_str(
+            "; raise sql.write_timeout, or run it in key ranges with `tidegate backfill`",
+        );
+    }
+    error
 }
 
 fn is_ddl(job: &WriteJob) -> bool {

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 
 use turso_parser::ast::ResolveType;
 
-use crate::adapter::Connection;
+use crate::adapter::{Connection, journal};
 use crate::change::Seq;
 use crate::ddl::DdlEffect;
 use crate::error::{Error, Result};
@@ -84,6 +84,13 @@ pub(crate) fn run<T>(
         let outcome = run(connection, check);
         let is_violation = outcome.as_ref().is_err_and(|e| e.code() == VIOLATION);
         let stands = !connection.is_broken() && !connection.is_autocommit();
+        if is_violation
+            && connection.has_lacked_undo()
+            && (check == Check::Actions || may_be_miscounted(statement, facts))
+        {
+            // Only a second run could tell whether the engine is right.
+            return Err(journal::lacks_undo());
+        }
         match check == Check::Actions && is_violation && stands {
             true => connection.with_actions_on_text(|connection| run(connection, Check::Children)),
             false => outcome,

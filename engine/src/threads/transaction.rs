@@ -22,7 +22,6 @@ use std::time::{Duration, Instant};
 
 use crate::activity::{Phase, WriteLockHold};
 use crate::adapter::{Connection, Description, table_exists};
-use crate::bulk;
 use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
@@ -210,6 +209,7 @@ impl<'a> Transaction<'a> {
     /// Runs a statement, which must not take longer than `time_left`.
     pub(crate) fn run(&mut self, step: &Request, time_left: Duration) -> Result<Reply> {
         self.last_known = None;
+        self.connection.forget_lacked_undo();
         match Wish::of(&step.sql, &self.shared.options.limits) {
             Some(Wish::DeferKeys(set)) => Ok(Reply {
                 result: self.defer_keys(set),
@@ -470,7 +470,9 @@ impl<'a> Transaction<'a> {
 
     fn note_writing(&mut self, permit: Option<WriteLock>, cancel: &Cancel) -> Result<()> {
         cancel.note(Phase::Running);
-        let ledger = Ledger::begin(&mut self.connection)?;
+        let bytes_max = self.shared.options.transaction_bytes_max;
+        let ledger =
+            Ledger::begin_limited(&mut self.connection, bytes_max, &self.state.savepoints)?;
         self.shared.transactions.set_holds_snapshot(self.id, false);
         self.state.reading = None;
         self.state.writing = Some(Writing {
@@ -572,20 +574,10 @@ impl<'a> Transaction<'a> {
         let kind = &statement.inspected.kind;
         self.state.changed_schema |= matches!(kind, Kind::Ddl(_));
         ids::forget_if_reset(&self.shared.locks, &statement.inspected);
-        let bytes_max = self.shared.options.transaction_bytes_max;
         let may_keep_rows = statement.inspected.outline.may_keep_rows;
         let outcome = match kind {
             Kind::Write(info) if !info.returning && !info.sets_off_more && !may_keep_rows => {
                 self.write_plain(statement, limits)
-            }
-            Kind::Ddl(_)
-                if bulk::is_bulk_in_transaction(
-                    &mut self.connection,
-                    statement.sql(),
-                    bytes_max,
-                )? =>
-            {
-                self.write_bulk(statement, limits)
             }
             Kind::Ddl(_) if self.state.is_whole => self.write_plain(statement, limits),
             // A RETURNING that is cut short, or a schema statement that fails half-way, must
@@ -667,18 +659,6 @@ impl<'a> Transaction<'a> {
         (self.state.rebuild).run(&mut self.connection, facts, &statement.inspected, run)
     }
 
-    /// Nothing can undo it alone, so a failure after its first change ends the transaction.
-    fn write_bulk(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {
-        let before = self.connection.schema_version()?;
-        self.connection.skip_journal(true);
-        let outcome = self.write_plain(statement, limits);
-        self.connection.skip_journal(false);
-        if outcome.is_err() && self.stands() && self.connection.schema_version()? != before {
-            self.connection.execute("ROLLBACK", &[])?;
-        }
-        outcome
-    }
-
     fn write_guarded(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {
         self.connection
             .execute(&format!("SAVEPOINT {GUARD}"), &[])?;
@@ -702,7 +682,8 @@ impl<'a> Transaction<'a> {
 
     /// An error that took the transaction with it says so.
     pub(crate) fn explain(&self, error: Error) -> Error {
-        let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_));
+        let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_))
+            || self.connection.has_lacked_undo();
         if self.is_open() || self.connection.is_broken() || !is_about_statement {
             return error;
         }

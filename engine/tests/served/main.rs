@@ -24,4 +24,5 @@ mod short_reads;
 mod support;
 mod transactions;
 mod trims;
+mod undo;
 mod vectors;

@@ -535,8 +535,13 @@ SELECT count(*) FROM turso_cdc WHERE table_name = 't'; -- engine: 0 -- right: 1
 
 -- ## JournalInMemory
 -- The engine holds a copy of each page that a statement changes.
--- in: adapter/spilled.rs#without_journal adapter/statements.rs#drop_journal bulk.rs
+-- in: adapter/spilled.rs#without_journal adapter/statements.rs#drop_journal adapter/journal.rs
 -- fact: the_statement_journal_is_held_in_memory
+
+-- ## LogIndexInMemory
+-- The engine holds an entry in memory for each page in the write-ahead log.
+-- in: bulk.rs
+-- fact: the_index_of_the_log_is_held_in_memory
 
 -- ## UnlimitedMemory
 -- The engine has no limit on the memory of a statement.

@@ -93,6 +93,26 @@ fn the_statement_journal_is_held_in_memory() {
 }
 
 #[test]
+fn the_index_of_the_log_is_held_in_memory() {
+    let dir = directory(&[
+        "PRAGMA journal_mode = DELETE; PRAGMA page_size = 512; VACUUM",
+        "CREATE TABLE t (a)",
+    ]);
+    let c = bare(dir.path()).unwrap();
+    c.execute("PRAGMA cache_size = 200").unwrap();
+    c.execute("BEGIN").unwrap();
+    let add_pages = |thousands| {
+        for _ in 0..thousands * 10 {
+            c.execute("INSERT INTO t VALUES (zeroblob(50800))").unwrap();
+        }
+    };
+    add_pages(10);
+    let before = resident_kib();
+    add_pages(100);
+    assert!(resident_kib() > before + 5_000, "50 bytes for each page");
+}
+
+#[test]
 fn a_page_count_that_the_header_marks_as_invalid_is_believed() {
     let dir = directory(&["CREATE TABLE t (a); CREATE TABLE u (a)"]);
     let mut file = std::fs::read(dir.path().join("db")).unwrap();
