@@ -73,6 +73,8 @@ enum Command {
     Dev(dev::DevArgs),
     /// Opens an interactive SQL shell, or runs statements
     Sql(sql::SqlArgs),
+    /// Runs a large UPDATE, DELETE or INSERT … SELECT in key ranges, and resumes where it stopped
+    Backfill(sql::backfill::BackfillArgs),
     /// Enables, lists, creates, moves and drops named databases
     #[command(subcommand)]
     Db(Box<db::DbCommand>),
@@ -185,6 +187,7 @@ pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>) -> ExitCode {
         Command::Config(command) => config::run(&command, cli.output),
         Command::Completions(args) => pages::completions(&args),
         Command::Man(args) => pages::man(&args),
+        Command::Backfill(args) => block_on(sql::backfill::run(args, cli.output)),
         Command::Sql(args) => block_on(sql::run(args, cli.output)),
         Command::Db(command) => block_on(db::run(*command, cli.output)),
         Command::Shard(command) => block_on(shard::run(*command, cli.output)),

@@ -1,5 +1,6 @@
 //! `tidegate sql`: a shell on a terminal, a runner of statements otherwise.
 
+pub mod backfill;
 mod client;
 mod columns;
 mod comparison;

@@ -1,0 +1,333 @@
+//! `tidegate backfill`: runs a write in ranges of keys, each in a transaction of its own.
+//!
+//! That transaction also reads and advances a row of the table `tidegate_backfill`. So each range takes effect once,
+//! whatever interrupts the command, and however many copies of it run.
+
+mod ranged;
+
+use std::io::IsTerminal;
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use serde_json::json;
+use tidegate_engine::activity::TIME_LIMIT;
+use tidegate_engine::{Value, names};
+
+use super::client::{Answer, Call, Client, Refusal};
+use crate::address::CLIENT_DEFAULT;
+use crate::database::DatabaseAddress;
+use crate::{Exit, Failure, Output};
+use ranged::Ranged;
+
+/// `next_key` is NULL once the backfill has ended.
+const CREATE: &str = "CREATE TABLE IF NOT EXISTS tidegate_backfill \
+                      (statement TEXT PRIMARY KEY, first_key, next_key, last_key, changed_rows INTEGER NOT NULL)";
+/// Other writes wait for about this long.
+const RANGE_TIME: Duration = Duration::from_millis(200);
+const FIRST_ROWS: u32 = 100;
+
+/// The statement, and where it runs.
+#[derive(Args)]
+pub struct BackfillArgs {
+    #[command(flatten)]
+    address: DatabaseAddress,
+    /// An UPDATE, a DELETE or an INSERT … SELECT, in SQLite's dialect
+    #[arg(short, long, value_name = "SQL")]
+    command: String,
+    /// The most rows of a range. Ranges are sized to take about 0.2 s
+    #[arg(long, value_name = "N", default_value_t = 50_000, value_parser = clap::value_parser!(u32).range(1..))]
+    rows: u32,
+    /// Runs a statement once more that has already been backfilled to its end
+    #[arg(long)]
+    again: bool,
+}
+
+struct Backfill<'a> {
+    client: &'a mut Client,
+    statement: Ranged<'a>,
+    identity: Value,
+    /// The quoted name of the column that is walked.
+    key: String,
+}
+
+/// The state after a range.
+struct Progress {
+    /// The first, the next and the last key.
+    keys: [Value; 3],
+    changed_rows: u64,
+}
+
+/// Runs or resumes the backfill.
+pub async fn run(args: BackfillArgs, output: Output) -> Result<Exit, Failure> {
+    let statement = Ranged::parse(&args.command).map_err(|why| unsuitable(&why))?;
+    let mut client = Client::new(args.address.node(CLIENT_DEFAULT)?);
+    let outcome = async {
+        let mut backfill = Backfill::of(&mut client, statement).await?;
+        let had_ended = backfill.register(args.again).await.map_err(failure)?;
+        let changed_rows = backfill
+            .run_ranges(args.rows, output)
+            .await
+            .map_err(|refusal| {
+                let why = failure(refusal).message;
+                Failure::failed(format!(
+                    "{why}\nEarlier ranges stay committed; the same command resumes behind them"
+                ))
+            })?;
+        Ok::<_, Failure>((had_ended, changed_rows))
+    };
+    let outcome = outcome.await;
+    client.close().await;
+    let (had_ended, changed_rows) = outcome?;
+    match output {
+        Output::Json => println!(
+            "{}",
+            json!({"changed_rows": changed_rows, "had_ended": had_ended})
+        ),
+        Output::Text if had_ended => {
+            println!(
+                "nothing to do: this backfill has ended before, with {changed_rows} rows changed; --again repeats it"
+            );
+        }
+        Output::Text => println!("done: {changed_rows} rows changed"),
+    }
+    Ok(Exit::Success)
+}
+
+impl<'a> Backfill<'a> {
+    async fn of(client: &'a mut Client, statement: Ranged<'a>) -> Result<Self, Failure> {
+        let key = key_of(client, &statement).await?;
+        if let Some(query) = statement.empty_query()
+            && !client
+                .execute(&query)
+                .await
+                .map_err(failure)?
+                .rows
+                .is_empty()
+        {
+            return Err(unsuitable(
+                "its aggregate would apply to each range by itself",
+            ));
+        }
+        // A faulty statement leaves no record.
+        client
+            .execute(&statement.within("0"))
+            .await
+            .map_err(failure)?;
+        Ok(Self {
+            client,
+            identity: statement.identity().into(),
+            statement,
+            key,
+        })
+    }
+
+    /// Records the keys that exist now, unless it has begun before. True if it has ended before.
+    async fn register(&mut self, again: bool) -> Result<bool, Refusal> {
+        let (key, table) = (&self.key, names::quote(&self.statement.table));
+        let [first, last] = ["min", "max"].map(|end| format!("(SELECT {end}({key}) FROM {table})"));
+        let ended = "FROM tidegate_backfill WHERE statement = ?1 AND next_key IS NULL";
+        let calls = [
+            CREATE.into(),
+            "BEGIN IMMEDIATE".into(),
+            self.call(&format!("DELETE {ended} AND {again}"), &[]),
+            self.call(&format!("SELECT 1 {ended}"), &[]),
+            self.call(&format!("INSERT OR IGNORE INTO tidegate_backfill VALUES (?1, {first}, {first}, {last}, 0)"), &[]),
+            "COMMIT".into(),
+        ];
+        Ok(self
+            .send(&calls)
+            .await?
+            .iter()
+            .any(|it| !it.rows.is_empty()))
+    }
+
+    /// Gives the number of rows that all ranges have changed.
+    async fn run_ranges(&mut self, rows_max: u32, output: Output) -> Result<u64, Refusal> {
+        let (mut rows, mut meter) = (FIRST_ROWS.min(rows_max), Meter::new(output));
+        loop {
+            let begun = Instant::now();
+            match self.run_range(rows).await {
+                Ok(progress) if progress.keys[1] == Value::Null => return Ok(progress.changed_rows),
+                Ok(progress) => {
+                    meter.show(&progress);
+                    let factor = RANGE_TIME
+                        .div_duration_f64(begun.elapsed())
+                        .clamp(0.25, 2.0);
+                    // A slow link or disk must not shrink the ranges to nothing.
+                    let least = FIRST_ROWS.min(rows.saturating_mul(2)).min(rows_max);
+                    rows = ((f64::from(rows) * factor) as u32).clamp(least, rows_max);
+                }
+                Err(refusal) if rows > 1 && was_too_much(&refusal) => {
+                    self.client.execute("ROLLBACK").await.ok();
+                    rows = rows.div_ceil(4);
+                }
+                Err(refusal) => return Err(refusal),
+            }
+        }
+    }
+
+    async fn run_range(&mut self, rows: u32) -> Result<Progress, Refusal> {
+        let (key, table) = (&self.key, names::quote(&self.statement.table));
+        let own = |column| format!("(SELECT {column} FROM tidegate_backfill WHERE statement = ?1)");
+        let (next, last) = (own("next_key"), own("last_key"));
+        let read = format!(
+            "SELECT first_key, next_key, last_key, changed_rows, (SELECT {key} FROM {table} WHERE {key} > {next} \
+             AND {key} <= {last} ORDER BY {key} LIMIT 1 OFFSET ?2) FROM tidegate_backfill WHERE statement = ?1"
+        );
+        let key = format!("{}.{key}", names::quote(&self.statement.alias));
+        let calls = [
+            "BEGIN IMMEDIATE".into(),
+            self.call(&read, &[i64::from(rows - 1).into()]),
+        ];
+        let row = self
+            .send(&calls)
+            .await?
+            .pop()
+            .and_then(|mut it| it.rows.pop())
+            .unwrap_or_default();
+        let Ok([first, from, last, Value::Integer(changed), next]) = <[Value; 5]>::try_from(row)
+        else {
+            return Err(Refusal::Node(Failure::failed(
+                "its row in tidegate_backfill was deleted or changed",
+            )));
+        };
+        let (below, end) = if next == Value::Null {
+            ("<=", &last)
+        } else {
+            ("<", &next)
+        };
+        let advance = "UPDATE tidegate_backfill SET next_key = ?2, changed_rows = changed_rows + changes() WHERE statement = ?1";
+        let sql = self
+            .statement
+            .within(&format!("{key} >= ?1 AND {key} {below} ?2"));
+        let calls = [
+            Call {
+                sql,
+                args: vec![from, end.clone()],
+            },
+            self.call(advance, std::slice::from_ref(&next)),
+            "COMMIT".into(),
+        ];
+        let changes = self.send(&calls).await?.first().map_or(0, |it| it.changes);
+        Ok(Progress {
+            keys: [first, next, last],
+            changed_rows: changed.unsigned_abs() + changes,
+        })
+    }
+
+    /// A statement whose first parameter names this backfill.
+    fn call(&self, sql: &str, more: &[Value]) -> Call {
+        let args = [std::slice::from_ref(&self.identity), more].concat();
+        Call {
+            sql: sql.to_owned(),
+            args,
+        }
+    }
+
+    async fn send(&mut self, calls: &[Call]) -> Result<Vec<Answer>, Refusal> {
+        let answers = self.client.execute_all(calls).await;
+        answers.failure.map_or(Ok(answers.answers), Err)
+    }
+}
+
+/// The rowid, or the first column of the primary key of a table WITHOUT ROWID.
+async fn key_of(client: &mut Client, statement: &Ranged<'_>) -> Result<String, Failure> {
+    let table = names::literal(&statement.table);
+    let kind = format!(
+        "SELECT wr FROM pragma_table_list WHERE name = {table} COLLATE NOCASE AND type = 'table'"
+    );
+    let Some(kind) = client.execute(&kind).await.map_err(failure)?.rows.pop() else {
+        return Err(unsuitable(&format!("there is no ordinary table {table}")));
+    };
+    let columns = format!("SELECT name, pk FROM pragma_table_xinfo({table})");
+    let columns = client.execute(&columns).await.map_err(failure)?.rows;
+    let named = |row: &[Value]| row[0].as_ref().as_text().unwrap_or_default().to_owned();
+    let first = columns
+        .iter()
+        .find(|row| row[1] == Value::Integer(1))
+        .map(|row| named(row));
+    let is_key = |name: &&String| {
+        names::is_rowid_alias(name) || first.iter().any(|key| names::same(key, name))
+    };
+    if let Some(name) = statement.assigned.iter().find(is_key) {
+        return Err(unsuitable(&format!(
+            "it sets the key {name}, so a later range could meet a row again"
+        )));
+    }
+    let is_free = |alias: &&str| !columns.iter().any(|row| names::same(&named(row), alias));
+    let key = match kind[0] {
+        Value::Integer(0) => ["rowid", "_rowid_", "oid"].into_iter().find(is_free),
+        _ => first.as_deref(),
+    };
+    key.map(names::quote)
+        .ok_or_else(|| unsuitable("the table's columns hide its rowid"))
+}
+
+/// Shows the progress on standard error: one line that is redrawn on a terminal, and elsewhere a line every five seconds.
+struct Meter {
+    output: Output,
+    is_redrawn: bool,
+    shown: Instant,
+    /// The first fraction of this run, and its time.
+    first: Option<(f64, Instant)>,
+}
+
+impl Meter {
+    fn new(output: Output) -> Self {
+        let is_redrawn = output == Output::Text && std::io::stderr().is_terminal();
+        Self {
+            output,
+            is_redrawn,
+            shown: Instant::now(),
+            first: None,
+        }
+    }
+
+    fn show(&mut self, progress: &Progress) {
+        let mut line = format!("{} rows changed", progress.changed_rows);
+        if let [
+            Value::Integer(first),
+            Value::Integer(next),
+            Value::Integer(last),
+        ] = progress.keys
+        {
+            let done = next.abs_diff(first) as f64 / (last.abs_diff(first) as f64 + 1.0);
+            let (before, since) = *self.first.get_or_insert((done, Instant::now()));
+            if done > before {
+                let left = since.elapsed().as_secs_f64() * (1.0 - done) / (done - before);
+                line = format!("{:3.0} %  {line}, {left:.0} s left", done * 100.0);
+            }
+        }
+        if self.is_redrawn {
+            eprint!("\r\x1b[K{line}");
+        } else if self.output == Output::Text && self.shown.elapsed() > Duration::from_secs(5) {
+            self.shown = Instant::now();
+            eprintln!("{line}");
+        }
+    }
+}
+
+impl Drop for Meter {
+    fn drop(&mut self) {
+        if self.is_redrawn {
+            eprint!("\r\x1b[K");
+        }
+    }
+}
+
+/// Hrana gives a kill and a time limit the same code.
+fn was_too_much(refusal: &Refusal) -> bool {
+    refusal.is_too_large()
+        || matches!(refusal, Refusal::Sql { message, .. } if message.contains(TIME_LIMIT))
+}
+
+fn unsuitable(why: &str) -> Failure {
+    Failure::usage(format!("this statement cannot run in key ranges: {why}"))
+}
+
+fn failure(refusal: Refusal) -> Failure {
+    match refusal {
+        Refusal::Sql { code, message } => Failure::failed(format!("{code}: {message}")),
+        Refusal::Node(failure) => failure,
+    }
+}
