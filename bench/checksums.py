@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures what page checksums cost: bench/checksums.py TIDEGATE EARLIER [MEGABYTES] (default: 1000).
 
-Both daemons scan the same rows from the disk, in turns. Then one client reads single rows from the first daemon, with
-and without a scrub beside it. It needs free space of three times the size in TMPDIR.
+Both daemons scan the same rows from the disk, write single rows and read cached ones, in turns. Then one client reads
+single rows from the first daemon, with and without a scrub beside it. It needs three times the size free in TMPDIR.
 """
 
 import os
@@ -46,6 +46,21 @@ def cold_scan(node: Node) -> tuple[float, float]:
     return time.monotonic() - began, cpu_seconds(node.process.pid) - used
 
 
+def statements(node: Node, sql: str) -> tuple[float, float]:
+    """Returns the seconds and the CPU seconds that one client's statements take."""
+    began, used = time.monotonic(), cpu_seconds(node.process.pid)
+    with Client(node.client_port) as client:
+        for key in range(1000):
+            client.run(sql, key)
+    return time.monotonic() - began, cpu_seconds(node.process.pid) - used
+
+
+def compare(node: Node, old: Node, sql: str) -> None:
+    turns = [(statements(node, sql), statements(old, sql)) for _ in range(3 * TURNS)]
+    wall, cpu = (statistics.median(own[at] / other[at] for own, other in turns) for at in (0, 1))
+    print(f"{sql.split(maxsplit=1)[0]}: {wall:.3f} times the time, {cpu:.3f} times the CPU time")
+
+
 def p99_ms(node: Node, rows: int, goes_on: Callable[[], bool]) -> float:
     waits, end = [], time.monotonic() + SECONDS
     with Client(node.client_port) as client:
@@ -78,6 +93,8 @@ def main(program: str, earlier: str, megabytes: str = "1000") -> None:
             turns = [(*cold_scan(node), *cold_scan(old)) for _ in range(TURNS)]
             medians = (statistics.median(column) for column in zip(*turns, strict=True))
             print("cold scan: {:.2f} s ({:.2f} s of CPU), earlier {:.2f} s ({:.2f} s)".format(*medians))
+            compare(node, old, "INSERT INTO account (seen, memo) VALUES (?, zeroblob(460))")
+            compare(node, old, "SELECT login FROM account WHERE id = ?")
             print(f"p99 of point reads: {p99_ms(node, rows, lambda: True):.2f} ms")
             print(f"beside a scrub at full speed: {beside_scrub(node, rows):.2f} ms")
             print(f"beside a scrub at the scheduled rate: {beside_scrub(node, rows, '--rate=16MiB'):.2f} ms")
