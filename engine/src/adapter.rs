@@ -563,7 +563,7 @@ impl Connection {
     }
 
     fn checkpoint(&mut self, mode: tc::CheckpointMode) -> Result<bool> {
-        match contain(|| self.inner.checkpoint(mode)) {
+        match contain(|| self.inner.checkpoint(mode).map_err(verified::as_damage)) {
             Ok(_) => Ok(true),
             Err(Error::Busy) => Ok(false),
             Err(error) => Err(self.note(error)),

@@ -56,6 +56,16 @@ pub(super) fn read(
     Ok(c)
 }
 
+/// Turns a failed read into the error of a damaged page. Unlike a failed write, it leaves nothing in doubt.
+pub(super) fn as_damage(error: tc::LimboError) -> tc::LimboError {
+    match error {
+        tc::LimboError::CompletionError(tc::CompletionError::IOError(_, "pread")) => {
+            tc::LimboError::Corrupt(error.to_string())
+        }
+        other => other,
+    }
+}
+
 fn report(guard: &Guard, part: Part, error: &tc::LimboError) {
     let (kind, file) = match part {
         Part::Database => (Kind::Page, crate::disk::DATABASE_FILE),
