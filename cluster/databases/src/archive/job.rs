@@ -39,7 +39,8 @@ impl Archives {
         let (database, is_damaged) = (self.local.get(id), progress.book().damaged.contains(&id));
         let was_in_use = database.is_in_use();
         let wants_base = is_damaged || progress.book().requests.contains_key(&id);
-        let is_doubted = self.goal(id).is_some() && progress.book().distrusted.contains_key(&id);
+        let is_doubted =
+            self.host.archivable_mark(id).is_some() && progress.book().distrusted.contains_key(&id);
         if !was_in_use && !wants_base && !is_doubted && self.is_archived(&folder, id).await? {
             return Ok(());
         }
@@ -59,7 +60,7 @@ impl Archives {
             archive.restart();
         }
         let (mut end, mut requests) = (ArchiveEnd::default(), Requests::default());
-        while self.host.has_archive(id) && self.goal(id).is_some() {
+        while self.host.has_archive(id) && self.host.archivable_mark(id).is_some() {
             requests.begin(progress, id, &mut archive);
             let distrusted = progress.book().distrusted.remove(&id);
             distrusted
@@ -171,7 +172,7 @@ impl Archives {
 
     /// Looks without opening the database, which would write an epoch record.
     async fn is_archived(&self, folder: &Folder, id: Id) -> Result<bool, Error> {
-        let Some(mark) = self.goal(id) else {
+        let Some(mark) = self.host.archivable_mark(id) else {
             return Ok(true);
         };
         let folder = folder.clone();

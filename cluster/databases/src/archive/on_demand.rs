@@ -10,7 +10,6 @@ use tidegate_node::status::NodeStatus;
 use super::Archives;
 use crate::local::demand::Hold;
 use crate::model::error::{Result, not_enabled, not_ready, refused, unknown};
-use crate::model::ledger::Fault;
 use crate::model::name::Id;
 use crate::model::records::State;
 use crate::peers::retry::WAIT_MAX;
@@ -59,8 +58,7 @@ impl Archives {
 
     /// Refuses at once a copy that would never become current.
     pub(super) fn require_undamaged(&self, id: Id) -> Result<()> {
-        let fault = self.host.ledger().own.get(id).fault.clone();
-        fault.filter(Fault::is_damage).map_or(Ok(()), |fault| {
+        self.host.damage_in(id).map_or(Ok(()), |fault| {
             let (node, detail) = (&self.host.parts().node, fault.detail());
             Err(refused(format!(
                 "{COPY_DAMAGED}: {node} takes no backup of its copy ({detail})"

@@ -6,7 +6,6 @@
 //! A database whose mark is not the archived one gets a `job`, which keeps it open until it is. The archived marks are
 //! read from the destination in each term, so a crash, a failover and a new destination are all the same case.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -16,7 +15,6 @@ use tokio::task::JoinSet;
 use super::Archives;
 use super::base_backups::Requests;
 use super::progress::Book;
-use crate::model::ledger::{Entry, Fault, Mark};
 use crate::model::name::Id;
 use crate::model::records::State;
 
@@ -47,15 +45,9 @@ impl Archives {
         }
     }
 
-    /// Returns the mark to which this node's copy can bring the archive.
-    pub(super) fn goal(&self, id: Id) -> Option<Mark> {
-        let leads = self.host.term().leading.is_some();
-        goal_of(self.host.ledger().own.get(id), leads)
-    }
-
     /// Has what is committed now archived at once. False if that takes longer than `patience`.
     pub(crate) async fn flush_archive(&self, id: Id, patience: Duration) -> bool {
-        let Some(mark) = self.goal(id) else {
+        let Some(mark) = self.host.archivable_mark(id) else {
             return false;
         };
         let (began, progress) = (Instant::now(), &self.progress);
@@ -73,7 +65,7 @@ impl Archives {
 
     /// This primary has commits that the archive is not known to have, whichever node writes it.
     pub(crate) fn awaits_archive(&self, id: Id) -> bool {
-        let mark = self.goal(id);
+        let mark = self.host.archivable_mark(id);
         let book = self.progress.book();
         self.host.parts().config.backup.is_some()
             && mark.is_some_and(|mark| {
@@ -109,7 +101,7 @@ impl Archives {
             let mut book = self.progress.book();
             book.version = page.version;
             for (id, entry) in page.entries {
-                if goal_of(&entry, leads).is_some_and(|mark| {
+                if entry.archivable_mark(leads).is_some_and(|mark| {
                     book.reach.get(&id) != Some(&(mark.epoch, mark.seq))
                         || book.distrusted.contains_key(&id)
                 }) {
@@ -124,16 +116,7 @@ impl Archives {
 
     /// Enters the databases of which a copy was found diverged, because that copy may have fed the archive.
     fn note_diverged(&self) {
-        let is_diverged = |fault: Option<&Fault>| matches!(fault, Some(Fault::Diverged(_)));
-        let (ledger, own) = (self.host.ledger(), self.host.parts().node.as_str());
-        let here = ledger.faults.iter().filter(|(_, it)| is_diverged(Some(it)));
-        let mut all: HashSet<_> = here.map(|(id, _)| (*id, own.to_owned())).collect();
-        for replica in ledger.replicas.all.values() {
-            let there = replica.wrong.iter();
-            let there = there.filter(|id| is_diverged(replica.mirror.get(**id).fault.as_ref()));
-            all.extend(there.map(|id| (*id, replica.node.clone())));
-        }
-        drop(ledger);
+        let all = self.host.diverged_copies();
         let mut book = self.progress.book();
         for (id, node) in &all - &book.diverged {
             book.distrusted.entry(id).or_default().insert(node);
@@ -144,10 +127,7 @@ impl Archives {
 
     /// Enters the databases whose damage has ended here. Accepting a file changes its rows, but not its mark.
     fn note_cured(&self) {
-        let ledger = self.host.ledger();
-        let damaged = ledger.faults.iter().filter(|(_, it)| it.is_damage());
-        let damaged: HashSet<Id> = damaged.map(|(id, _)| *id).collect();
-        drop(ledger);
+        let damaged = self.host.damaged_ids();
         let mut book = self.progress.book();
         for id in &book.damaged_copies - &damaged {
             book.distrusted.entry(id).or_default();
@@ -222,7 +202,7 @@ impl Archives {
         }
         let leads = self.host.term().leading.is_some();
         self.host.with_steady_entry(id, |view, entry| {
-            let mark = goal_of(entry, leads).filter(|_| {
+            let mark = entry.archivable_mark(leads).filter(|_| {
                 view.state(id)
                     .is_none_or(|it| it.has_files() && !it.is_elsewhere())
             });
@@ -242,14 +222,5 @@ impl Archives {
                 book.urgent.remove(&id);
             }
         });
-    }
-}
-
-/// A primary goes on committing to a copy with damaged pages, so it goes on archiving that copy's log.
-fn goal_of(entry: &Entry, leads: bool) -> Option<Mark> {
-    if leads {
-        entry.head()
-    } else {
-        entry.sound_mark()
     }
 }

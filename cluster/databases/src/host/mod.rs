@@ -3,6 +3,7 @@
 //! database's demand, then the view, then the ledger. Outside this folder only `local`, `replication` and `status` lock
 //! the ledger; the others use the methods of `inventory`.
 
+mod archiving;
 pub mod files;
 mod inventory;
 mod nodes;
