@@ -231,7 +231,7 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
             if !verdicts.is_empty() {
                 break;
             }
-            let none = "no replica is attached, so nothing was compared";
+            let none = "no replica is attached, so nothing was compared: see `tidegate status`";
             let note = started["message"]
                 .as_str()
                 .filter(|it| !it.is_empty())

@@ -106,8 +106,17 @@ fn kept(dir: &Path) -> Result<PathBuf> {
 }
 
 async fn has_kept(node: &Node, database: &str, value: i64) -> Result<()> {
-    let rows = std::fs::read_to_string(kept(&dir_for(node, database).await?)?.join("rows.sql"))?;
-    ensure!(rows.contains(&format!("VALUES (1, {value});")), "{rows}");
+    let folder = kept(&dir_for(node, database).await?)?;
+    let former = rusqlite::Connection::open(folder.join("tidegate.db"))?;
+    if let Ok(rows) = std::fs::read_to_string(folder.join("rows.sql")) {
+        former.execute_batch(&format!(
+            "CREATE TABLE t (id INTEGER PRIMARY KEY, v); {rows}"
+        ))?;
+    }
+    assert_eq!(
+        former.query_row(VALUE, [], |row| row.get::<_, i64>(0))?,
+        value
+    );
     Ok(())
 }
 
@@ -211,6 +220,7 @@ async fn the_primary_of_a_pair_is_repaired_from_its_replica() -> Result<()> {
     for database in both {
         shows_groups(&pair.primary, database, json!([["n1"], ["n2"]])).await?;
     }
+    converges(&pair.replica, &[], 1, &["--repair --from n2"]).await?;
     converges(&pair.replica, &from, 1, &["also differs in `default`"]).await?;
     // The primary does not know the replica's address, so the handover fails, and the verdicts return.
     converges(&pair.replica, &from[..2], 1, &["cluster.peers"]).await?;
@@ -287,10 +297,7 @@ async fn a_diverged_copy_that_is_rebuilt_for_damage_is_kept() -> Result<()> {
     spoil(&pair.replica, at)?;
     tidegate(&["scrub", &pair.replica.client().url()], LIMIT).await?;
     pair.replica.wait_ready(LIMIT).await?;
-    let file = kept(&pair.replica.options().data_dir)?.join("tidegate.db");
-    let former: i64 = rusqlite::Connection::open(file)?.query_row(VALUE, [], |row| row.get(0))?;
-    assert_eq!(former, 2);
-    Ok(())
+    has_kept(&pair.replica, "default", 2).await
 }
 
 #[tokio::test]

@@ -75,12 +75,35 @@ pub(super) fn advice(entries: &[Value]) -> String {
             .into_iter()
             .filter_map(|it| it.first().copied());
         for source in firsts.chain(names(&entry["ungrouped"])) {
-            lines.push((
-                format!("--repair {scope} --from {source}"),
-                effect(entry, source),
-            ));
+            let differs = |it: &&Value| {
+                it["shard"] == entry["shard"]
+                    && compared(it).contains(&source)
+                    && !names(&it["groups"][0]).contains(&source)
+            };
+            // A node becomes the primary of all databases at once.
+            let line = match differs(&entry) && entries.iter().filter(differs).count() > 1 {
+                true => (
+                    format!(
+                        "--repair{} --from {source}",
+                        if entry["shard"].is_string() {
+                            " --local"
+                        } else {
+                            ""
+                        }
+                    ),
+                    format!("makes {source} the primary, and takes its version of every database"),
+                ),
+                false => (
+                    format!("--repair {scope} --from {source}"),
+                    effect(entry, source),
+                ),
+            };
+            if !lines.contains(&line) {
+                lines.push(line);
+            }
         }
     }
+    lines.sort();
     format!(
         "Find out which version is right, and run `tidegate converge` with:{}",
         columns(&lines)

@@ -56,7 +56,7 @@ fn table_of(verdicts: &[Value]) -> Table {
             "diverged" => Color::Red,
             _ => Color::Yellow,
         };
-        let detail = verdict["detail"].as_str().unwrap_or_default();
+        let detail = without_summary(verdict["detail"].as_str().unwrap_or_default());
         let mut row = vec![
             Cell::new(verdict["node"].as_str().unwrap_or("–")),
             Cell::new(word).fg(color).add_attribute(Attribute::Bold),
@@ -77,4 +77,14 @@ fn table_of(verdicts: &[Value]) -> Table {
         table.add_row(row);
     }
     table
+}
+
+/// The first line names one row and counts all. It says nothing new if each of them has a line below.
+fn without_summary(detail: &str) -> &str {
+    let (first, rest) = detail.split_once('\n').unwrap_or_default();
+    let listed = rest.lines().filter(|it| it.contains(" row ")).count();
+    match first.ends_with(&format!("({listed} rows named)")) {
+        true => rest,
+        false => detail,
+    }
 }

@@ -291,10 +291,15 @@ impl Replication {
             let differs_again = is_copied
                 && now.proof.diverged.is_some()
                 && now.proof.passes.diverged > before.proof.passes.diverged;
+            let is_stuck = now.phase == Phase::Forked
+                || is_copied
+                    && matches!(now.phase, Phase::Stalled | Phase::IoError)
+                    && now.failures > before.failures;
             let ledger = self.host.ledger();
             let is_sound = !ledger.faults.contains_key(&id) && ledger.checks.verified(id).is_some();
             if is_sound
                 || differs_again
+                || is_stuck
                 || now.proof.passes.inconclusive > before.proof.passes.inconclusive + FAILURES_MAX
                 || now.failures > before.failures + FAILURES_MAX
                 || !ledger.upstream.offers(id)
