@@ -17,24 +17,27 @@ use crate::watch::{closed_pair, converges, shows, tamper};
 
 const IDLE: &str = "--databases-idle=300ms";
 const SCAN: &str = "SELECT count(*) FROM t WHERE v LIKE 'user%@'";
-const ROWS: i64 = 2000;
+const ROWS: i64 = 20;
 const PAGE_BYTES: usize = 4096;
 
 async fn fill(client: &Client) -> Result<()> {
     create(client, "blog").await?;
-    let rows = Vec::from_iter((1..=ROWS).map(|id| format!("({id}, 'user{id}@')")));
+    // The rows fill several pages, and row 900 is in neither the first nor the last.
+    let row = |id| format!("({id}, 'user{id}@{:900}@')", "");
+    let rows = Vec::from_iter((890..890 + ROWS).map(row));
     let insert = format!("INSERT INTO t VALUES {}", rows.join(","));
     run(&create(client, "shop").await?, &insert).await.map(drop)
 }
 
 /// Returns a trio with `shop` closed on all nodes, and its nodes, of which the first is the primary.
 async fn shops() -> Result<(Managed, [usize; 3], TempDir)> {
-    let (cluster, dir) = trio(&["--ack=1", IDLE]).await?;
+    let (cluster, dir) = trio(&["--ack=1", "--ack-timeout=30s", IDLE]).await?;
     let first = cluster.primary().await?;
     fill(&cluster.nodes[first].client()).await?;
     for node in &cluster.nodes {
         wait_closed(&node.client(), "shop").await?;
     }
+    cluster.wait_in_sync(first, 3).await?;
     Ok((cluster, [0, 1, 2].map(|it| (first + it) % 3), dir))
 }
 

@@ -9,7 +9,7 @@ async fn a_static_primary_serves_what_is_intact_until_a_switchover() -> Result<(
     fill(&client).await?;
     pair.primary.options_mut().know(&[pair.replica.options()]);
     restart(&mut pair.primary, None)?;
-    write(&pair.primary, "shop", 1).await?;
+    write(&pair.primary, "shop", 890).await?;
     zero_pages(&dir_of(&pair.primary, "shop").await?, "user900@").await?;
     assert!(scan(&pair.primary).await.is_err());
     shows(
@@ -23,7 +23,7 @@ async fn a_static_primary_serves_what_is_intact_until_a_switchover() -> Result<(
     assert!(list.contains("shop is damaged"), "{list}");
     restart(&mut pair.replica, None)?;
     pair.replica.wait_ready(LIMIT).await?;
-    write(&pair.primary, "shop", ROWS + 1).await?;
+    write(&pair.primary, "shop", 0).await?;
     let (code, told) = tidegate(&["switchover", &client.url(), "--to=n2"], LIMIT).await?;
     assert_eq!(code, 0, "{told}");
     wait_healed(&pair.primary, ROWS + 1).await
