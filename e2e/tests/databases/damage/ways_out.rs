@@ -2,6 +2,20 @@
 
 use super::*;
 
+/// Fills `shop`, adds a row, and restarts the primary without that commit. Returns the database's directory.
+async fn lose_last_row(node: &mut Node) -> Result<PathBuf> {
+    fill(&node.client()).await?;
+    let dir = dir_of(node, "shop").await?;
+    restart(node, None)?;
+    write(node, "shop", 0).await?;
+    node.kill()?;
+    std::fs::write(dir.join("tidegate.db-wal"), [])?;
+    node.spawn()?;
+    write(node, "blog", 1).await?;
+    assert!(scan(node).await.is_err());
+    Ok(dir)
+}
+
 #[tokio::test]
 async fn a_static_primary_serves_what_is_intact_until_a_switchover() -> Result<()> {
     let mut pair = pair(&["--ack=1", IDLE]).await?;
@@ -30,17 +44,21 @@ async fn a_static_primary_serves_what_is_intact_until_a_switchover() -> Result<(
 }
 
 #[tokio::test]
+async fn lost_commits_are_not_accepted_while_a_replica_has_them() -> Result<()> {
+    let mut pair = pair(&["--ack=1"]).await?;
+    pair.primary.options_mut().know(&[pair.replica.options()]);
+    lose_last_row(&mut pair.primary).await?;
+    scrubs(&pair.primary, &["--accept"], 1).await?;
+    let url = pair.primary.client().url();
+    let (code, told) = tidegate(&["switchover", &url, "--to=n2"], LIMIT).await?;
+    assert_eq!(code, 0, "{told}");
+    wait_healed(&pair.primary, ROWS + 1).await
+}
+
+#[tokio::test]
 async fn a_lone_node_tells_of_lost_commits_and_of_an_edit_until_they_are_accepted() -> Result<()> {
     let (mut node, _dir) = lone(&[]).await?;
-    fill(&node.client()).await?;
-    let dir = dir_of(&node, "shop").await?;
-    restart(&mut node, None)?;
-    write(&node, "shop", 0).await?;
-    node.kill()?;
-    std::fs::write(dir.join("tidegate.db-wal"), [])?;
-    node.spawn()?;
-    write(&node, "blog", 1).await?;
-    assert!(scan(&node).await.is_err());
+    let dir = lose_last_row(&mut node).await?;
     shows(
         &node.client(),
         "/status",

@@ -1,13 +1,14 @@
 //! These methods deal with a primary's copy that is damaged, edited or unconfirmed.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use tidegate_engine::{Engine, Error, Options, damage};
 use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::Unavailable;
 
 use super::Database;
-use crate::model::error::{Result, ways_out};
+use crate::model::error::{Result, refused, ways_out};
 use crate::model::ledger::{Mark, absent};
 use crate::peers::retry::WAIT_MAX;
 
@@ -19,6 +20,11 @@ impl Database {
         let was_edited = self.host.edited().remove(&self.id);
         if !self.is_withheld() {
             return Ok(was_edited);
+        }
+        if let Some(node) = self.replica_ahead() {
+            return Err(refused(format!(
+                "{node} has changes that this copy lacks: run `tidegate switchover --to {node}` instead"
+            )));
         }
         let files = tokio::time::timeout(WAIT_MAX, self.files.clone().lock_owned()).await;
         let (files, this) = (files.map_err(|_| self.too_slow())?, self.clone());
@@ -36,6 +42,14 @@ impl Database {
             host.survey_afresh(id).map(|()| true)
         };
         Ok(blocking(accept).await?)
+    }
+
+    /// Returns a connected replica whose copy is sound and farther.
+    fn replica_ahead(&self) -> Option<String> {
+        let (ledger, now) = (self.host.ledger(), Instant::now());
+        let (own, mut all) = (ledger.own.get(self.id).mark, ledger.replicas.all.values());
+        let found = all.find(|it| it.is_linked(now) && it.mark(self.id) > own)?;
+        Some(found.node.clone())
     }
 
     fn is_withheld(&self) -> bool {
