@@ -8,6 +8,7 @@ use tidegate_engine::damage;
 use tidegate_node::status::replication_status::LagBounds;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::follower::state::{FollowerState, Phase};
+use tidegate_replica::proof::repair::KEPT_DIR;
 
 use super::Replication;
 use crate::local::database::Database;
@@ -15,6 +16,7 @@ use crate::model::ledger::{Fault, Ledger};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{Print, Question};
+use crate::peers::retry::WAIT_MAX;
 
 /// Databases that are worked on at once.
 const WORKERS: usize = 3;
@@ -24,8 +26,10 @@ const RETRY: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// A follower that has failed so often makes way for the next.
 const FAILURES_MAX: u64 = 3;
-/// A follower that cannot go on gets so long to find a source, or to learn what is wrong with its source.
+/// A stalled follower gets so long to learn what is wrong with its source.
 const STUCK_MAX: Duration = Duration::from_secs(1);
+/// Each replacement of a stalled copy keeps the former files. A stall that recurs must not fill the disk with them.
+const KEPT_MAX: usize = 3;
 const ASK_EVERY: Duration = Duration::from_millis(200);
 const FINGERPRINT_MAX: Duration = Duration::from_secs(3600);
 
@@ -192,7 +196,10 @@ impl Replication {
             .is_ok_and(|it| !has_failed(&it))
         {
             has_asked = has_asked || self.begin_replacing(id, follower);
-            let freed = tokio::time::timeout(STUCK_MAX, state.wait_for(|it| !is_stuck(it)));
+            // A damaged follower waits while the primary opens the database.
+            let is_damaged = state.borrow().phase == Phase::IoError;
+            let patience = if is_damaged { WAIT_MAX } else { STUCK_MAX };
+            let freed = tokio::time::timeout(patience, state.wait_for(|it| !is_stuck(it)));
             if !matches!(freed.await, Ok(Ok(_))) {
                 return;
             }
@@ -203,9 +210,11 @@ impl Replication {
     /// an operator.
     fn begin_replacing(&self, id: Id, follower: &FollowerHandle) -> bool {
         let is_permitted = lock(&self.replaceable).contains(&id);
+        let dir = self.host.files().dir(id);
         is_permitted
             && follower.state.borrow().proof.diverged.is_none()
-            && damage::edited(&self.host.files().dir(id)).is_none()
+            && damage::edited(&dir).is_none()
+            && std::fs::read_dir(dir.join(KEPT_DIR)).map_or(0, Iterator::count) < KEPT_MAX
             && follower.request_repair("its stream has stalled")
     }
 
