@@ -90,6 +90,9 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
             .map_err(|why| Error::Unsupported(format!("sync.enabled is set, but {why}")))?;
     }
     tidegate_engine::activity::slow_log::set_threshold(Some(extra.slow_statement));
+    let mut streaming = extra.streaming;
+    streaming.bytes_max = streaming.bytes_max.or(config.sql.result_bytes_max);
+    tidegate_engine::streaming::set_limits(streaming);
     tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
     tidegate_engine::damage::set_checksums(extra.checksums);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;

@@ -15,6 +15,7 @@
 //! | `locking` | isolation levels, the lock table, and waits for locks |
 //! | `activity` | what each session is doing, kills, statement statistics and the slow query log |
 //! | `memory`, `supervision` | the memory that results and running statements may take |
+//! | `streaming` | results that are sent in pieces, and the snapshots of dumps |
 //! | `log`, `change` | the change log, epoch records, and consistent read views |
 //! | `batch`, `codec` | from the log to a batch, and from a batch to an equal copy |
 //! | `schema`, `ddl`, `defaults`, `renewal` | tables, triggers, and their names and texts as they were declared |
@@ -78,6 +79,8 @@ pub mod snapshot;
 pub mod sqlite_file;
 pub mod stats;
 pub mod store;
+#[doc(hidden)]
+pub mod streaming;
 mod sums;
 mod supervision;
 pub mod tenant;

@@ -35,6 +35,10 @@ pub const LOCK_NOWAIT: &str = "TIDEGATE_LOCK_NOWAIT";
 /// engine would copy its schema. To an earlier primary it is a plain BEGIN IMMEDIATE.
 pub const BEGIN_WHOLE: &str = "BEGIN IMMEDIATE TRANSACTION tidegate_whole";
 
+/// Frees the transaction of a MySQL session from the node's time limits: it stands for one schema statement.
+#[doc(hidden)]
+pub const UNTIMED: &str = "SELECT 1 /*tidegate:untimed*/";
+
 const COMMAND_PREFIX: &str = "PRAGMA tidegate_lock_";
 const GET: &str = "PRAGMA tidegate_lock_get";
 const RELEASE: &str = "PRAGMA tidegate_lock_release";

@@ -10,6 +10,7 @@
 
 mod fresh;
 mod locks;
+mod pieces;
 mod steps;
 
 use std::sync::Arc;
@@ -33,6 +34,7 @@ use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
 use crate::stats::{Asked, Family};
+use crate::streaming;
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::describing;
 use crate::threads::facts::Facts;
@@ -58,6 +60,7 @@ pub struct Session {
     /// The error of the last statement stands for no refusal.
     is_error_final: bool,
     transaction: Option<OpenTransaction>,
+    streamed: Option<pieces::Streamed>,
     /// Why this node has rolled a transaction back whose client has not ended it yet. The rest of it
     /// must not run on its own.
     ended: Option<Error>,
@@ -107,6 +110,7 @@ impl Session {
             values: SessionValues::default(),
             is_error_final: false,
             transaction: None,
+            streamed: None,
             ended: None,
             ending: Ending::default(),
             key: None,
@@ -164,6 +168,9 @@ impl Session {
     ) -> Result<ResultSet> {
         let started = Instant::now();
         self.result_memory = Reservation::default();
+        if let Some(streamed) = self.streamed.take_if(|_| sql != streaming::NEXT) {
+            streamed.abandon();
+        }
         let (asked, outcome) = match self.freshness {
             Freshness::Any => self.dispatch(sql, params, want_rows).await,
             _ => Box::pin(self.dispatch_fresh(sql, params, want_rows)).await,

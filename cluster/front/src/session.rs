@@ -26,6 +26,7 @@ mod moment;
 mod place;
 mod samples;
 mod schema;
+mod streaming;
 mod switches;
 mod temporary;
 mod tracking;
@@ -38,11 +39,11 @@ pub use temporary::sweep_temporary;
 use std::borrow::Cow;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::activity::{Activity, Outcome};
 use tidegate_engine::ending::Ending;
-use tidegate_engine::locking::{LockCommand, is_lock_command};
+use tidegate_engine::locking::{LockCommand, UNTIMED, is_lock_command};
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
@@ -61,6 +62,9 @@ use forwarder::while_it_leads;
 use local::Local;
 use locks::Locks;
 use place::{Place, Stake, may_end_transaction, place_outside, stake_inside};
+
+/// The wait for an answer that has no time limit. Pings notice a primary that is gone.
+const UNTIMED_DEADLINE: Duration = Duration::from_secs(7 * 86_400);
 
 /// A client's session.
 pub struct Session {
@@ -99,6 +103,11 @@ pub struct Session {
     began_empty: bool,
     /// The cause of the last error that this node's engine or the primary has returned.
     cause: Option<Cause>,
+    streamed: Option<Box<streaming::Streamed>>,
+    /// The running statement is a step of a Hrana cursor, which can take its rows in pieces.
+    pub(crate) is_for_cursor: bool,
+    /// The primary has no time limit for the forwarded transaction.
+    is_untimed: bool,
 }
 
 /// The transaction at the primary.
@@ -127,6 +136,9 @@ impl Session {
             wish: fresh::Wish::default(),
             began_empty: false,
             cause: None,
+            streamed: None,
+            is_for_cursor: false,
+            is_untimed: false,
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -211,6 +223,9 @@ impl Session {
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
         let key = self.key.take();
+        if self.has_more_rows() {
+            self.abandon_rows().await;
+        }
         self.require_database()?;
         let marked = self.marked(sql);
         let sql = marked.as_deref().unwrap_or(sql);
@@ -559,7 +574,10 @@ impl Session {
             return Err(WireError::new("TIDEGATE_REFUSED", message));
         }
         remote.extension_mut().freshness = level.map(|level| level.to_string());
+        self.is_untimed = inside
+            && (self.is_untimed || matches!(&call, Call::Execute { sql, .. } if sql == UNTIMED));
         let deadline = match &call {
+            _ if self.is_untimed => UNTIMED_DEADLINE,
             Call::Script(_) | Call::Batch(_) => forwarder.limits.script_deadline,
             _ => forwarder.limits.answer_deadline,
         };

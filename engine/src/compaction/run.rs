@@ -223,7 +223,8 @@ impl Run<'_> {
         };
         reporter.begin(step, 0);
         let pause = Pause::begin(self.engine)?;
-        let has_long_read = self.engine.store().gate().has_long();
+        let has_long_read =
+            self.engine.store().gate().has_long() || self.engine.shared().lasting.any();
         let (mut view, written) = self.begin_view(reader, &pause)?;
         let wants_pause = self.pace.wants_pause(written.len());
         let mut pause = Some(pause);

@@ -13,6 +13,7 @@ use crate::locking::table::TURN;
 use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
+use crate::streaming;
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::inline_reads;
 use crate::threads::shared::Role;
@@ -79,6 +80,12 @@ impl Session {
         if let Err(why) = self.shared().locks.begin_statement(self.locks.owner) {
             self.transaction = None;
             return Err(why);
+        }
+        if sql == streaming::NEXT {
+            return Box::pin(self.next_piece()).await;
+        }
+        if let Some(sql) = sql.strip_prefix(streaming::FIRST) {
+            return Box::pin(self.first_piece(sql, params)).await;
         }
         if let Some(shortcut) = self.shortcut(sql) {
             return self.take_shortcut(shortcut, sql, params, want_rows).await;

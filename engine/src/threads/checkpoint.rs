@@ -11,7 +11,7 @@
 //! the way are interrupted (to begin again behind the checkpoint, a few times) and open read
 //! transactions are rolled back. Reads of our own (tail, digest) are short and are waited for first.
 //! A snapshot or an integrity check reads the whole file; nobody waits or is interrupted while one
-//! runs, and the log grows that long.
+//! runs, and the log grows that long. It also grows for a `lasting` snapshot, within the limits of those.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -20,6 +20,7 @@ use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::threads::cancel::Reason;
 use crate::threads::commit::Running;
+use crate::threads::lasting;
 use crate::threads::shared::Shared;
 
 /// After a checkpoint that readers prevented, the next try waits this long.
@@ -47,8 +48,15 @@ impl Checkpointer {
         let seen_max = &shared.counters.wal_bytes_seen_max;
         seen_max.fetch_max(bytes, Ordering::Relaxed);
         let options = &shared.options;
-        let too_large = bytes >= options.wal_bytes_max;
-        if bytes < due_bytes(shared) || (!too_large && self.must_wait()) {
+        if bytes < due_bytes(shared) {
+            return;
+        }
+        let is_held = shared.lasting.any();
+        let too_large = match is_held {
+            true => !lasting::may_grow(shared.store.dir(), bytes),
+            false => bytes >= options.wal_bytes_max,
+        };
+        if !too_large && (is_held || self.must_wait()) {
             return;
         }
         self.note(shared, |this| {
@@ -58,7 +66,7 @@ impl Checkpointer {
 
     /// Checkpoints whatever there is, unless a reader reads.
     pub(crate) fn when_idle(&mut self, shared: &Shared) {
-        if shared.wal_bytes() > 0 && !self.must_wait() {
+        if shared.wal_bytes() > 0 && !self.must_wait() && !shared.lasting.any() {
             self.note(shared, |this| this.run(shared, IDLE_DRAIN_MAX, false, None));
         }
     }

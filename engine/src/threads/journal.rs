@@ -46,6 +46,8 @@ pub(crate) struct Journal {
     pub(crate) may_yield: bool,
     pub(crate) is_suspended: bool,
     pub(crate) has_written: bool,
+    /// See [`UNTIMED`](crate::locking::UNTIMED).
+    pub(crate) is_untimed: bool,
     /// A locking read has run after a partial replay, so the earlier ones may not have been true at its time.
     pub(crate) is_unchecked: bool,
     pub(crate) opened_by_savepoint: bool,
@@ -132,6 +134,7 @@ impl Journal {
             may_yield,
             is_suspended: isolation != Isolation::Serial,
             has_written: false,
+            is_untimed: false,
             is_unchecked: false,
             opened_by_savepoint: false,
             mark: None,

@@ -47,6 +47,11 @@ impl Loan {
         self.steps_sent.fetch_add(1, Ordering::SeqCst);
     }
 
+    /// The number of steps so far.
+    pub(crate) fn steps_sent(&self) -> u64 {
+        self.steps_sent.load(Ordering::SeqCst)
+    }
+
     /// For the thread. Waits for a read that is running.
     pub(crate) fn lock(&self) -> MutexGuard<'_, Option<Lent>> {
         self.lent.lock().unwrap_or_else(PoisonError::into_inner)
@@ -62,7 +67,7 @@ impl Loan {
     ) -> Option<ResultSet> {
         let mut lent = self.lent.try_lock().ok()?;
         let (lent, started) = (lent.as_mut()?, Instant::now());
-        if lent.steps_served != self.steps_sent.load(Ordering::SeqCst)
+        if lent.steps_served != self.steps_sent()
             || lent.until.is_some_and(|until| started >= until)
         {
             return None;

@@ -22,13 +22,14 @@ use crate::log::view::read_head;
 use crate::memory::Reservation;
 use crate::result::ResultSet;
 use crate::statement_gate::Verb;
+use crate::streaming::NO_RESULT_MEMORY;
 use crate::supervision;
 use crate::threads::inline_reads;
 use crate::threads::jobs::ReadJob;
 use crate::threads::known::Class;
 use crate::threads::read_queue::{Next, Waiting};
 use crate::threads::shared::{STACK_BYTES, Shared};
-use crate::threads::statement::{self, NO_RESULT_MEMORY, RunLimits, Statement};
+use crate::threads::statement::{self, RunLimits, Statement};
 
 /// How often a read starts over because the schema changed under it, before its client gets
 /// the error. Nothing was answered until then.

@@ -1,8 +1,9 @@
 //! The rows of a result while they are collected, and the memory reserved for them.
 
 use crate::adapter::Row;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::memory::{self, Reservation, UNCOUNTED_BYTES};
+use crate::streaming;
 use crate::supervision;
 use crate::value::Value;
 
@@ -33,10 +34,7 @@ impl Rows {
     pub(crate) fn push(&mut self, row: &Row<'_>) -> Result<()> {
         self.bytes += row_bytes(row);
         if self.bytes > self.bytes_max {
-            return Err(Error::TooLarge(format!(
-                "the result is larger than {} bytes: ask for fewer rows at a time",
-                self.bytes_max
-            )));
+            return Err(streaming::too_large(self.bytes_max));
         }
         if self.bytes > UNCOUNTED_BYTES {
             self.reserve(row);
@@ -78,7 +76,7 @@ impl Rows {
 }
 
 /// The size of a row: its values and the vector that holds them.
-fn row_bytes(row: &Row<'_>) -> usize {
+pub(super) fn row_bytes(row: &Row<'_>) -> usize {
     let values = row.values().map(|v| v.size_bytes() + size_of::<Value>());
     values.sum::<usize>() + size_of::<Vec<Value>>()
 }

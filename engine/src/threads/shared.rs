@@ -26,6 +26,7 @@ use crate::threads::acks::Acks;
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::facts::{CurrentFacts, Facts};
 use crate::threads::jobs::WriterJob;
+use crate::threads::lasting::Lasting;
 use crate::threads::queue::{Queue, Refused};
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
 use crate::threads::step::Step;
@@ -33,6 +34,9 @@ use crate::threads::transaction_link::{OpenTransaction, Start};
 use crate::threads::transactions::Transactions;
 
 pub use tidegate_sql::STACK_BYTES;
+
+/// The time that is left to a transaction without limits. An instant can still be that far away.
+pub(crate) const UNLIMITED: Duration = Duration::from_secs(1 << 30);
 
 /// Why a node that leads does not answer.
 const NO_LEASE: &str = "this node has lost contact with the majority and its lease has expired";
@@ -68,6 +72,7 @@ pub(crate) struct Shared {
     /// What each reader thread is running, and behind them each connection of `here`.
     pub(crate) reading: Vec<Mutex<Option<Arc<Cancel>>>>,
     pub(crate) transactions: Transactions,
+    pub(crate) lasting: Lasting,
     pub(crate) locks: Locks,
     pub(crate) head: watch::Sender<Head>,
     pub(crate) floor: watch::Sender<Seq>,
@@ -122,6 +127,7 @@ impl Shared {
             reads: ReadQueue::new(&options, is_named),
             reading: (0..readers).map(|_| Mutex::new(None)).collect(),
             transactions: Transactions::new(options.transactions_max),
+            lasting: Lasting::new(options.transactions_max),
             locks: Locks::new(is_named),
             head: watch::Sender::new(Head {
                 seq: head,
@@ -487,6 +493,9 @@ true => Ok(()),
 
     /// Time limit of an interactive statement with so much of its transaction left.
     pub(crate) fn statement_time(&self, left: Duration) -> Duration {
+        if left == UNLIMITED {
+            return left;
+        }
         // Zero would mean no limit at all.
         self.options
             .statement_time_max

@@ -16,6 +16,7 @@ use crate::memory::Reservation;
 use crate::mysql_report;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{KeyedWrite, Kind, SessionValues};
+use crate::streaming::NO_RESULT_MEMORY;
 use crate::supervision::{stop_at, supervise};
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::known::Known;
@@ -89,16 +90,28 @@ pub(super) fn run_as(
     keyed: Option<&KeyedWrite>,
     limits: RunLimits,
 ) -> Result<ResultSet> {
+    supervised(connection, statement, limits.time_max, |connection| {
+        collect(connection, statement, keyed, limits.result_bytes_max)
+    })
+}
+
+/// Lets `work` run the statement, under its limits of time and memory.
+pub(super) fn supervised(
+    connection: &mut Connection,
+    statement: &Statement,
+    time_max: Duration,
+    work: impl FnOnce(&mut Connection) -> Result<ResultSet>,
+) -> Result<ResultSet> {
     if !statement.cancel.start(connection.interrupt_handle()) {
         let stopped = statement.cancel.finish();
         statement.cancel.note_interrupted(stopped);
-        let (limit, ran) = (limits.time_max, Duration::ZERO);
+        let (limit, ran) = (time_max, Duration::ZERO);
         return Err(explain(Error::Interrupted, stopped, limit, ran));
     }
     let started = Instant::now();
-    connection.set_query_timeout(limits.time_max);
-    let deadline = started.checked_add(limits.time_max);
-    let deadline = deadline.filter(|_| !limits.time_max.is_zero());
+    connection.set_query_timeout(time_max);
+    let deadline = started.checked_add(time_max);
+    let deadline = deadline.filter(|_| !time_max.is_zero());
     // Dumps and transfers load their rows without foreign keys.
     let is_anew =
         matches!(statement.inspected.kind, Kind::Write(_)) && connection.has_foreign_keys();
@@ -106,9 +119,7 @@ pub(super) fn run_as(
         stop_at(deadline, statement.cancel.clone());
         rules::set_translated(statement.cancel.is_translated);
         let (result, report) = Report::of(statement.inspected.is_strict, || {
-            writing_anew(is_anew, || {
-                collect(connection, statement, keyed, limits.result_bytes_max)
-            })
+            writing_anew(is_anew, || work(connection))
         });
         rules::set_translated(false);
         result.map(|mut result| {
@@ -122,11 +133,11 @@ pub(super) fn run_as(
         if error.code() == "SQLITE_INTERRUPT" {
             statement.cancel.note_interrupted(stopped);
         }
-        explain(error, stopped, limits.time_max, started.elapsed())
+        explain(error, stopped, time_max, started.elapsed())
     })
 }
 
-/// The same for a read on a thread that may wait. When its result finds no memory it runs once more,
+/// [`run`] for a read on a thread that may wait. When its result finds no memory it runs once more,
 /// with memory reserved in advance.
 pub(crate) fn run_waiting(
     connection: &mut Connection,
@@ -153,25 +164,34 @@ pub(crate) fn run_waiting(
     run(connection, statement, limits)
 }
 
-fn collect(
+/// Sets how often the statement is checked, and returns its parameters.
+pub(super) fn watch<'s>(
     connection: &mut Connection,
-    statement: &Statement,
-    keyed: Option<&KeyedWrite>,
-    bytes_max: usize,
-) -> Result<ResultSet> {
+    statement: &'s Statement,
+) -> Result<Bindings<'s>> {
     let known = &statement.inspected.interval;
     let interval = match known.get() {
         Some(interval) => *interval,
         None => connection.interval_for(statement.sql())?,
     };
     connection.supervise(*known.get_or_init(|| interval));
-    let mut result = ResultSet::default();
-    let mut rows = Rows::new(bytes_max, statement.cancel.take_memory());
     let bindings = Bindings {
         positional: &statement.params.positional,
         named: &statement.params.named,
     };
     connection.supervise_parameters(statement.sql(), bindings);
+    Ok(bindings)
+}
+
+fn collect(
+    connection: &mut Connection,
+    statement: &Statement,
+    keyed: Option<&KeyedWrite>,
+    bytes_max: usize,
+) -> Result<ResultSet> {
+    let bindings = watch(connection, statement)?;
+    let mut result = ResultSet::default();
+    let mut rows = Rows::new(bytes_max, statement.cancel.take_memory());
     let rows_read = &mut result.rows_read;
     let each = |row: &Row<'_>| {
         // The one way for a test to have a panic in the middle of a statement.
@@ -211,11 +231,6 @@ fn collect(
     statement.cancel.hold_memory(memory);
     Ok(result)
 }
-
-/// Why a statement is refused whose result finds no memory.
-pub(crate) const NO_RESULT_MEMORY: &str = "results that other clients have not read yet take the \
-    memory for this one (node.memory); the statement changed nothing. Try again in a moment, or ask \
-    for fewer rows at a time";
 
 fn no_result_memory() -> Error {
     Error::Overloaded(NO_RESULT_MEMORY.into())

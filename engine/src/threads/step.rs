@@ -1,6 +1,6 @@
 //! What a session asks of its open transaction. Each request carries the way back for its answer.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use tokio::sync::oneshot;
 
@@ -11,12 +11,15 @@ use crate::result::Params;
 use crate::statement_gate::SessionValues;
 use crate::threads::cancel::Cancel;
 use crate::threads::known::Known;
+use crate::threads::outlet::Ask;
 use crate::threads::statement::Reply;
 
 /// One request of a session to its transaction.
 pub(crate) enum Step {
     /// Run a statement.
     Run(RunStep),
+    /// Run a read, and give a piece of its rows for each request.
+    Stream(RunStep, mpsc::Receiver<Ask>),
     /// Describe a statement under the transaction's schema.
     Describe {
         sql: String,

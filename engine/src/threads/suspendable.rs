@@ -28,7 +28,7 @@ use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Holder, LOCK_BYTES};
 use crate::locking::table::{Claim, Resource, Scope, TURN, YieldsTo};
-use crate::locking::{CONFLICT, Isolation, OnLocked, locks_of_read};
+use crate::locking::{CONFLICT, Isolation, OnLocked, UNTIMED, locks_of_read};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
 use crate::threads::access::Pin;
@@ -36,6 +36,7 @@ use crate::threads::cancel::Cancel;
 use crate::threads::journal::{Effect, Entry, Journal, Recorded, Written, digest_of};
 use crate::threads::known::Known;
 use crate::threads::loan::Loan;
+use crate::threads::outlet::Outlet;
 use crate::threads::replay::Replay;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
@@ -146,6 +147,7 @@ impl<'a> Suspendable<'a> {
     /// Runs a statement, which must not take longer than `time_left`. A suspended transaction must be on the writer.
     pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
         self.is_impatient = matches!(locks_of_read(&request.sql), Some((_, OnLocked::Fail)));
+        self.journal.is_untimed |= request.cancel.is_translated && request.sql == UNTIMED;
         let chosen = self.entries_for(&request);
         // A locking read changes these.
         let asked = (chosen.is_some()).then(|| (request.sql.clone(), request.want_rows));
@@ -170,6 +172,20 @@ impl<'a> Suspendable<'a> {
                 Err(Error::Busy)
             }
         }
+    }
+
+    /// True for a plain read that no writer would have to wait for.
+    pub(crate) fn can_stream(&mut self, sql: &str) -> bool {
+        !(self.is_writing() || self.journal.is_suspended || locks_of_read(sql).is_some())
+            && (self.transaction.known(sql)).is_ok_and(|known| known.kind == Kind::Read)
+    }
+
+    /// Runs such a read. No replay could compare its rows.
+    pub(crate) fn stream(&mut self, request: &Request, outlet: &Outlet<'_>) -> Result<Reply> {
+        if !self.transaction.is_read_only() {
+            self.pin(Pin::Size);
+        }
+        self.transaction.stream(request, outlet)
     }
 
     /// Gives up the write lock. False when it has to keep it, or has ended on an error.

@@ -16,6 +16,7 @@
 //! told that it is gone.
 
 mod committing;
+mod streamed;
 
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
@@ -267,7 +268,9 @@ impl<'a> Transaction<'a> {
             Kind::RollbackTo(name) => self.rollback_to(name),
             Kind::Commit => self.commit(step, time_left),
             Kind::Rollback => self.rollback(),
-            Kind::Read => self.read(&statement, limits),
+            Kind::Read => self.read(&statement, |c| {
+                statement::run_waiting(c, &statement, limits)
+            }),
             Kind::ForeignKeys(None) => Ok(ResultSet::foreign_keys(self.foreign_keys)),
             // As in SQLite, the setting stays as it is inside a transaction.
             Kind::ForeignKeys(Some(on)) => {
@@ -533,7 +536,11 @@ impl<'a> Transaction<'a> {
             .ok_or_else(|| sql_error(&format!("no such savepoint: {name}")))
     }
 
-    fn read(&mut self, statement: &Statement, limits: RunLimits) -> Result<ResultSet> {
+    fn read(
+        &mut self,
+        statement: &Statement,
+        run: impl FnOnce(&mut Connection) -> Result<ResultSet>,
+    ) -> Result<ResultSet> {
         if self.state.pending {
             let pass = self.shared.store.gate().enter_for_client();
             let begun = begin_snapshot(&mut self.connection);
@@ -550,7 +557,7 @@ impl<'a> Transaction<'a> {
             let facts = self.facts.of_gate();
             keys::undone_on_error(&mut self.connection, |c| search::queue::shorten(c, facts))?;
         }
-        let run = || statement::run_waiting(&mut self.connection, statement, limits);
+        let run = || run(&mut self.connection);
         match self.state.failure.take().map_or_else(run, Err) {
             Err(error) if error.is_schema_change() && !self.is_writing() => {
                 self.roll_back();

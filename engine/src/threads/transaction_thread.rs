@@ -8,19 +8,29 @@
 //! run outside by mistake.
 
 use std::sync::Arc;
-use std::sync::mpsc::RecvTimeoutError;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use tokio::sync::oneshot;
+
 use crate::adapter::Connection;
-use crate::error::Error;
+use crate::error::{Error, Result};
 use crate::stats::Family;
+use crate::streaming::{self, LASTING_SNAPSHOT};
 use crate::threads::jobs::WriterJob;
-use crate::threads::shared::Shared;
+use crate::threads::lasting::Term;
+use crate::threads::outlet::{Ask, Outlet};
+use crate::threads::shared::{Shared, UNLIMITED};
+use crate::threads::statement::Reply;
 use crate::threads::step::{RunStep, Step, StepReply};
 use crate::threads::suspendable::Suspendable;
 use crate::threads::transaction::Transaction;
 use crate::threads::transaction_link::{Inbox, Start};
 use crate::threads::writer;
+
+/// Why a snapshot is ended although it was to last.
+const OUTGROWN: &str = "its snapshot blocked a checkpoint of the write-ahead log beyond sql.streaming_wal_max, \
+                        sql.dump_timeout, or half of the free disk space";
 
 /// Serves a transaction until it has ended or is suspended, and gives the connection back.
 pub(crate) fn serve(
@@ -39,6 +49,7 @@ pub(crate) fn serve(
         inbox,
         since: Instant::now(),
         steps_served: 0,
+        dump: None,
         transaction: Suspendable::new(shared, inbox.holder, transaction, journal),
     };
     let mut goes_on = next.take().is_none_or(|step| life.serve(step));
@@ -52,16 +63,18 @@ pub(crate) fn serve(
     connection
 }
 
-struct Life<'a> {
-    shared: &'a Arc<Shared>,
+struct Life<'s, 'a> {
+    shared: &'s Arc<Shared>,
     inbox: &'a Inbox,
     /// When it came to this thread.
     since: Instant,
     steps_served: u64,
+    /// While it reads the snapshot of a dump.
+    dump: Option<Term<'s>>,
     transaction: Suspendable<'a>,
 }
 
-impl Life<'_> {
+impl Life<'_, '_> {
     /// Waits for one step and serves it, or suspends the transaction. False when it has ended.
     fn serve_one(&mut self) -> bool {
         let mut waits = Instant::now();
@@ -118,6 +131,7 @@ impl Life<'_> {
             self.transaction.is_writing() || self.transaction.journal().is_suspended;
         match step {
             Step::Run(step) => self.answer(step),
+            Step::Stream(step, asks) => self.stream(step, asks),
             Step::Describe { sql, respond } => {
                 respond.send(self.transaction.describe(&sql)).ok();
                 true
@@ -125,6 +139,7 @@ impl Life<'_> {
             Step::Wanted => true,
             // The write lock was taken since: no snapshot stands in the way any more.
             Step::Evict if has_no_snapshot => true,
+            Step::Evict if self.dump.is_some() => self.give_up(self.ended("checkpoint", OUTGROWN)),
             Step::Evict => {
                 let message = "its snapshot blocked a checkpoint of the write-ahead log";
                 self.give_up(self.ended("checkpoint", message))
@@ -140,12 +155,64 @@ impl Life<'_> {
             request, respond, ..
         } = step;
         let (transactions, id) = (&self.shared.transactions, self.inbox.holder.id);
+        if request.cancel.is_translated && request.sql == LASTING_SNAPSHOT && self.dump.is_none() {
+            self.dump = (self.shared.lasting).begin(id, streaming::limits().snapshot_time_max);
+        }
         transactions.set_running(id, Some(request.cancel.clone()));
         let mut outcome = self.transaction.run(request, self.time_for_statement());
         transactions.set_running(id, None);
         let mut open = self.transaction.is_open();
         if open && self.time_left().is_zero() {
             (outcome, open) = (Err(self.timed_out()), false);
+        }
+        self.reply(respond, outcome, open)
+    }
+
+    /// The same for a read whose rows leave in pieces.
+    fn stream(&mut self, step: RunStep, asks: Receiver<Ask>) -> bool {
+        let RunStep {
+            request, respond, ..
+        } = step;
+        let (shared, inbox) = (self.shared, self.inbox);
+        let (outlet, id) = (Outlet::new(asks, &inbox.link.loan), inbox.holder.id);
+        if !self.transaction.can_stream(&request.sql) {
+            return self.reply(
+                respond,
+                Err(streaming::impossible()),
+                self.transaction.is_open(),
+            );
+        }
+        let Some(term) = shared.lasting.begin(id, streaming::limits().time_max) else {
+            let message = "too many large results are being sent (sql.transactions_max); try again in a moment";
+            return self.reply(
+                respond,
+                Err(shared.overloaded("transactions", message)),
+                true,
+            );
+        };
+        shared
+            .transactions
+            .set_running(id, Some(request.cancel.clone()));
+        let outcome = self.transaction.stream(&request, &outlet);
+        shared.transactions.set_running(id, None);
+        drop(term);
+        let open = self.transaction.is_open();
+        // The step that has stopped the read knows the reason.
+        match outcome.is_err().then(|| inbox.steps.try_recv()) {
+            Some(Ok(Step::Evict)) => self.give_up(self.ended("checkpoint", OUTGROWN)),
+            Some(Ok(step)) if open => self.serve(step),
+            _ => self.reply(respond, outcome, open),
+        }
+    }
+
+    fn reply(
+        &mut self,
+        respond: oneshot::Sender<StepReply>,
+        outcome: Result<Reply>,
+        open: bool,
+    ) -> bool {
+        if !open || self.transaction.is_writing() {
+            self.dump = None;
         }
         let committed = self.transaction.committed();
         if !open {
@@ -174,6 +241,9 @@ impl Life<'_> {
 
     /// A transaction may go on for as long as nobody waits for it.
     fn time_left(&self) -> Duration {
+        if self.transaction.journal().is_untimed {
+            return UNLIMITED;
+        }
         let all = self.shared.options.transaction_time_max;
         let left = all.saturating_sub(self.transaction.journal().began.elapsed());
         if left.is_zero() && !self.is_awaited() {
@@ -208,7 +278,9 @@ impl Life<'_> {
         if self.transaction.is_writing() {
             self.shared.options.transaction_permit_idle_max
         } else {
-            self.shared.options.transaction_idle_max
+            let dump = self.dump.as_ref().and_then(Term::time);
+            let dump = dump.filter(|_| !streaming::limits().limits_idle_snapshots);
+            (self.shared.options.transaction_idle_max).max(dump.unwrap_or_default())
         }
     }
 

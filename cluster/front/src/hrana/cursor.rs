@@ -48,6 +48,19 @@ struct Current {
     result: ResultSet,
     rows: std::vec::IntoIter<Vec<tidegate_engine::Value>>,
     memory: Reservation,
+    /// These rows are a piece of a streamed result.
+    has_more: bool,
+}
+
+impl Current {
+    fn new(mut result: ResultSet, memory: Reservation, has_more: bool) -> Self {
+        Self {
+            rows: std::mem::take(&mut result.rows).into_iter(),
+            result,
+            memory,
+            has_more,
+        }
+    }
 }
 
 impl CursorRun {
@@ -69,6 +82,11 @@ impl CursorRun {
 
     /// Appends the next entry; false at the end. Runs the next step when one is due.
     pub async fn write_next(&mut self, stream: &mut Stream, reply: &mut Reply) -> bool {
+        if (self.current.as_ref()).is_some_and(|it| it.has_more && it.rows.as_slice().is_empty())
+            && !Box::pin(self.take_piece(stream, reply)).await
+        {
+            return true;
+        }
         if let Some(current) = &mut self.current {
             match current.rows.next() {
                 Some(row) => write_row_entry(&mut reply.out, &row, reply.dialect),
@@ -97,25 +115,37 @@ impl CursorRun {
             }
             // The bound on a whole reply is not meant for streamed ones.
             let full = std::mem::take(&mut reply.out);
-            let outcome = stream.execute(step.statement, reply).await;
+            let outcome = stream.execute_for_cursor(step.statement, reply).await;
             reply.out = full;
             let memory = reply.take_memory();
             self.succeeded.push(outcome.is_ok());
             match outcome {
-                Ok(mut result) => {
+                Ok((result, has_more)) => {
                     write_step_begin(&mut reply.out, number, &result);
-                    let rows = std::mem::take(&mut result.rows).into_iter();
-                    self.current = Some(Current {
-                        result,
-                        rows,
-                        memory,
-                    });
+                    self.current = Some(Current::new(result, memory, has_more));
                 }
                 Err(error) => write_step_error(&mut reply.out, number, &error),
             }
             return true;
         }
         false
+    }
+
+    /// Goes on with the next piece of the step. False when its error was appended instead.
+    async fn take_piece(&mut self, stream: &mut Stream, reply: &mut Reply) -> bool {
+        self.current = None;
+        match stream.next_rows(reply).await {
+            Ok(piece) => {
+                let has_more = !piece.rows.is_empty();
+                self.current = Some(Current::new(piece, reply.take_memory(), has_more));
+            }
+            Err(error) => {
+                self.succeeded.pop();
+                write_step_error(&mut reply.out, self.succeeded.len(), &error);
+                self.succeeded.push(false);
+            }
+        }
+        self.current.is_some()
     }
 }
 

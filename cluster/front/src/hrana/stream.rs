@@ -311,6 +311,31 @@ impl Stream {
         self.note(outcome, reply)
     }
 
+    /// The same for a cursor. True means that [`Self::next_rows`] has more.
+    pub(super) async fn execute_for_cursor(
+        &mut self,
+        statement: Statement,
+        reply: &mut Reply,
+    ) -> Result<(ResultSet, bool), WireError> {
+        self.session.is_for_cursor = true;
+        let outcome = self.execute(statement, reply).await;
+        self.session.is_for_cursor = false;
+        outcome.map(|result| (result, self.session.has_more_rows()))
+    }
+
+    /// See [`Session::next_rows`].
+    pub(super) async fn next_rows(&mut self, reply: &mut Reply) -> Result<ResultSet, WireError> {
+        let outcome = self.session.next_rows().await;
+        self.note(outcome, reply)
+    }
+
+    /// See [`Session::abandon_rows`].
+    pub(super) async fn abandon_rows(&mut self) {
+        if self.session.has_more_rows() {
+            self.session.abandon_rows().await;
+        }
+    }
+
     fn is_exempt(&self, sql: &str) -> bool {
         Exception::of(sql, self.rights) == Some(Exception::CreateMarkers)
     }

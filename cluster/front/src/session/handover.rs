@@ -165,7 +165,10 @@ impl Session {
                 (outcome, _) => break outcome,
             }
         };
-        self.end(running, outcome.as_ref().map(Outcome::of_result));
+        match &mut self.streamed {
+            Some(streamed) => streamed.running = running,
+            None => self.end(running, outcome.as_ref().map(Outcome::of_result)),
+        }
         outcome
     }
 

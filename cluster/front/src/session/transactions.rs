@@ -38,6 +38,9 @@ impl Session {
     ) -> Result<ResultSet, WireError> {
         match self.may_name_temporary(sql) {
             true => Box::pin(self.execute_with_temporary(sql, params, wants_rows)).await,
+            false if self.is_for_cursor && wants_rows => {
+                Box::pin(self.execute_streaming(sql, params, None)).await
+            }
             false => self.execute(sql, params, wants_rows).await,
         }
     }

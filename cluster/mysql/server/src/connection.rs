@@ -5,16 +5,17 @@
 //! close, and of itself when the node stops or is removed. Clients find that out with their next statement, as error
 //! 2006.
 
+mod showing;
+
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use tidegate_engine::Value;
-use tidegate_engine::activity::Scope;
+use tidegate_engine::activity::{Activity, Scope};
+use tidegate_engine::{Value, streaming};
 use tidegate_mysql_functions::errors;
 
-use tidegate_engine::memory::Reservation;
 use tokio::time::{Instant, Sleep};
 
 use super::MysqlServer;
@@ -29,12 +30,12 @@ use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::{MysqlError, refusal_of_body};
 use tidegate_mysql_wire::bulk;
-use tidegate_mysql_wire::charsets::{sent_in_latin1, to_latin1, to_own_charsets};
+use tidegate_mysql_wire::charsets::sent_in_latin1;
 use tidegate_mysql_wire::command::Command;
 use tidegate_mysql_wire::literals::{Statement, is_over, next_within};
 use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
 use tidegate_mysql_wire::packet::Packets;
-use tidegate_mysql_wire::reply::{self, Answer, Form, Manner, status};
+use tidegate_mysql_wire::reply::{self, Answer, Form, Manner};
 use tidegate_mysql_wire::sql_mode::check_dates;
 use tidegate_mysql_wire::value::{ANY_TEXT, column};
 
@@ -44,7 +45,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const COUNTED_BYTES: usize = 64 << 10;
 /// What each value of a long statement counts, beside the packet that holds it.
 const VALUE_BYTES: usize = 64;
-/// A client takes each piece of an answer within this time.
+/// A client takes each piece of an answer within this time, or within `sql.streaming_idle` if that is longer.
 const WRITE_MAX: Duration = Duration::from_secs(60);
 
 /// A longer `wait_timeout` could overflow the clock.
@@ -362,24 +363,16 @@ impl Connection {
             .session
             .is_guest()
             .then(|| self.session.activity.clone());
-        let gone = async {
-            while self.wire.begins().await {
-                match &of_guest {
-                    Some(activity) if self.wire.take_ahead() == Some(KILL) => {
-                        activity.kill(Scope::Statement, None, "a client of its entry node");
-                    }
-                    // The peer is ahead of this node.
-                    _ => std::future::pending().await,
-                }
-            }
-        };
         let running = self.session.begin_statement(text, statement);
         let answer = tokio::select! {
             biased;
             answer = self.session.answer(statement, given) => answer,
-            () = gone => return Err(Broken::Gone),
+            () = gone(&mut self.wire, of_guest.as_ref()) => return Err(Broken::Gone),
         };
-        self.session.end_statement(running, &answer);
+        match &mut self.session.streamed {
+            Some(streamed) => streamed.running = Some(running),
+            None => self.session.end_statement(running, &answer),
+        }
         match answer {
             Err(refusal) if ends_connection(&refusal) => Err(refusal.into()),
             answer => Ok(answer),
@@ -476,42 +469,6 @@ impl Connection {
         Ok(())
     }
 
-    async fn show(&mut self, answer: Answer, form: Form, has_more: bool) -> Result<(), Broken> {
-        let mut memory = self.session.take_result_memory();
-        let more = if has_more { status::MORE_RESULTS } else { 0 };
-        let status = self.session.status() | more;
-        let (warnings, info) = self.session.conclude(None);
-        let (columns, mut rows) = match answer {
-            Answer::Done { changes, last_id } => {
-                reply::done(
-                    &mut self.packets,
-                    (changes, last_id),
-                    status,
-                    warnings,
-                    &info,
-                );
-                return Ok(());
-            }
-            Answer::Rows { columns, rows } => (columns, rows),
-        };
-        if self.session.variables.usual().reads_bytes {
-            (rows.iter_mut()).try_for_each(|row| to_own_charsets(row, &columns))?;
-        }
-        release_copy(&mut memory, &rows);
-        manner(&self.session).columns(&mut self.packets, &columns, status);
-        for mut row in rows {
-            if self.session.variables.usual().reads_latin1 {
-                to_latin1(&mut row, &columns);
-            }
-            reply::row(&mut self.packets, &columns, &row, form);
-            if self.packets.len() > PIECE_BYTES {
-                self.flush().await?;
-            }
-        }
-        manner(&self.session).end(&mut self.packets, status, warnings);
-        Ok(())
-    }
-
     /// Sends what is there.
     pub(super) async fn flush(&mut self) -> Result<(), Broken> {
         if self.packets.is_empty() {
@@ -533,7 +490,14 @@ impl Connection {
             return Ok(written?);
         }
         let mut engine = self.session.server.front.engine.clone();
-        let mut writing = pin!(tokio::time::timeout(WRITE_MAX, writing));
+        let patience = WRITE_MAX.max(streaming::limits().idle_max);
+        let mut writing = pin!(tokio::time::timeout(patience, writing));
+        let may_pause = self
+            .session
+            .streamed
+            .as_ref()
+            .is_some_and(|it| it.may_pause);
+        let activity = self.session.activity.clone();
         loop {
             tokio::select! {
                 biased;
@@ -541,9 +505,23 @@ impl Connection {
                     Ok(written) => Ok(written?),
                     Err(_) => Err(Broken::Gone),
                 },
-                () = stalled() => return Err(Broken::Gone),
+                () = stalled(), if !may_pause => return Err(Broken::Gone),
+                () = activity.terminated() => return Err(Broken::Gone),
                 () = engine.closed(), if self.session.holds_engine() => self.session.release(),
             }
+        }
+    }
+}
+
+/// Ends when the client has closed its connection. Until then it passes on the kills that a guest's entry node sends.
+async fn gone(wire: &mut Wire, of_guest: Option<&Activity>) {
+    while wire.begins().await {
+        match of_guest {
+            Some(activity) if wire.take_ahead() == Some(KILL) => {
+                activity.kill(Scope::Statement, None, "a client of its entry node");
+            }
+            // The peer is ahead of this node.
+            _ => std::future::pending().await,
         }
     }
 }
@@ -554,19 +532,4 @@ fn manner(session: &Session) -> Manner<'_> {
         can: session.client.can,
         database: &session.server.config.database,
     }
-}
-
-/// Rows are encoded one by one, so what was reserved for a copy of them all is released.
-fn release_copy(memory: &mut Reservation, rows: &[Vec<Value>]) {
-    /// A vector or a value, with what the allocator adds.
-    const OVERHEAD: usize = 56;
-    if memory.bytes() == 0 {
-        return;
-    }
-    let (mut all, mut largest) = (0, 0);
-    for row in rows {
-        let bytes = row.iter().map(Value::size_bytes).sum::<usize>() + OVERHEAD * (row.len() + 1);
-        (all, largest) = (all + bytes, largest.max(bytes));
-    }
-    memory.resize(memory.bytes().min(all + 2 * largest));
 }

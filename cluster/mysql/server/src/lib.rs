@@ -66,6 +66,7 @@ mod sharding;
 mod shared_snapshots;
 mod sleep;
 mod step;
+mod streaming;
 mod surveying;
 mod takeover;
 mod temporary;

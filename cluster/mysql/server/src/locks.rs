@@ -205,8 +205,10 @@ impl Session {
 
     /// A transaction stands for the locks, as it must with a primary of an earlier release.
     async fn lock_by_transaction(&mut self, writes: bool) -> Result<(), MysqlError> {
-        self.begin(if writes { Begin::Write } else { Begin::Read })
-            .await?;
+        match writes {
+            true => self.begin(Begin::Write).await?,
+            false => self.begin_lasting(Begin::Read).await?,
+        }
         self.is_locked = true;
         Ok(())
     }

@@ -57,19 +57,23 @@ impl Session {
         let outcome = match answer {
             Ok(Answer::Rows { rows, .. }) => Outcome::Rows(rows.len() as u64),
             Ok(Answer::Done { changes, .. }) => Outcome::Rows(*changes),
-            Err(refusal) => match refusal.code() {
-                errors::QUERY_INTERRUPTED | errors::QUERY_TIMEOUT => {
-                    Outcome::of_failure("SQLITE_INTERRUPT", self.activity.interruption())
-                }
-                errors::BAD_NULL
-                | errors::DUP_ENTRY
-                | errors::ROW_IS_REFERENCED
-                | errors::NO_REFERENCED_ROW
-                | errors::CHECK_CONSTRAINT_VIOLATED => Outcome::Constraint,
-                _ => Outcome::Failed,
-            },
+            Err(refusal) => self.outcome_of(refusal),
         };
         running.end(outcome, self.is_in_transaction());
+    }
+
+    pub(super) fn outcome_of(&self, refusal: &MysqlError) -> Outcome {
+        match refusal.code() {
+            errors::QUERY_INTERRUPTED | errors::QUERY_TIMEOUT => {
+                Outcome::of_failure("SQLITE_INTERRUPT", self.activity.interruption())
+            }
+            errors::BAD_NULL
+            | errors::DUP_ENTRY
+            | errors::ROW_IS_REFERENCED
+            | errors::NO_REFERENCED_ROW
+            | errors::CHECK_CONSTRAINT_VIOLATED => Outcome::Constraint,
+            _ => Outcome::Failed,
+        }
     }
 
     /// The statement's own, or else the shorter of the session's. MySQL's holds for SELECT only, MariaDB's for all.

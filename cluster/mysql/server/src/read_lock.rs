@@ -1,16 +1,17 @@
 //! `FLUSH TABLES WITH READ LOCK`, by which a dump tool gets one moment for all its connections.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::locking::LockCommand;
+use tidegate_engine::streaming::LASTING_SNAPSHOT;
 use tidegate_engine::{Params, ResultSet, Rights, Value};
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 
 use super::error::no_database;
-use super::session::Session;
-use super::shared_snapshots::{Offer, ReadLock, SharedSnapshot};
+use super::session::{Session, Streamed};
+use super::shared_snapshots::{Offer, ReadLock, Reader, SharedSnapshot};
 
 impl Session {
     pub(super) async fn take_read_lock(&mut self) -> Result<(), MysqlError> {
@@ -54,19 +55,29 @@ impl Session {
     /// getting two moments. After the idle limit the lock counts as released.
     pub(super) async fn snapshot_to_join(&mut self) -> Option<Arc<SharedSnapshot>> {
         let snapshot = (self.server.shared_snapshots.find(&self.client.who.name)?.0).clone();
-        let idle_max = self
-            .server
-            .front
-            .engine
-            .get()?
-            .options()
-            .transaction_idle_max;
-        let is_valid = snapshot.taken.elapsed() < idle_max
-            || self
-                .run_shared(&snapshot, "SELECT 1", Vec::new())
-                .await
-                .is_ok();
+        let is_valid =
+            snapshot.taken.elapsed() < self.idle_max()? || self.is_in_use(&snapshot).await;
         is_valid.then_some(snapshot)
+    }
+
+    fn idle_max(&self) -> Option<Duration> {
+        Some(
+            self.server
+                .front
+                .engine
+                .get()?
+                .options()
+                .transaction_idle_max,
+        )
+    }
+
+    /// A forgotten snapshot lasts for its holders, but must not give its old moment to a new dump.
+    async fn is_in_use(&mut self, snapshot: &SharedSnapshot) -> bool {
+        self.idle_max().is_some_and(|max| !snapshot.has_idled(max))
+            && self
+                .run_shared(snapshot, "SELECT 1", Vec::new())
+                .await
+                .is_ok()
     }
 
     pub(super) async fn read_shared(
@@ -89,14 +100,25 @@ impl Session {
         sql: &str,
         values: Vec<Value>,
     ) -> Result<ResultSet, MysqlError> {
-        let mut rows = snapshot.rows.lock().await;
-
+        let mut turn = snapshot.reader.clone().lock_owned().await;
+        let rows = &mut turn.rows;
         if rows.is_autocommit() {
             return Err(super::transaction::lost());
         }
         rows.set_activity(self.activity.clone());
-        let outcome = rows.execute(sql, Params::positional(values), true).await;
+        let params = Params::positional(values);
+        let outcome = match self.may_stream {
+            true => Box::pin(rows.execute_streaming(sql, params, None)).await,
+            false => rows.execute(sql, params, true).await,
+        };
         self.shared_memory.merge(rows.take_result_memory());
+        turn.last_read = Instant::now();
+        if turn.rows.has_more_rows() {
+            self.streamed = Some(Box::new(Streamed {
+                turn: Some(turn),
+                ..Streamed::default()
+            }));
+        }
         outcome.map_err(|error| self.refusal(&error))
     }
 
@@ -105,10 +127,7 @@ impl Session {
         let (server, token) = (self.server.clone(), self.client.who.name.clone());
         let present = server.shared_snapshots.find(&token);
         if let Some(offer) = &present
-            && self
-                .run_shared(&offer.0, "SELECT 1", Vec::new())
-                .await
-                .is_ok()
+            && self.is_in_use(&offer.0).await
         {
             return Ok(offer.clone());
         }
@@ -120,9 +139,13 @@ impl Session {
             rows.set_freshness(level);
             rows.execute("BEGIN READONLY", Params::default(), false)
                 .await?;
+            rows.set_activity(self.activity.clone());
+            rows.execute(LASTING_SNAPSHOT, Params::default(), false)
+                .await?;
             let definitions = server.plans.seen_by(&mut rows).await?;
+            let last_read = Instant::now();
             Ok(SharedSnapshot {
-                rows: rows.into(),
+                reader: Arc::new(Reader { rows, last_read }.into()),
                 definitions,
                 taken: Instant::now(),
                 level,

@@ -40,7 +40,7 @@ pub(super) struct Reading {
     /// What it is from its first write on.
     isolation: Isolation,
     slot: Option<OwnedSemaphorePermit>,
-    /// `None` when they cannot be repeated: they were too many, or one was random.
+    /// `None` when they cannot be repeated: they were too many, or one was random or streamed.
     reads: Option<Vec<(String, Vec<Value>, u128)>>,
     bytes: usize,
     memory: Retained,
@@ -175,7 +175,10 @@ impl Session {
             None => Box::pin(self.read_in_new_snapshot(sql, values.clone())).await?,
         };
         if let Some(reading) = &mut self.transaction.reading {
-            reading.remember(sql, values, &result);
+            match self.streamed {
+                Some(_) => reading.reads = None,
+                None => reading.remember(sql, values, &result),
+            }
         }
         Ok(result)
     }
@@ -199,18 +202,21 @@ impl Session {
             Some(_) => None,
             None => brief.acquire_owned().await.ok(),
         };
-        let read_at = self.schema_read_at.take();
+        let of_step = (
+            self.schema_read_at.take(),
+            std::mem::take(&mut self.may_stream),
+        );
         let mut repeated = self.run("BEGIN READONLY").await;
         if repeated.is_ok() {
             repeated = self.repeat(&reading).await;
         }
-        self.schema_read_at = read_at;
+        (self.schema_read_at, self.may_stream) = of_step;
         let keeps = repeated.is_ok() && reading.slot.is_some();
         let outcome = match repeated {
             Ok(()) => self.execute(sql, values, true).await,
             Err(refusal) => Err(refusal),
         };
-        if !keeps {
+        if !keeps && self.streamed.is_none() {
             self.schema_read_at = None;
             self.forget_transaction().await;
         }

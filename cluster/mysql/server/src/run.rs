@@ -8,6 +8,7 @@
 
 use std::sync::Arc;
 
+use tidegate_engine::locking::UNTIMED;
 use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::{
     Answers, Column, MysqlError, Place, Plan, Step, Table, Temporary, Translation,
@@ -27,6 +28,7 @@ use super::prepared::given;
 use super::raised::shift_row;
 use super::session::Session;
 use super::step::{shown, writes};
+use super::streaming::can_stream;
 use super::written::Written;
 
 /// Name of the savepoint around several steps.
@@ -361,6 +363,9 @@ impl Session {
         let plan = self.plan_for(&seen, shape, given).await;
         match &plan.plan {
             Plan::Run(steps) if before(steps).eq(before(steps_of(first))) => {
+                if plan.outline.copied.is_some() {
+                    self.run(UNTIMED).await?;
+                }
                 self.steps((&plan, given), Place::Inside, outcome).await?;
             }
             _ => outcome.instead = Some(plan),
@@ -443,10 +448,14 @@ impl Session {
         }
         for step in steps_in(made, place) {
             self.schema_read_at = outcome.read_at.filter(|_| place == Place::Inside);
+            self.may_stream = self.is_for_client && can_stream(steps_of(made), step);
             let ran = self
                 .step((step, &made.outline), given, now_us, outcome)
                 .await;
-            self.schema_read_at = None;
+            (self.schema_read_at, self.may_stream) = (None, false);
+            if ran.is_err() && self.streamed.is_some() {
+                Box::pin(self.abandon_rows()).await;
+            }
             ran?;
         }
         if place == Place::Inside {

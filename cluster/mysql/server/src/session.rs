@@ -10,7 +10,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tidegate_engine::activity::{Activity, Scope};
+use tidegate_engine::activity::{Activity, Running, Scope};
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Freshness, Params, ResultSet, Seq, Value};
@@ -26,7 +26,7 @@ use super::mentions::reads_database_variable;
 use super::planning::Verb;
 use super::prepared::Prepared;
 use super::selection::Selection;
-use super::shared_snapshots::ReadLock;
+use super::shared_snapshots::{ReadLock, Turn};
 use super::takeover::Patience;
 use super::temporary::Claim;
 use super::transaction::{Lost, Transaction, lost};
@@ -57,6 +57,16 @@ pub struct Client {
     pub can: u32,
     /// The connection's id.
     pub connection: u32,
+}
+
+/// A result with rows still to come.
+#[derive(Default)]
+pub(super) struct Streamed {
+    /// Its turn in a shared snapshot, if it reads one.
+    pub(super) turn: Option<Turn>,
+    pub(super) running: Option<Running>,
+    /// The piece that is being sent is too small to keep memory from other results.
+    pub(super) may_pause: bool,
 }
 
 /// See the module's head.
@@ -95,6 +105,11 @@ pub struct Session {
     pub(super) read_lock: Option<ReadLock>,
     /// Of its results from a shared snapshot.
     pub(super) shared_memory: Reservation,
+    /// The rows of the running statement go to the client, and nowhere else.
+    pub(super) is_for_client: bool,
+    /// The result of the running step may be streamed.
+    pub(super) may_stream: bool,
+    pub(super) streamed: Option<Box<Streamed>>,
     /// A transaction stands for the locks of `LOCK TABLES`.
     pub(super) is_locked: bool,
     /// Steps of a statement are being taken, or were broken off.
@@ -165,6 +180,9 @@ impl Session {
             own_lock_wait: None,
             read_lock: None,
             shared_memory: Reservation::default(),
+            is_for_client: false,
+            may_stream: false,
+            streamed: None,
             is_locked: false,
             is_half_way: false,
             lost: None,
@@ -231,6 +249,9 @@ impl Session {
     pub fn release(&mut self) {
         self.dropped_locks |= self.read_lock.take().is_some() || self.holds_locks();
         self.transaction.joined = None;
+        if let Some(streamed) = &mut self.streamed {
+            streamed.turn = None;
+        }
         if self.has_engine_transaction() && self.transaction.reading.is_none() {
             self.lost = Some(Lost::Untold);
             self.activity.note_no_transaction();
@@ -261,7 +282,7 @@ impl Session {
             Box::pin(self.count_skipped_rows(&statement.shape)).await?;
         }
         // The last statement may have been killed.
-        self.is_for_variables = false;
+        (self.is_for_variables, self.is_for_client) = (false, false);
         let answer = match SessionCommand::read(statement)? {
             Some(order) => {
                 self.diagnostics.note_command(&order);
@@ -293,8 +314,11 @@ impl Session {
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
                         let shape = limited.as_ref().unwrap_or(&statement.shape);
                         self.is_for_variables = !statement.into.is_empty();
+                        self.is_for_client = !self.is_for_variables
+                            && statement.assigned.is_empty()
+                            && limit.is_some() == limited.is_some();
                         let mut answer = self.planned_or_restored(shape, &values).await;
-                        self.is_for_variables = false;
+                        (self.is_for_variables, self.is_for_client) = (false, false);
                         if let (Some(limit), Ok(Answer::Rows { rows, .. })) = (limit, &mut answer) {
                             limit_listing(shape, limit, rows);
                         }
@@ -304,6 +328,9 @@ impl Session {
             }
         };
         self.wording = None;
+        if self.streamed.is_some() && !matches!(answer, Ok(Answer::Rows { .. })) {
+            Box::pin(self.abandon_rows()).await;
+        }
         if answer.as_ref().is_err_and(ends_transaction) {
             Box::pin(self.lose()).await;
         }
@@ -509,10 +536,14 @@ impl Session {
         rows.set_table_lock_timeout(of_tables);
         let read_at = self.schema_read_at;
         // Each caller up to the connection would hold, and copy for each statement, all of this future.
-        let running = self
-            .rows()?
-            .execute_for_schema(sql, params, wants_rows, read_at);
-        let outcome = Box::pin(running).await;
+        let (streams, rows) = (self.may_stream && wants_rows, self.rows()?);
+        let outcome = match streams {
+            true => Box::pin(rows.execute_streaming(sql, params, read_at)).await,
+            false => Box::pin(rows.execute_for_schema(sql, params, wants_rows, read_at)).await,
+        };
+        if rows.has_more_rows() {
+            self.streamed = Some(Box::default());
+        }
         outcome.map_err(|error| {
             note_refused(self.client.who.name.as_deref(), &error);
             self.nobody_could &= self

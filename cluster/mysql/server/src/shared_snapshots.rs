@@ -6,7 +6,7 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::Definitions;
@@ -16,11 +16,27 @@ type Token = Option<Arc<str>>;
 
 /// An open read transaction, which ends with its last user.
 pub(super) struct SharedSnapshot {
-    pub(super) rows: tokio::sync::Mutex<RowSession>,
+    pub(super) reader: Arc<tokio::sync::Mutex<Reader>>,
     /// The tables as they are in it.
     pub(super) definitions: Arc<Definitions>,
     pub(super) taken: Instant,
     pub(super) level: tidegate_engine::Freshness,
+}
+
+/// The session of a shared snapshot.
+pub(super) struct Reader {
+    pub(super) rows: RowSession,
+    pub(super) last_read: Instant,
+}
+
+/// One connection's use of that session.
+pub(super) type Turn = tokio::sync::OwnedMutexGuard<Reader>;
+
+impl SharedSnapshot {
+    /// True when nobody has read in it for this long.
+    pub(super) fn has_idled(&self, time: Duration) -> bool {
+        (self.reader.try_lock()).is_ok_and(|reader| reader.last_read.elapsed() >= time)
+    }
 }
 
 /// While one of these exists, further connections of its token join the snapshot.

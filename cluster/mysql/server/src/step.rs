@@ -203,7 +203,7 @@ impl Session {
 }
 
 /// Where a result is out of range, the engine goes on with a double or with infinity, and MySQL fails.
-fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError> {
+pub(super) fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError> {
     for (at, column) in columns.iter().enumerate() {
         let (kind, beyond) = match column.kind.wire {
             wire::LONGLONG => ("BIGINT", i64::MAX as f64),

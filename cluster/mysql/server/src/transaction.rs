@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use tidegate_engine::locking::{BEGIN_WHOLE, Isolation};
 use tidegate_engine::session::SessionState;
+use tidegate_engine::streaming::LASTING_SNAPSHOT;
 use tidegate_engine::{Rights, names};
 use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
 use tidegate_mysql_functions::errors;
@@ -157,11 +158,7 @@ impl Session {
         if self.transaction.joined.is_some() {
             self.note_begin(kind, false);
         } else {
-            self.begin(kind).await?;
-            if let Err(refusal) = self.run("SELECT 1").await {
-                self.forget_transaction().await;
-                return Err(refusal);
-            }
+            self.begin_lasting(kind).await?;
             if only_reads || kind == Begin::Read {
                 return Ok(());
             }
@@ -174,6 +171,16 @@ impl Session {
         self.transaction.is_concurrent = is_concurrent;
         self.transaction.reading = Some(Reading::new(isolation, memory));
         Ok(())
+    }
+
+    /// Begins a transaction with the snapshot of a dump.
+    pub(super) async fn begin_lasting(&mut self, kind: Begin) -> Result<(), MysqlError> {
+        self.begin(kind).await?;
+        let taken = self.run(LASTING_SNAPSHOT).await;
+        if taken.is_err() {
+            self.forget_transaction().await;
+        }
+        taken
     }
 
     /// Without autocommit a statement about tables begins a transaction.
@@ -210,7 +217,9 @@ impl Session {
 
     /// The engine has a transaction open for it, which may be only a snapshot.
     pub(super) fn has_engine_transaction(&self) -> bool {
-        self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit())
+        self.rows
+            .as_ref()
+            .is_some_and(|rows| !rows.is_autocommit() && !rows.streams_alone())
     }
 
     /// It reads a state that others may have moved on from.

@@ -71,6 +71,7 @@ impl StreamTask {
                     if let Some(open) = &mut self.cursor {
                         open.run = None;
                     }
+                    self.stream.abandon_rows().await;
                     continue;
                 }
                 () = engine.closed(), if self.stream.holds_engine() => {
@@ -148,6 +149,9 @@ impl StreamTask {
             }
         };
         self.stream.take_hold().await;
+        if !matches!(kind, Kind::FetchCursor(..)) {
+            self.stream.abandon_rows().await;
+        }
         let mut reply = Reply::new(Dialect::Libsql, self.reply_bytes_max);
         let written = match kind {
             Kind::Request(request) => self.request(id, request, &mut reply).await,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tidegate_engine::damage::Schedule;
+use tidegate_engine::streaming;
 
 use super::reader::{Reader, valid_id};
 use crate::config::Problems;
@@ -26,6 +27,8 @@ pub struct Extra {
     pub slow_statement: Duration,
     /// Queries are rewritten into faster equivalents.
     pub query_rewrites: bool,
+    /// The limits of streamed results and dumps.
+    pub streaming: streaming::Limits,
     /// What sessions begin with.
     pub transactions: Transactions,
     /// For how long the change log is retained for the change feed.
@@ -154,6 +157,7 @@ impl Extra {
             priorities,
             switch_back_after,
             compaction: compaction(read),
+            streaming: streaming_limits(read),
             checksums: read.flag("scrub.checksums"),
             scrub: scrub(read),
             sync_enabled: read.flag("sync.enabled"),
@@ -212,6 +216,29 @@ fn compaction(read: &mut Reader<'_>) -> Option<CompactionConfig> {
         free_percent,
         free_min,
     })
+}
+
+/// A general limit that the operator has set holds for streamed results too, unless their own key is set as well.
+fn streaming_limits(read: &mut Reader<'_>) -> streaming::Limits {
+    let low = read.low;
+    let is_set = |path: &str| low.get(path).is_some();
+    // Problems of the general keys are reported with their section.
+    let mut general = Reader {
+        low,
+        problems: Vec::new(),
+    };
+    let mut limits = streaming::Limits::DEFAULT;
+    limits.bytes_max = read.auto("sql.streaming_bytes_max");
+    limits.time_max = match is_set("sql.statement_timeout") && !is_set("sql.streaming_timeout") {
+        true => general.duration("sql.statement_timeout"),
+        false => read.duration("sql.streaming_timeout"),
+    };
+    limits.idle_max = read.duration("sql.streaming_idle");
+    limits.snapshot_time_max = read.duration("sql.dump_timeout");
+    limits.limits_idle_snapshots = is_set("sql.transaction_idle") && !is_set("sql.dump_timeout");
+    let wal_bytes_max = is_set("sql.wal_bytes_max").then(|| general.count("sql.wal_bytes_max"));
+    limits.wal_bytes_max = read.auto("sql.streaming_wal_max").or(wal_bytes_max);
+    limits
 }
 
 fn scrub(read: &mut Reader<'_>) -> ScrubConfig {

@@ -296,8 +296,45 @@ pub const KEYS: &[Key] = &[
         "result-bytes-max",
         Kind::AutoBytes,
         "\"auto\"",
-        "Maximum size of one statement's result; a larger one fails with `TIDEGATE_TOO_LARGE`. Auto: an eighth of \
-         the memory, between 16 MiB and 256 MiB.",
+        "Maximum size of a result that is held whole; a larger one is streamed, or fails with `TIDEGATE_TOO_LARGE`. \
+         Auto: an eighth of the memory, between 16 MiB and 256 MiB.",
+    ),
+    node(
+        "sql.streaming_bytes_max",
+        "streaming-bytes-max",
+        Kind::AutoBytes,
+        "\"auto\"",
+        "Maximum size of a streamed result. Auto: `sql.result_bytes_max` if that is set, and otherwise no limit.",
+    ),
+    node(
+        "sql.streaming_timeout",
+        "streaming-timeout",
+        Kind::Duration,
+        "\"6h\"",
+        "Maximum time for sending a streamed result. If only `sql.statement_timeout` is set, that applies.",
+    ),
+    node(
+        "sql.streaming_idle",
+        "streaming-idle",
+        Kind::Duration,
+        "\"10m\"",
+        "Maximum time for which the client of a streamed result takes no rows.",
+    ),
+    node(
+        "sql.streaming_wal_max",
+        "streaming-wal-max",
+        Kind::AutoBytes,
+        "\"auto\"",
+        "Size of the write-ahead log at which streamed results and dumps are ended. Auto: `sql.wal_bytes_max` if \
+         that is set, and otherwise 16 times the memory.",
+    ),
+    node(
+        "sql.dump_timeout",
+        "dump-timeout",
+        Kind::Duration,
+        "\"6h\"",
+        "Time for which the snapshot of a MySQL dump outlasts writers and may be idle. If only \
+         `sql.transaction_idle` is set, that limits its idle time.",
     ),
     node(
         "sql.statement_timeout",

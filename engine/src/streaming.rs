@@ -1,0 +1,87 @@
+//! Results that are sent as their client takes them, and snapshots that outlast writers (ADR 380).
+//!
+//! A read that begins with [`FIRST`] stays on the thread of its transaction, and is answered with the columns and a piece
+//! of its rows. Each [`NEXT`] returns another piece. A piece without rows is the end, and carries what is known only
+//! then. Any other statement abandons the result. The requests are comments, so a replica forwards them like any
+//! statement, and an earlier primary ignores them.
+
+use std::sync::{PoisonError, RwLock};
+use std::time::Duration;
+
+use crate::error::Error;
+
+/// Precedes a read in a transaction that has not written.
+pub const FIRST: &str = "/*tidegate:stream*/";
+/// Asks for the next piece.
+pub const NEXT: &str = "/*tidegate:next*/";
+/// As the first read of a MySQL session's transaction, takes a snapshot that checkpoints wait for.
+pub const LASTING_SNAPSHOT: &str = "SELECT 1 /*tidegate:lasting*/";
+
+/// How the error of a result above its limit begins.
+const TOO_LARGE: &str = "the result is larger than";
+/// Why a statement is refused whose result finds no memory.
+pub(crate) const NO_RESULT_MEMORY: &str = "results that other clients have not read yet take the \
+    memory for this one (node.memory); the statement changed nothing. Try again in a moment, or ask \
+    for fewer rows at a time";
+
+static LIMITS: RwLock<Limits> = RwLock::new(Limits::DEFAULT);
+
+/// The limits of streamed results and lasting snapshots in this process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Limits {
+    /// The size of a streamed result.
+    pub bytes_max: Option<u64>,
+    /// The time from its beginning to its end.
+    pub time_max: Duration,
+    /// The time in which its client takes no rows.
+    pub idle_max: Duration,
+    /// After this time a lasting snapshot becomes an ordinary one.
+    pub snapshot_time_max: Duration,
+    /// A lasting snapshot has the idle limit of other transactions.
+    pub limits_idle_snapshots: bool,
+    /// The size to which the write-ahead log may grow for either. Without one it depends on the memory.
+    pub wal_bytes_max: Option<u64>,
+}
+
+impl Limits {
+    /// The limits until others are set.
+    pub const DEFAULT: Self = Self {
+        bytes_max: None,
+        time_max: Duration::from_secs(6 * 3600),
+        idle_max: Duration::from_secs(600),
+        snapshot_time_max: Duration::from_secs(6 * 3600),
+        limits_idle_snapshots: false,
+        wal_bytes_max: None,
+    };
+}
+
+/// Sets the limits for all databases.
+pub fn set_limits(limits: Limits) {
+    *LIMITS.write().unwrap_or_else(PoisonError::into_inner) = limits;
+}
+
+/// The limits in force.
+pub fn limits() -> Limits {
+    *LIMITS.read().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// True for the error of a result that could not be held whole, here or on the primary.
+pub fn would_help(code: &str, message: &str) -> bool {
+    match code {
+        "TIDEGATE_TOO_LARGE" => message.starts_with(TOO_LARGE),
+        "TIDEGATE_OVERLOADED" => message.ends_with(NO_RESULT_MEMORY),
+        _ => false,
+    }
+}
+
+pub(crate) fn too_large(bytes_max: usize) -> Error {
+    Error::TooLarge(format!(
+        "{TOO_LARGE} {bytes_max} bytes: ask for fewer rows at a time"
+    ))
+}
+
+/// Nothing has run, and the transaction is as it was.
+pub(crate) fn impossible() -> Error {
+    Error::refused("streaming", "this result cannot be streamed")
+}
