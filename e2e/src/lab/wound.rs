@@ -154,7 +154,16 @@ impl Aim<'_> {
     fn marks(&self, block: &[u8]) -> Vec<usize> {
         let last = self.mark.last().copied().unwrap_or(0);
         let is_behind = |at: &usize| block[at - 1] == last && block[..*at].ends_with(self.mark);
-        (1..block.len()).filter(is_behind).collect()
+        // A page has only stale bytes before its cells.
+        let cells = match (self.part, block) {
+            (Part::Table | Part::Index, [0x0a | 0x0d, _, _, _, _, high, low, ..]) => {
+                u16::from_be_bytes([*high, *low])
+            }
+            _ => 0,
+        };
+        (usize::from(cells) + 1..block.len())
+            .filter(is_behind)
+            .collect()
     }
 }
 

@@ -152,7 +152,7 @@ impl Drill {
             (Part::Table, database) => self.root_of(&case.node, database, "canary").await,
             (Part::Index, database) => self.root_of(&case.node, database, "canary_memo").await,
         };
-        self.stir(case).await;
+        self.stir(case).await?;
         match case.choice.moment {
             Moment::Running => {}
             Moment::Stopped => self.terminate(&case.node)?,
@@ -179,9 +179,12 @@ impl Drill {
     }
 
     /// Writes the canary, until its newest pages are in the file that is to be damaged.
-    async fn stir(&mut self, case: &mut Case) {
+    async fn stir(&mut self, case: &mut Case) -> Result<()> {
         if case.choice.database != Database::Catalog {
             case.updates += self.update_canary(&case.node, case.choice.database).await;
+            case.updates = case
+                .updates
+                .max(self.agreed_canary(case.choice.database).await?);
         } else if self.tenants.is_none() {
             self.write_catalog(&case.node).await;
         }
@@ -190,6 +193,7 @@ impl Drill {
             Part::Mirror => drop(self.sync_canary(&case.node, case.choice.database).await),
             _ => self.provoke_checkpoint(case).await,
         }
+        Ok(())
     }
 
     /// Creates a spare database, or drops it if it exists.
@@ -207,17 +211,21 @@ impl Drill {
         if case.choice.database == Database::Catalog {
             return;
         }
-        let file = case.dir.join(DATABASE_FILE);
-        let modified = || file.metadata().and_then(|it| it.modified()).ok();
-        let (before, client) = (modified(), self.client_of(&case.node, case.choice.database));
+        // The log gets a new header when all of it is in the database.
+        let header = || {
+            std::fs::read(case.dir.join(LOG_FILE))
+                .ok()?
+                .first_chunk::<32>()
+                .copied()
+        };
+        let (before, client) = (header(), self.client_of(&case.node, case.choice.database));
         for _ in 0..WRITES_TO_CHECKPOINT {
-            if modified() != before {
+            if header() != before {
                 break;
             }
             client.execute(PAD, &[]).await;
             tokio::time::sleep(PERIOD / 4).await;
         }
-        // The log restarts only with the write that follows.
         client.execute("DELETE FROM padding", &[]).await;
     }
 

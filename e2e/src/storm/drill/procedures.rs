@@ -51,8 +51,8 @@ impl Procedure {
                 Offer::Serve
             }
             Self::OnDemandBackup | Self::LoseObject | Self::ReplaceCluster => Offer::Backup,
-            // This needs the reserve of disk space.
-            Self::FillWithRows => Offer::Db,
+            // These need the reserve of disk space, and a read lock that stops writes.
+            Self::FillWithRows | Self::Dump => Offer::Db,
             _ => Offer::Changes,
         }
     }

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use super::{Case, PERIOD};
 use crate::client::Client;
-use crate::lab::{Part, Wound};
+use crate::lab::{Harm, Part, Wound};
 use crate::storm::drill::Drill;
 use crate::storm::drill::canaries::Database;
 
@@ -54,11 +54,18 @@ impl Drill {
             kept >= due || !self.must_heal(case),
             "the canary has {kept} of {due} acknowledged updates"
         );
+        // The node itself may write a page of zeros or an earlier page again, but not one with that changed bit.
+        let must_be_found =
+            case.choice.harm == Harm::Bit && matches!(case.choice.part, Part::Table | Part::Index);
+        ensure!(
+            !(must_be_found && self.lurks(case)),
+            "neither a scrub nor a restart has found the changed page"
+        );
         Ok(match self.alarm_of(&case.node) {
             _ if was_helped => "healed by the operator",
             Some(_) => HEALED,
             None if case.wound.is_none() => "harmless (not needed)",
-            None if self.lurks(case) => "harmless (in unused bytes)",
+            None if self.lurks(case) => "unnoticed",
             None => "harmless (written anew)",
         })
     }
