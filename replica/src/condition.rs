@@ -107,11 +107,13 @@ pub(crate) fn withholds_rows(engine: &Engine) -> bool {
         || (engine.role() == Role::Starting && engine.edit().is_some())
 }
 
-/// True if a stream from this position could carry an edit. A follower that lacks no row may attach, because its
-/// consistency check is what verifies the file. Blocks.
+/// True if a stream from this position could carry an edit. A follower that lacks no row may attach to a primary,
+/// because its consistency check is what verifies the file. Any other source would only make it look diverged. Blocks.
 pub(crate) fn would_spread_edit(engine: &Engine, connection: &mut Connection, from: Seq) -> bool {
-    let is_edited_replica = engine.role() == Role::Replica && engine.edit().is_some();
-    if !is_edited_replica && !withholds_rows(engine) {
+    if engine.role() != Role::Primary && engine.edit().is_some() {
+        return true;
+    }
+    if !withholds_rows(engine) {
         return false;
     }
     let view = ReadView::begin(connection, engine.store().gate());

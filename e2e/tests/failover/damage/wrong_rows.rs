@@ -118,3 +118,19 @@ async fn a_wrong_row_under_right_checksums_is_named_and_releases_no_kept_file() 
         .await?;
     check_whole(&mut nodes).await
 }
+
+#[tokio::test]
+async fn a_sound_replica_is_not_compared_with_an_edited_one() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
+    fill(&mut nodes).await?;
+    for node in &mut nodes {
+        node.stop()?;
+    }
+    edit(&nodes[1], EDIT)?;
+    let edited = nodes[1].options().clone();
+    nodes[2].options_mut().extra.clear();
+    nodes[2].options_mut().know(&[&edited]);
+    nodes[1..].iter_mut().try_for_each(Node::spawn)?;
+    wait_told(&mut nodes[2], "detail", "its rows are not verified").await
+}
