@@ -25,6 +25,7 @@ pub mod body;
 pub mod direct;
 mod eager;
 pub mod error;
+mod excess;
 pub mod freshness;
 pub mod guards;
 pub mod hrana;

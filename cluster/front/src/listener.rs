@@ -22,6 +22,7 @@ use socket2::{SockRef, TcpKeepalive};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::sockets::{accept, speaks_tls};
 use tidegate_access::tls::{ClientTls, Entered};
+use tidegate_node::capacity::{self, Descriptor};
 use tidegate_node::tasks::Tasks;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
@@ -30,6 +31,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::eager::eagerly;
 use super::error::WireError;
+use super::excess::Excess;
 use super::reply::{Continued, error_reply};
 use super::results::Watched;
 use super::seats::Seat;
@@ -48,7 +50,7 @@ const HEADER_FIELDS_MAX: usize = 100;
 const FIRST_REQUEST_MAX: Duration = Duration::from_millis(250);
 /// At shutdown a client has this long to read the rest of an [`Endless`] response.
 const ENDLESS_MAX: Duration = Duration::from_secs(2);
-/// Connections beyond the share of their address that are told so at once, and for how long each may listen. Others
+/// Connections beyond a limit that are told so at once, and for how long each may listen. Others
 /// are closed without a word: they must cost less than those that are served.
 const TOLD_AT_ONCE: usize = 64;
 const TOLD_MAX: Duration = Duration::from_secs(5);
@@ -154,6 +156,7 @@ pub struct Place {
     tasks: Tasks,
     address: Option<IpAddr>,
     share: Option<Arc<Share>>,
+    descriptor: Option<Arc<Descriptor>>,
     seat: Arc<Seat>,
 }
 
@@ -161,6 +164,7 @@ pub struct Place {
 pub struct Upgraded {
     _permit: Arc<OwnedSemaphorePermit>,
     _share: Option<Arc<Share>>,
+    _descriptor: Option<Arc<Descriptor>>,
     _seat: Arc<Seat>,
     _task: TaskTrackerToken,
 }
@@ -195,18 +199,29 @@ impl Places {
             tasks: self.tasks.clone(),
             address: None,
             share: None,
+            descriptor: None,
             seat: Arc::default(),
         }
     }
 }
 
 impl Place {
+    /// Counts a client's connection against its address and against the descriptors of the process.
+    fn charge(&mut self, guards: Guards, address: IpAddr) -> Result<(), Excess> {
+        if let Some(shares) = guards.shares {
+            self.share = Some(Arc::new(shares.take(address).ok_or(Excess::Address)?));
+        }
+        self.descriptor = Some(Arc::new(Descriptor::take().ok_or(Excess::Descriptors)?));
+        Ok(())
+    }
+
     /// Kept until the connection is closed.
     pub fn upgrade(self) -> Upgraded {
         Upgraded {
             _task: self.tasks.token(),
             _permit: self.permit,
             _share: self.share,
+            _descriptor: self.descriptor,
             _seat: self.seat,
         }
     }
@@ -222,14 +237,14 @@ impl Place {
     }
 }
 
-/// Serves until shutdown begins; open connections then finish their request.
+/// Serves until shutdown begins; open connections then finish their request. They use the reserved descriptors.
 pub async fn serve(
     listener: TcpListener,
     router: Router,
     limits: Limits,
     tasks: Tasks,
 ) -> std::io::Result<()> {
-    serve_with(listener, Guards::default(), router.into(), limits, tasks).await
+    accept_all(listener, None, router.into(), limits, tasks).await
 }
 
 /// The same, with those clients that speak TLS as well when there is a certificate, and no more from one address than
@@ -241,10 +256,21 @@ pub async fn serve_with(
     limits: Limits,
     tasks: Tasks,
 ) -> std::io::Result<()> {
+    accept_all(listener, Some(guards), routes, limits, tasks).await
+}
+
+/// Only a listener for clients has `guards`.
+async fn accept_all(
+    listener: TcpListener,
+    guards: Option<Guards>,
+    routes: Routes,
+    limits: Limits,
+    tasks: Tasks,
+) -> std::io::Result<()> {
     let places = Places::new(limits.connections_max, tasks.clone());
-    let told = Places::new(TOLD_AT_ONCE, tasks.clone());
+    let told = Places::new(capacity::refusals_max(TOLD_AT_ONCE), tasks.clone());
     let serving = Serving {
-        tls: guards.door,
+        tls: guards.and_then(|it| it.door),
         routes,
         limits,
         throttle: Arc::default(),
@@ -258,18 +284,12 @@ pub async fn serve_with(
         };
         prepare(&socket);
         place.address = Some(address.ip());
-        if let Some(shares) = guards.shares {
-            place.share = shares.take(address.ip()).map(Arc::new);
-            if place.share.is_none() {
-                serving.tell(
-                    place.address,
-                    "exceeded the connection limit for its address",
-                );
-                if let Some(free) = told.try_take_for(place.address) {
-                    tasks.spawn_short(serving.clone().turn_away(socket, free));
-                }
-                continue;
+        if let Some(Err(excess)) = guards.map(|it| place.charge(it, address.ip())) {
+            serving.tell(place.address, excess.for_log());
+            if let Some(free) = told.try_take_for(place.address) {
+                tasks.spawn_short(serving.clone().turn_away(socket, free, excess));
             }
+            continue;
         }
         tasks.spawn_short(serving.clone().attend(socket, place));
     }
@@ -309,9 +329,9 @@ impl Serving {
     }
 
     /// Says why, to a client that asks for something soon.
-    async fn turn_away(self, socket: TcpStream, place: Place) {
+    async fn turn_away(self, socket: TcpStream, place: Place, excess: Excess) {
         let telling = Self {
-            routes: too_many(),
+            routes: excess.router().into(),
             ..self
         };
         let told = telling.attend(socket, place);
@@ -360,19 +380,6 @@ fn needs_tls() -> Routes {
         let message =
             "this port requires TLS: use https://, or libsql:// without tls=0. Nothing was run";
         error_reply(&WireError::new("TIDEGATE_MALFORMED", message))
-    };
-    Router::new().fallback(told).into()
-}
-
-/// For one more connection than an address may have. It is closed behind the answer.
-fn too_many() -> Routes {
-    let told = || async {
-        let message = "too many connections from this address (http.connections_per_address_max): reuse them, or close some. \
-             Nothing was run";
-        let mut reply = error_reply(&WireError::new("TIDEGATE_OVERLOADED", message));
-        let close = HeaderValue::from_static("close");
-        reply.headers_mut().insert(header::CONNECTION, close);
-        reply
     };
     Router::new().fallback(told).into()
 }

@@ -198,6 +198,18 @@ impl Sizes {
     }
 }
 
+/// Returns the number of threads that the cgroups of this process allow.
+pub(crate) fn tasks_max() -> u64 {
+    let cgroups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    tasks_max_in(Path::new("/sys/fs/cgroup"), &cgroups)
+}
+
+fn tasks_max_in(mount: &Path, cgroups: &str) -> u64 {
+    let dirs = cgroup_dirs(mount, cgroups);
+    let limits = dirs.iter().filter_map(|dir| number(&dir.join("pids.max")));
+    limits.min().unwrap_or(u64::MAX)
+}
+
 /// The directories of this process's cgroups and all their parents. In a container the path
 /// may be the host's and not exist below the mount; then the mount itself is the cgroup.
 fn cgroup_dirs(mount: &Path, cgroups: &str) -> Vec<PathBuf> {
@@ -228,10 +240,10 @@ fn cgroup_dirs(mount: &Path, cgroups: &str) -> Vec<PathBuf> {
     dirs
 }
 
-/// Where version one mounts the hierarchy that limits processors or memory. Its directory is named
+/// Where version one mounts the hierarchy that limits processors, memory or threads. Its directory is named
 /// after its controllers, but not always in the order in which the process reads them.
 fn hierarchy(mount: &Path, controllers: &str) -> Option<PathBuf> {
-    let limiting = |name: &str| name == "cpu" || name == "memory";
+    let limiting = |name: &str| matches!(name, "cpu" | "memory" | "pids");
     let wanted = controllers.split(',').find(|name| limiting(name))?;
     let exact = mount.join(controllers);
     if exact.is_dir() {

@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`config`], [`autosize`], [`options`], [`scratch`] | configuration, and limits derived from the machine |
+//! | [`config`], [`autosize`], [`capacity`], [`options`], [`scratch`] | configuration, and limits derived from the machine |
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`] | the node's status and readiness checks |
@@ -14,6 +14,7 @@
 pub mod archive_end;
 pub mod autosize;
 pub mod blocking;
+pub mod capacity;
 pub mod config;
 pub mod convergence;
 pub mod error;

@@ -2,6 +2,7 @@
 
 mod archives;
 mod backup;
+mod capacity;
 mod catalog;
 mod converging;
 mod damage;

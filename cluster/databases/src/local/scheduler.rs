@@ -33,7 +33,7 @@ impl Scheduler {
     pub fn new(open_max: usize) -> Self {
         let cores = std::thread::available_parallelism().map_or(2, usize::from);
         Self {
-            places: Places::new(open_max),
+            places: Places::new(tidegate_node::capacity::databases_max(open_max)),
             threads: Threads::new(),
             openings: Semaphore::new(cores + 1),
             closings: Semaphore::new(cores),

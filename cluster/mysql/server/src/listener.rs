@@ -14,6 +14,7 @@ use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::packet::Packets;
 use tidegate_mysql_wire::reply;
+use tidegate_node::capacity::{self, Descriptor};
 use tidegate_node::tasks::Tasks;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, UnixListener};
@@ -33,6 +34,7 @@ const TOLD_AT_ONCE: usize = 64;
 /// A place among the connections, given back when dropped.
 pub struct Place {
     _permit: OwnedSemaphorePermit,
+    _descriptor: Descriptor,
 }
 
 impl Drop for Place {
@@ -49,7 +51,7 @@ pub async fn serve(
     tasks: Tasks,
 ) -> io::Result<()> {
     let places = Arc::new(Semaphore::new(server.config.connections_max));
-    let told = Arc::new(Semaphore::new(TOLD_AT_ONCE));
+    let told = Arc::new(Semaphore::new(capacity::refusals_max(TOLD_AT_ONCE)));
     let stopping = tasks.stopping();
     loop {
         let (link, host): (Box<dyn Link>, String) = tokio::select! {
@@ -62,19 +64,23 @@ pub async fn serve(
             }
             () = stopping.cancelled() => return Ok(()),
         };
-        match places.clone().try_acquire_owned() {
-            Ok(permit) => {
+        match (places.clone().try_acquire_owned(), Descriptor::take()) {
+            (Ok(permit), Some(descriptor)) => {
                 let others = COUNTS.connections.fetch_add(1, Ordering::Relaxed);
                 COUNTS
                     .connections_most
                     .fetch_max(others + 1, Ordering::Relaxed);
                 COUNTS.accepted.fetch_add(1, Ordering::Relaxed);
-                let place = Place { _permit: permit };
+                let place = Place {
+                    _permit: permit,
+                    _descriptor: descriptor,
+                };
                 tasks.spawn_short(enter(server.clone(), link, host, place));
             }
-            Err(_) => {
+            (place, _) => {
+                let limit = place.map_or("mysql.connections_max", |_| capacity::EXHAUSTED);
                 if let Ok(permit) = told.clone().try_acquire_owned() {
-                    tasks.spawn_short(turn_away(link, permit));
+                    tasks.spawn_short(turn_away(link, limit, permit));
                 }
             }
         }
@@ -93,9 +99,9 @@ async fn from<'a, L, F: Future>(
 }
 
 /// In place of the greeting.
-async fn turn_away(mut link: Box<dyn Link>, _told: OwnedSemaphorePermit) {
+async fn turn_away(mut link: Box<dyn Link>, limit: &'static str, _told: OwnedSemaphorePermit) {
     let mut packets = Packets::from(0);
-    let message = "Too many connections (mysql.connections_max)";
+    let message = format!("Too many connections ({limit})");
     reply::failed(&mut packets, &MysqlError::of(errors::CON_COUNT, message));
     let told = link.write_all(&packets.leave()).await;
     if told.is_ok() {

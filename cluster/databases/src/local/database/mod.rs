@@ -289,11 +289,17 @@ impl Database {
     }
 
     fn no_place(&self) -> Unavailable {
-        let max = self.host.parts().extra.databases.open_max;
+        let configured = self.host.parts().extra.databases.open_max;
+        let max = tidegate_node::capacity::databases_max(configured);
+        let limit = if max < configured {
+            "its limit of open files or threads allows no more; see its log"
+        } else {
+            "databases.open_max"
+        };
         Unavailable {
             code: "TIDEGATE_OVERLOADED",
             message: format!(
-                "{max} other databases are in use on this node (databases.open_max). Nothing was run; try again"
+                "{max} other databases are in use on this node ({limit}). Nothing was run; try again"
             ),
         }
     }

@@ -41,6 +41,7 @@ impl Database {
     }
 
     async fn live(self: Arc<Self>) {
+        tidegate_node::capacity::provide_for_databases();
         while self.goes_on() {
             let files = self.files.lock().await;
             let term = self.host.term();

@@ -1,0 +1,192 @@
+//! Divides the file descriptors and threads of the process among its clients, its named databases and a reserve.
+//!
+//! The reserve serves the files of `default`, peers, probes and the local socket. The limits belong to the process, and
+//! so does the budget. Nothing is limited before [`establish`] is called.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Once, OnceLock};
+
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+
+use crate::autosize::{self, Sizes};
+use crate::config::Config;
+use crate::options::to_usize;
+
+/// The reserve has these descriptors, and two for the temporary files of each transaction.
+const RESERVED_DESCRIPTORS: usize = 256;
+/// The reserve has these threads for blocking calls and background work, besides those that are sized.
+const RESERVED_THREADS: usize = 64;
+/// Each unit of `databases.open_max` counts for two open databases, because a replica also opens those that its primary
+/// writes. Each peer adds two descriptors and a thread.
+const DATABASE_DESCRIPTORS: usize = 16;
+const DATABASE_THREADS: usize = 8;
+
+/// The reason that a refused client is given.
+pub const EXHAUSTED: &str = "the node has reached its limit of open files; raise `ulimit -Hn`";
+
+static BUDGET: OnceLock<Budget> = OnceLock::new();
+static HAS_DATABASES: Once = Once::new();
+static CONNECTIONS: AtomicUsize = AtomicUsize::new(0);
+
+/// What the system allows, and what the configuration asks for.
+#[derive(Debug, Clone, Copy)]
+struct Budget {
+    descriptors: usize,
+    threads: usize,
+    connections: usize,
+    databases: usize,
+    peers: usize,
+    transactions: usize,
+    /// The number of runtime workers and readers.
+    workers: usize,
+}
+
+/// The descriptor of one client connection. It returns to the budget when it is dropped.
+pub struct Descriptor(());
+
+impl Descriptor {
+    /// Takes one, unless only the reserve is left.
+    pub fn take() -> Option<Self> {
+        let fitting = |it: &Budget| it.for_connections(HAS_DATABASES.is_completed());
+        let max = BUDGET.get().map_or(usize::MAX, fitting);
+        let (others, taken) = (CONNECTIONS.fetch_add(1, Ordering::Relaxed), Self(()));
+        (others < max).then_some(taken)
+    }
+}
+
+impl Drop for Descriptor {
+    fn drop(&mut self) {
+        CONNECTIONS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Raises the soft limits of the process, and warns if the configured maxima do not fit them.
+pub fn establish(config: &Config, open_max: usize, sizes: &Sizes) {
+    let has_mysql = config.mysql.address.is_some() || config.mysql.socket.is_some();
+    let mysql = usize::from(has_mysql) * config.mysql.connections_max;
+    let budget = BUDGET.get_or_init(|| Budget {
+        descriptors: to_usize(raise(Resource::RLIMIT_NOFILE)),
+        threads: to_usize(raise(Resource::RLIMIT_NPROC).min(autosize::tasks_max())),
+        connections: config.http.connections_max.saturating_add(mysql),
+        databases: open_max,
+        peers: config.cluster.peers.len(),
+        transactions: to_usize(sizes.transactions_max.value),
+        workers: to_usize(sizes.workers.value.saturating_add(sizes.readers.value))
+            .saturating_mul(2),
+    });
+    budget.warn(false);
+}
+
+/// Sets the share of named databases aside. A node without them leaves it to its connections.
+pub fn provide_for_databases() {
+    if let Some(budget) = BUDGET.get() {
+        HAS_DATABASES.call_once(|| budget.warn(true));
+    }
+}
+
+/// Lowers `databases.open_max` to the number that fits.
+pub fn databases_max(configured: usize) -> usize {
+    BUDGET
+        .get()
+        .map_or(configured, |it| it.fitting_databases().min(configured))
+}
+
+/// Lowers the number of refused clients that one listener answers at once. They borrow from the reserve.
+pub fn refusals_max(wanted: usize) -> usize {
+    BUDGET
+        .get()
+        .map_or(wanted, |it| wanted.min(it.reserve() / 5))
+}
+
+/// Returns the soft limit that is in force afterwards.
+fn raise(resource: Resource) -> u64 {
+    let (soft, hard) = getrlimit(resource).unwrap_or((u64::MAX, u64::MAX));
+    if soft < hard && setrlimit(resource, hard, hard).is_ok() {
+        hard
+    } else {
+        soft
+    }
+}
+
+impl Budget {
+    fn full_reserve(&self) -> usize {
+        RESERVED_DESCRIPTORS.saturating_add(self.transactions.saturating_mul(2))
+    }
+
+    fn reserve(&self) -> usize {
+        self.full_reserve().min(self.descriptors / 2)
+    }
+
+    fn descriptors_of(&self, databases: usize) -> usize {
+        databases.saturating_mul(DATABASE_DESCRIPTORS + 2 * self.peers)
+    }
+
+    fn threads_of(&self, databases: usize) -> usize {
+        databases.saturating_mul(DATABASE_THREADS + self.peers)
+    }
+
+    fn own_threads(&self) -> usize {
+        RESERVED_THREADS
+            .saturating_add(self.workers)
+            .saturating_add(self.transactions)
+    }
+
+    /// Databases get the descriptors that the connections leave, and at least half.
+    fn fitting_databases(&self) -> usize {
+        let shared = self.descriptors - self.reserve();
+        let descriptors = shared.saturating_sub(self.connections).max(shared / 2);
+        let threads = self.threads - self.own_threads().min(self.threads / 2);
+        (descriptors / self.descriptors_of(1))
+            .min(threads / self.threads_of(1))
+            .max(1)
+    }
+
+    fn for_connections(&self, has_databases: bool) -> usize {
+        let databases = usize::from(has_databases) * self.databases.min(self.fitting_databases());
+        (self.descriptors - self.reserve()).saturating_sub(self.descriptors_of(databases))
+    }
+
+    fn warn(&self, has_databases: bool) {
+        for warning in self.warnings(has_databases) {
+            tracing::warn!("{warning}");
+        }
+    }
+
+    fn warnings(&self, has_databases: bool) -> Vec<String> {
+        let databases = usize::from(has_databases) * self.databases;
+        let connections = self.for_connections(has_databases).min(self.connections);
+        let mut effect = format!("This node accepts {connections} client connections");
+        if has_databases {
+            let open = databases.min(self.fitting_databases());
+            effect = format!("{effect}, and keeps {open} named databases open");
+        }
+        let descriptors = self
+            .descriptors_of(databases)
+            .saturating_add(self.connections)
+            .saturating_add(self.full_reserve());
+        let threads = self
+            .threads_of(databases)
+            .saturating_add(self.own_threads());
+        let resources = [
+            (
+                "open files",
+                self.descriptors,
+                descriptors,
+                "`ulimit -Hn` or LimitNOFILE",
+            ),
+            (
+                "threads",
+                self.threads,
+                threads,
+                "pids.max, TasksMax or `ulimit -Hu`",
+            ),
+        ];
+        resources
+            .into_iter()
+            .filter(|(_, limit, needed, _)| limit < needed)
+            .map(|(what, limit, needed, setting)| {
+                format!("the limit of {what} is {limit}, but the configured maxima need {needed}: raise {setting}. {effect}")
+            })
+            .collect()
+    }
+}
