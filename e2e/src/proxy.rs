@@ -38,6 +38,8 @@ pub struct Conditions {
     pub swallow_replies: bool,
     /// End all connections and refuse new ones.
     pub refuse: bool,
+    /// End each connection once the server has sent this many bytes over it.
+    pub reply_bytes_max: Option<u64>,
 }
 
 /// A running proxy; stops when dropped.
@@ -215,7 +217,7 @@ async fn forward(
         Direction::Reply => &counters.reply_bytes,
     };
     let mut buffer = vec![0; PIECE_BYTES_MAX];
-    let mut free_at = Instant::now();
+    let (mut free_at, mut forwarded) = (Instant::now(), 0);
     loop {
         let most = conditions.borrow().piece_bytes();
         let Ok(len @ 1..) = from.read(&mut buffer[..most]).await else {
@@ -237,6 +239,12 @@ async fn forward(
             break;
         }
         counter.fetch_add(len as u64, Ordering::Relaxed);
+        forwarded += len as u64;
+        if matches!(direction, Direction::Reply)
+            && now.reply_bytes_max.is_some_and(|max| forwarded >= max)
+        {
+            break;
+        }
     }
     to.shutdown().await.ok();
 }

@@ -48,6 +48,7 @@ pub mod greeting;
 pub(crate) mod peer;
 pub mod progress;
 pub mod rejoining;
+mod resumption;
 pub mod retention;
 mod ring;
 pub mod service;

@@ -5,6 +5,7 @@ mod backup;
 mod capacity;
 mod catalog;
 mod converging;
+mod copies;
 mod damage;
 mod failover;
 mod fairness;

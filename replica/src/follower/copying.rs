@@ -8,7 +8,6 @@ use tidegate_proto::peer::v1 as pb;
 use tokio_util::sync::CancellationToken;
 
 use super::{Follower, NO_SOURCE, Open, blocking, moved, overwritten};
-use crate::dial;
 use crate::error::{Error, Result};
 use crate::follower::state::Phase;
 use crate::history::Standing;
@@ -105,17 +104,15 @@ impl Follower {
         source: &str,
         cluster: Option<ClusterId>,
     ) -> Result<snapshot::Checked> {
-        let settings = self.config.settings;
-        let mut client = dial::dial(source, &settings).await?;
-        let request = dial::request(pb::SnapshotRequest {
+        let request = pb::SnapshotRequest {
             protocol_version: PROTOCOL_VERSION,
             cluster_id: cluster.map_or_else(String::new, |id| id.to_string()),
             node_id: self.config.node.to_string(),
-        });
-        let chunks = client.snapshot(request).await?.into_inner();
+        };
+        let download = transfer::Download::begin(source, request, self.config.settings).await?;
         let data_dir = self.mount.options().data_dir.clone();
         let state = &self.state;
-        transfer::receive(chunks, data_dir, settings.send_deadline, |progress| {
+        transfer::receive_all(download, data_dir, |progress| {
             state.send_modify(|state| state.note_transfer(progress));
         })
         .await

@@ -21,6 +21,7 @@ use tokio_util::task::TaskTracker;
 use crate::ids::{BootId, NodeId};
 use crate::proof::counts::Passes;
 use crate::proof::{PassProgress, PassReport};
+use crate::source::resumption::Transfers;
 use crate::source::retention::Held;
 use crate::source::ring;
 use crate::wire::Hello;
@@ -114,6 +115,8 @@ pub struct Followers {
     pub(crate) counted: Mutex<Option<BTreeSet<u64>>>,
     /// The batches that their sources share.
     pub(super) ring: Mutex<ring::Current>,
+    /// The snapshots that they have asked for.
+    pub(super) transfers: Transfers,
     /// The sessions that followers forward to this node.
     pub(crate) sessions: TaskTracker,
     /// Those take no more calls.
@@ -186,6 +189,7 @@ impl Followers {
             base_backup: watch::Sender::new(None),
             counted: Mutex::new(None),
             ring: Mutex::default(),
+            transfers: Transfers::default(),
             sessions: TaskTracker::new(),
             dismissed: CancellationToken::new(),
             earlier_streams: Default::default(),
@@ -328,6 +332,12 @@ impl Followers {
         let status = all.get(node).filter(|status| status.connects > 0)?;
         let lag = std::time::Duration::from_millis(status.lag_ms);
         status.lag_taken.checked_sub(lag)
+    }
+
+    /// Tells whether a snapshot is being sent, or is kept for a receiver that may return.
+    #[doc(hidden)]
+    pub fn has_transfers(&self) -> bool {
+        !self.transfers.is_empty()
     }
 
     /// A copy of the whole database was sent to it.

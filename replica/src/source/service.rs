@@ -41,6 +41,7 @@ use crate::source::caller::Caller;
 use crate::source::followers::FollowerStatus;
 use crate::source::greeting;
 use crate::source::rejoining;
+use crate::source::resumption::Ticket;
 use crate::source::transfer;
 use crate::standing;
 use crate::wire::{Asking, Description, FollowerDescription, ProofDescription};
@@ -239,6 +240,7 @@ impl Replication for PeerService {
         check_version(&request)?;
         Caller::of(&request).check(&request.get_ref().node_id)?;
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
+        let ticket = Ticket::of(request.metadata());
         let outgoing = transfer::Outgoing {
             engine: self.peer.engine.clone(),
             node: self.peer.node.clone(),
@@ -250,8 +252,12 @@ impl Replication for PeerService {
             send_deadline: self.peer.settings.send_deadline,
             stop: self.stop.child_token(),
         };
-        tokio::spawn(outgoing.run());
-        Ok(Response::new(ReceiverStream::new(receiver)))
+        outgoing.start(ticket)?;
+        let mut response = Response::new(ReceiverStream::new(receiver));
+        if let Some(ticket) = ticket {
+            ticket.put(response.metadata_mut());
+        }
+        Ok(response)
     }
 
     async fn rejoin(

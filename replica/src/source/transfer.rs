@@ -3,7 +3,10 @@
 //! The copy is made at disk speed into an unnamed file and meanwhile sent from there at the pace of
 //! the network, so a slow receiver holds up no checkpoint. What arrives is believed only when
 //! its length and its hash are right and all of its pages are sound; half a snapshot is never a
-//! database.
+//! database. A transfer outlasts its connection: see `resumption`.
+
+mod download;
+mod spooled;
 
 use std::path::{Path, PathBuf};
 use std::pin::pin;
@@ -17,24 +20,25 @@ use tidegate_engine::{Engine, Role};
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::snapshot_chunk::Kind;
 use tidegate_proto::{PART_BYTES_MAX, PROTOCOL_VERSION};
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
-use tonic::{Code, Status, Streaming};
+use tonic::{Status, Streaming};
 
 use crate::condition;
 use crate::error::{Error, Result};
 use crate::ids::NodeId;
 use crate::source::followers::Followers;
+use crate::source::resumption::{Listed, Ticket, Wish};
 use crate::source::slots;
 use crate::standing;
+pub(crate) use download::Download;
+use spooled::{Spooled, Unsent, disconnected};
 
 /// How far a snapshot on its way in is.
 pub use tidegate_engine::progress::Moment as TransferProgress;
 
 /// Chunks received and not yet written. When they are full the stream is not read.
 const CHUNKS_QUEUED_MAX: usize = 8;
-/// Bytes read from the copy at a time: each time another thread is asked.
-const READ_BYTES: u64 = 1 << 20;
 /// How often a caller hears how far a snapshot is.
 const SHOWN_EVERY: Duration = Duration::from_millis(250);
 
@@ -64,100 +68,109 @@ pub struct Outgoing {
 impl Outgoing {
     /// Copies and sends.
     pub async fn run(self) {
-        let node = self.request.node_id.clone();
-        let stop = self.stop.clone();
-        let (outbound, followers) = (self.outbound.clone(), self.followers.clone());
+        self.run_as(None).await;
+    }
+
+    /// Begins a transfer, or passes this call to the one that its ticket names.
+    pub(super) fn start(self, ticket: Option<Ticket>) -> Result<(), Status> {
+        if let Some(ticket) = ticket.filter(|it| it.wish != Wish::Begin) {
+            let transfers = &self.followers.transfers;
+            return transfers.pass(&self.request.node_id, ticket, self.outbound);
+        }
+        tokio::spawn(self.run_as(ticket.map(|it| it.copy)));
+        Ok(())
+    }
+
+    /// A receiver that has given the `copy` a number may resume it.
+    async fn run_as(mut self, copy: Option<u64>) {
+        let (node, stop) = (self.request.node_id.clone(), self.stop.clone());
+        let followers = self.followers.clone();
+        let listed = followers.transfers.enter(&node, copy);
         let sent = tokio::select! {
             () = stop.cancelled() => Err(Status::unavailable("this node is stopping")),
-            sent = self.send() => sent,
+            sent = self.send(listed, copy.is_some()) => sent,
         };
-        match sent {
-            Ok(bytes) => {
-                tracing::info!(node, bytes, "a snapshot was sent");
-                if let Ok(node) = NodeId::new(node) {
-                    followers.sent_copy(&node, bytes);
-                }
-            }
-            Err(status) => {
-                tracing::warn!(node, %status, "a snapshot was not sent");
-                outbound.try_send(Err(status)).ok();
-            }
+        if let Err(status) = sent {
+            tracing::warn!(node, %status, "a snapshot was not sent");
+            self.outbound.try_send(Err(status)).ok();
         }
     }
 
-    async fn send(self) -> Result<u64, Status> {
-        let permit = self.one_at_a_time.clone().acquire_owned().await;
-        let _permit = permit.map_err(|e| Status::internal(e.to_string()))?;
+    async fn send(&mut self, mut listed: Listed<'_>, may_resume: bool) -> Result<(), Status> {
+        let turn = tokio::select! {
+            turn = self.one_at_a_time.clone().acquire_owned() => turn,
+            () = self.outbound.closed() => return Err(disconnected()),
+        };
+        let turn = Arc::new(turn.map_err(|e| Status::internal(e.to_string()))?);
+        let spooled = self.spool(turn.clone()).await?;
+        let (mut resumed, mut outcome) = (None, Err(disconnected()));
+        loop {
+            // The receiver may notice a broken connection before this side does.
+            let ended = tokio::select! {
+                sent = spooled.send(&self.outbound, resumed) => Ok(sent),
+                call = listed.next_call() => Err(call),
+            };
+            let call = match ended {
+                Err(call) => call,
+                Ok(sent) => {
+                    match sent {
+                        Err(Unsent::Copy(status)) => return Err(status),
+                        _ if outcome.is_ok() => {}
+                        Err(Unsent::Link(status)) => outcome = Err(status),
+                        Ok(()) => {
+                            self.note_sent(spooled.begin.bytes_estimate);
+                            outcome = Ok(());
+                        }
+                    }
+                    if !may_resume {
+                        return outcome;
+                    }
+                    // The stream ends here, but its last megabytes can still be lost on their way.
+                    self.outbound = mpsc::channel(1).0;
+                    listed.await_return().await
+                }
+            };
+            let Some((offset, outbound)) = call else {
+                return outcome;
+            };
+            (resumed, self.outbound) = (Some(offset), outbound);
+        }
+    }
+
+    /// Begins to copy the database. The copying ends when the result is dropped, and keeps the turn until then.
+    async fn spool(&self, turn: Arc<OwnedSemaphorePermit>) -> Result<Spooled, Status> {
         let engine = self.engine.borrow().clone();
         let engine = engine.ok_or_else(|| Status::unavailable("no database is open"))?;
         let (request, followers) = (self.request.clone(), self.followers.clone());
         let (begun, beginning) = oneshot::channel();
-        let outbound = self.outbound.clone();
-        let taken = tokio::task::spawn_blocking(move || {
-            let is_over = || engine.role() == Role::Closed || outbound.is_closed();
-            take(&engine, &followers, &request, &is_over, begun)
+        let (outcome, taken) = watch::channel(None);
+        tokio::task::spawn_blocking(move || {
+            let is_over = || engine.role() == Role::Closed || outcome.is_closed();
+            outcome.send_replace(Some(take(&engine, &followers, &request, &is_over, begun)));
+            drop(turn);
         });
-        let sent = match beginning.await {
-            Ok((growing, cluster)) => self.send_growing(growing, cluster).await,
-            Err(_) => Ok(()),
+        let Ok((growing, cluster_id)) = beginning.await else {
+            return Err(spooled::failure(taken).await);
         };
-        let taken = taken.await.map_err(|e| Status::internal(e.to_string()))?;
-        match sent {
-            // Why the copy ended early says more than that it did.
-            Err(status) if status.code() != Code::Aborted => return Err(status),
-            _ => {}
-        }
-        let content = taken?;
-        self.put(Kind::End(pb::SnapshotEnd {
-            total_bytes: content.bytes,
-            hash: content.hash.to_be_bytes().to_vec(),
-        }))
-        .await?;
-        Ok(content.bytes)
+        Ok(Spooled {
+            begin: pb::SnapshotBegin {
+                cluster_id,
+                node_id: self.node.to_string(),
+                seq: growing.position().get(),
+                bytes_estimate: growing.bytes(),
+            },
+            growing: Arc::new(Mutex::new(growing)),
+            taken,
+            part_bytes: self.part_bytes.clamp(1, PART_BYTES_MAX),
+            send_deadline: self.send_deadline,
+        })
     }
 
-    /// Sends what is there of a copy until it is whole.
-    async fn send_growing(&self, mut growing: Growing, cluster: String) -> Result<(), Status> {
-        let total = growing.bytes();
-        self.put(Kind::Begin(pb::SnapshotBegin {
-            cluster_id: cluster,
-            node_id: self.node.to_string(),
-            seq: growing.position().get(),
-            bytes_estimate: total,
-        }))
-        .await?;
-        let part_bytes = self.part_bytes.clamp(1, PART_BYTES_MAX);
-        let mut offset = 0;
-        while offset < total {
-            let bytes = (total - offset).min(READ_BYTES);
-            if !growing.reaches(offset + bytes).await {
-                return Err(Status::aborted("the snapshot was aborted"));
-            }
-            let read = tokio::task::spawn_blocking(move || read(growing, offset, bytes));
-            let mut data;
-            (growing, data) = read.await.map_err(|e| Status::internal(e.to_string()))??;
-            while !data.is_empty() {
-                let part = data.split_to(part_bytes.min(data.len()));
-                let length = part.len() as u64;
-                self.put(Kind::Data(pb::SnapshotData {
-                    offset,
-                    crc32c: crc32c::crc32c(&part),
-                    data: part,
-                }))
-                .await?;
-                offset += length;
-            }
-        }
-        Ok(())
-    }
-
-    async fn put(&self, kind: Kind) -> Result<(), Status> {
-        let chunk = pb::SnapshotChunk { kind: Some(kind) };
-        let sent = tokio::time::timeout(self.send_deadline, self.outbound.send(Ok(chunk))).await;
-        match sent {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(_)) => Err(Status::cancelled("the receiver disconnected")),
-            Err(_) => Err(Status::deadline_exceeded("the receiver stopped reading")),
+    fn note_sent(&self, bytes: u64) {
+        let node = self.request.node_id.as_str();
+        tracing::info!(node, bytes, "a snapshot was sent");
+        if let Ok(node) = NodeId::new(node) {
+            self.followers.sent_copy(&node, bytes);
         }
     }
 }
@@ -202,13 +215,6 @@ fn take(
     Ok(snapshot.map_err(|e| internal(e.into()))?.content())
 }
 
-fn read(growing: Growing, offset: u64, bytes: u64) -> Result<(Growing, Bytes), Status> {
-    let mut data = vec![0; usize::try_from(bytes).expect("bounded by the caller")];
-    let read = growing.read_at(offset, &mut data);
-    read.map_err(|e| Status::internal(e.to_string()))?;
-    Ok((growing, data.into()))
-}
-
 /// Receives a snapshot beside the open database and checks it. Nothing is replaced yet.
 /// `progress` is called now and then.
 pub async fn receive(
@@ -217,8 +223,17 @@ pub async fn receive(
     silence_max: Duration,
     progress: impl Fn(TransferProgress),
 ) -> Result<Checked> {
+    receive_all(Download::of_stream(chunks, silence_max), data_dir, progress).await
+}
+
+/// Does the same over any number of connections.
+pub(crate) async fn receive_all(
+    download: Download,
+    data_dir: PathBuf,
+    progress: impl Fn(TransferProgress),
+) -> Result<Checked> {
     let shown = Arc::new(Progress::default());
-    let mut arriving = pin!(arrive(chunks, data_dir, silence_max, shown.clone()));
+    let mut arriving = pin!(arrive(download, data_dir, shown.clone()));
     let mut ticks = tokio::time::interval(SHOWN_EVERY);
     loop {
         tokio::select! {
@@ -229,14 +244,11 @@ pub async fn receive(
 }
 
 async fn arrive(
-    mut chunks: Streaming<pb::SnapshotChunk>,
+    mut download: Download,
     data_dir: PathBuf,
-    silence_max: Duration,
     shown: Arc<Progress>,
 ) -> Result<Checked> {
-    // A sender of the version before copies its whole database before the first chunk.
-    let first = chunks.message().await?;
-    let Some(Kind::Begin(begin)) = first.and_then(|chunk| chunk.kind) else {
+    let Some(Kind::Begin(begin)) = download.first().await? else {
         return Err(Error::protocol("a snapshot does not begin with Begin"));
     };
     let expected = begin.bytes_estimate;
@@ -245,12 +257,7 @@ async fn arrive(
     let writer = tokio::task::spawn_blocking(move || write(&data_dir, expected, receiver, shown));
     let mut bytes = 0;
     loop {
-        let next = tokio::time::timeout(silence_max, chunks.message()).await;
-        let next = next.map_err(|_| Error::network("the snapshot stopped arriving"))??;
-        let Some(kind) = next.and_then(|chunk| chunk.kind) else {
-            return Err(Error::network("the snapshot ended too early"));
-        };
-        let piece = match kind {
+        let piece = match download.next(bytes).await? {
             Kind::Data(data) => {
                 bytes = check_data(&data, bytes)?;
                 Piece::Data(data.data)
@@ -264,7 +271,7 @@ async fn arrive(
             break;
         }
     }
-    drop(sender);
+    drop((sender, download));
     writer.await.map_err(Error::network)?
 }
 

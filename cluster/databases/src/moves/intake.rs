@@ -281,7 +281,7 @@ impl Moves {
                 .await
                 .unwrap_or_default()
             {
-                let offered = self.copies.lock().await.get(&id).map(|it| it.offered);
+                let offered = self.copies.lock().await.get(&id).map(last_wanted);
                 // The source may have committed, and failed before it could say so.
                 let may_be_due = self.host.files().incoming(id).join(PROVEN_FILE).exists()
                     && self.host.view().state(id) != Some(State::Live);
@@ -298,6 +298,12 @@ impl Moves {
             }
         }
     }
+}
+
+/// A snapshot has a deadline of its own, so that it can resume after an outage that also stops the offers.
+fn last_wanted(copy: &Copying) -> Instant {
+    let transfer = copy.follower.state.borrow().transfer;
+    transfer.map_or(copy.offered, |_| Instant::now())
 }
 
 /// It stays listed until its files are closed, also if the caller gives up.

@@ -139,13 +139,16 @@ impl Database {
             was_live = is_live;
             self.track(&now, tracked).await;
             let has_data = self.enter(&now, tracked);
-            self.aim(source);
+            let is_receiving = self.is_receiving(&now, source);
+            if !is_receiving {
+                self.aim(source);
+            }
             self.show_following(&now, source.borrow().as_deref());
             self.demand.set_open(
                 Some(term.number),
                 has_data && self.frontend.engine.get().is_some(),
             );
-            if self.may_close() {
+            if !is_receiving && self.may_close() {
                 return;
             }
             let moved = async {
@@ -166,6 +169,14 @@ impl Database {
                 _ = tasks.fault() => return,
                 () = &mut ended => return,
             }
+        }
+    }
+
+    /// A snapshot from the present primary goes on, although a broken link has also ended the inventory.
+    fn is_receiving(&self, state: &FollowerState, source: &watch::Sender<Option<String>>) -> bool {
+        state.transfer.is_some() && {
+            let primary = self.host.parts().primary.borrow().clone();
+            primary.is_some_and(|url| *source.borrow() == Some(self.address_at(&url)))
         }
     }
 

@@ -132,7 +132,9 @@ impl Database {
         let is_idle = |engine: Arc<Engine>| {
             engine.wind_down_if_idle(&format!("the database is closing; {IN_A_MOMENT}"))
         };
-        let closes = !wants.is_wanted() && self.frontend.engine.get().is_none_or(is_idle);
+        let closes = !wants.is_wanted()
+            && !self.followers.has_transfers()
+            && self.frontend.engine.get().is_none_or(is_idle);
         if closes {
             wants.open_in = None;
         }
