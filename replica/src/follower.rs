@@ -31,6 +31,7 @@ use crate::error::{Error, Result};
 use crate::follower::applying::Applying;
 use crate::follower::healing::Healing;
 use crate::follower::mount::Mount;
+use crate::follower::replays::Replays;
 use crate::follower::sink::Ended;
 use crate::follower::state::{FollowerState, Phase};
 use crate::history::{Refusal, SnapshotReason};
@@ -47,6 +48,8 @@ use crate::wire::Hello;
 pub mod applying;
 pub mod following;
 pub mod mount;
+#[doc(hidden)]
+pub mod replays;
 pub mod sink;
 pub mod state;
 
@@ -106,6 +109,7 @@ pub enum Request {
 pub struct FollowerHandle {
     /// What it knows of itself.
     pub state: watch::Receiver<FollowerState>,
+    replays: Replays,
     requests: mpsc::Sender<Request>,
     tables: watch::Receiver<Tables>,
     trusts: Trusts,
@@ -127,6 +131,7 @@ pub struct Follower {
     healing: Healing,
     trail: HeadTrail,
     level: LevelClock,
+    replays: Replays,
     /// The source's clock at an instant of ours.
     source_clock: Option<(Instant, u64)>,
     draft: FollowerState,
@@ -157,6 +162,12 @@ enum Next {
 }
 
 impl FollowerHandle {
+    /// Returns the record of its long schema statements.
+    #[doc(hidden)]
+    pub fn replays(&self) -> Replays {
+        self.replays.clone()
+    }
+
     /// How far the pass under way, or the last one, has come in each table.
     pub fn tables(&self) -> Tables {
         self.tables.borrow().clone()
@@ -195,6 +206,7 @@ impl Follower {
             trusts: prover.trusts(),
             state: state.subscribe(),
             requests: sender,
+            replays: Replays::default(),
         };
         let follower = Self {
             backoff: Backoff::new(config.settings.backoff),
@@ -209,6 +221,7 @@ impl Follower {
             healing: Healing::default(),
             trail: HeadTrail::default(),
             level: LevelClock::new(Instant::now()),
+            replays: handle.replays.clone(),
             source_clock: None,
             draft: FollowerState::starting(),
         };
@@ -288,7 +301,8 @@ impl Follower {
         applier: Applier,
     ) -> Result<Applying, EngineError> {
         let queued = self.config.settings.work_queued_max;
-        Applying::start(engine, applier, queued).map_err(|e| EngineError::Io(e.to_string()))
+        Applying::start_with(engine, applier, queued, self.replays.clone())
+            .map_err(|e| EngineError::Io(e.to_string()))
     }
 
     /// Whom to follow from now on. False if there is nobody.

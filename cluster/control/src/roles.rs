@@ -410,8 +410,9 @@ impl RoleKeeper {
         let (mount, stop) = (self.parts.mount.clone(), self.inside.stop.clone());
         let (handle, task) = following::start(config, mount, None, &self.parts.tasks, stop);
         self.inside.tasks.push(task);
-        let watch = replication_status::watch_follower(
+        let watch = replication_status::watch_follower_with(
             handle.state.clone(),
+            handle.replays(),
             self.primary.subscribe(),
             self.parts.slot.clone(),
             self.parts.status.clone(),

@@ -5,6 +5,7 @@ mod away;
 mod big;
 mod idle;
 mod interactive;
+mod migration;
 mod pair;
 mod planted;
 mod retention;

@@ -10,10 +10,12 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::batch::spool::Spool;
+use tidegate_engine::disk::DATABASE_FILE;
 use tidegate_engine::{Applier, Engine, Error as EngineError, Head, STACK_BYTES, Seq};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::error::{Error, Result};
+use crate::follower::replays::{Replays, has_migration};
 use crate::proof::comparing::{Compared, Comparer, Comparison};
 
 /// Results that wait to be read. When they are full the thread waits.
@@ -79,6 +81,15 @@ pub struct Applying {
 impl Applying {
     /// Starts the thread.
     pub fn start(engine: Arc<Engine>, applier: Applier, work_queued_max: usize) -> Result<Self> {
+        Self::start_with(engine, applier, work_queued_max, Replays::default())
+    }
+
+    pub(super) fn start_with(
+        engine: Arc<Engine>,
+        applier: Applier,
+        work_queued_max: usize,
+        replays: Replays,
+    ) -> Result<Self> {
         let (work, queue) = mpsc::channel(work_queued_max);
         let (results, events) = mpsc::channel(EVENTS_MAX);
         let comparer = Comparer::start(engine.clone())?;
@@ -86,6 +97,7 @@ impl Applying {
             engine,
             applier,
             comparer,
+            replays,
             results,
         };
         let thread = std::thread::Builder::new()
@@ -138,6 +150,7 @@ struct Worker {
     engine: Arc<Engine>,
     applier: Applier,
     comparer: Comparer,
+    replays: Replays,
     results: mpsc::Sender<Event>,
 }
 
@@ -157,7 +170,7 @@ impl Worker {
                             }
                         }
                     }
-                    if let Err(error) = self.apply_all(run) {
+                    if let Err(error) = self.apply_recorded(run) {
                         tracing::error!(%error, "a batch cannot be applied; the stream stops here");
                         self.tell(Event::Failed(error));
                         break;
@@ -171,6 +184,18 @@ impl Worker {
             }
         }
         self.comparer.stop();
+    }
+
+    fn apply_recorded(&mut self, run: Vec<Received>) -> Result<(), EngineError> {
+        if !run.iter().any(|received| has_migration(&received.spool)) {
+            return self.apply_all(run);
+        }
+        let file = std::fs::metadata(self.engine.store().dir().join(DATABASE_FILE));
+        self.replays
+            .begin(file.map_or(0, |it| it.len()), Instant::now());
+        let applied = self.apply_all(run);
+        self.replays.end(Instant::now());
+        applied
     }
 
     fn apply_all(&mut self, mut run: Vec<Received>) -> Result<(), EngineError> {

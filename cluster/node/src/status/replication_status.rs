@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::{Seq, SlotState};
 use tidegate_replica::follower::SourceAddress;
+use tidegate_replica::follower::replays::Replays;
 use tidegate_replica::follower::state::{FollowerState, Phase};
 use tidegate_replica::history::Refusal;
 use tidegate_replica::proof::repair;
@@ -310,7 +311,30 @@ fn lag_of(follower: &FollowerStatus, head: Seq, bounds: &LagBounds, now: Instant
 
 /// Keeps a replica's status.
 pub async fn watch_follower(
+    state: watch::Receiver<FollowerState>,
+    source: SourceAddress,
+    slot: EngineSlot,
+    status: StatusSender,
+    bounds: LagBounds,
+    stopping: CancellationToken,
+) -> Result<(), std::convert::Infallible> {
+    watch_follower_with(
+        state,
+        Replays::default(),
+        source,
+        slot,
+        status,
+        bounds,
+        stopping,
+    )
+    .await
+}
+
+/// Does the same. A replica that is ready stays so while its replays explain its lag.
+#[doc(hidden)]
+pub async fn watch_follower_with(
     mut state: watch::Receiver<FollowerState>,
+    replays: Replays,
     source: SourceAddress,
     slot: EngineSlot,
     status: StatusSender,
@@ -325,7 +349,11 @@ pub async fn watch_follower(
             // What it was before says nothing of what comes next: the narrow bound again.
             near = Hysteresis::default();
         }
-        let admitted = near.admit(snapshot.lag(now, bounds.silence), &bounds, now);
+        let lag = match snapshot.lag(now, bounds.silence) {
+            Some(lag) if near.inside && replays.explain(lag, now) => snapshot.silence(now),
+            lag => lag,
+        };
+        let admitted = near.admit(lag, &bounds, now);
         let identity = match status.borrow().cluster_id.is_empty() {
             true => slot
                 .get()

@@ -1,0 +1,76 @@
+//! Records when a follower replays schema statements whose time grows with a table.
+//!
+//! All replicas replay such a statement at once, so its lag is no reason to prefer one of them to another. Only
+//! readiness uses this record. The lag that is reported stays true.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tidegate_engine::batch::{BatchReader, Record};
+use tidegate_engine::change::LogItem;
+use tidegate_engine::ddl::DdlEffect;
+use tidegate_engine::{Spool, names};
+
+/// A replay explains this much lag, and a second for each [`BYTES_PER_SECOND_MIN`] of the database. A slower one may hang.
+const LAG_MIN: Duration = Duration::from_secs(60);
+const BYTES_PER_SECOND_MIN: u64 = 4 << 20;
+
+/// The replays of one follower. Clones share them.
+#[derive(Debug, Clone, Default)]
+pub struct Replays(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    running_since: Option<Instant>,
+    /// The writes that have piled up get as much time as the replay took.
+    catches_up_until: Option<Instant>,
+    lag_max: Duration,
+}
+
+impl Replays {
+    /// Tells whether a replay accounts for this lag.
+    pub fn explain(&self, lag: Duration, now: Instant) -> bool {
+        let state = self.lock();
+        lag <= state.lag_max
+            && (state.running_since.is_some() || Some(now) < state.catches_up_until)
+    }
+
+    pub(super) fn begin(&self, database_bytes: u64, now: Instant) {
+        let mut state = self.lock();
+        state.running_since = Some(now);
+        state.lag_max = LAG_MIN + Duration::from_secs(database_bytes / BYTES_PER_SECOND_MIN);
+    }
+
+    pub(super) fn end(&self, now: Instant) {
+        let mut state = self.lock();
+        let until = state.running_since.take().map(|since| now + (now - since));
+        state.catches_up_until = state.catches_up_until.max(until);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Reads only the log, which precedes the rows. A batch that cannot be read is left for the applier to reject.
+pub(super) fn has_migration(batch: &Spool) -> bool {
+    let Ok((mut reader, _)) = BatchReader::open(batch) else {
+        return false;
+    };
+    while let Ok(Record::Item(item)) = reader.read() {
+        if matches!(item, LogItem::Ddl(ddl) if is_migration(&ddl.sql)) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Cleared and temporary tables are logged as statements too, but they are part of an application's ordinary load.
+fn is_migration(sql: &str) -> bool {
+    !sql.starts_with("DELETE")
+        && !sql.contains(names::TEMPORARY)
+        && matches!(
+            DdlEffect::of(sql),
+            Ok(DdlEffect::Other | DdlEffect::DropTable(_))
+        )
+}
