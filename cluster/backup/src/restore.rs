@@ -6,9 +6,11 @@
 mod attempt;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use tidegate_engine::Result as EngineResult;
 use tidegate_engine::log::meta;
+use tidegate_engine::progress::Progress;
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
 
@@ -118,9 +120,22 @@ pub fn with_detours(
     into: &Becomes,
     warnings: &mut Vec<String>,
 ) -> Result<(Proven, bool), Error> {
+    shown(folder, plan, into, warnings, Arc::default())
+}
+
+/// Does the same for a caller that watches its progress.
+#[doc(hidden)]
+pub fn shown(
+    folder: &Folder,
+    plan: &Plan,
+    into: &Becomes,
+    warnings: &mut Vec<String>,
+    progress: Arc<Progress>,
+) -> Result<(Proven, bool), Error> {
     let (dir, _scratch) = into.workplace()?;
     let mut attempt = Attempt::new(folder, &dir);
     attempt.is_hurried = true;
+    attempt.progress = progress;
     let (has_databases, proven) =
         by_any_way(&attempt, plan, |it| into.install(it, plan), warnings)?;
     Ok((proven, has_databases))

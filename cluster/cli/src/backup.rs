@@ -15,6 +15,7 @@ use tidegate_backup::named;
 use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::catalog::{Row, State};
 use tidegate_databases::{DEFAULT, Id, Name};
+use tidegate_engine::progress::Step;
 
 use super::address::{Address, CLIENT_DEFAULT, Chunks, Node};
 use super::interrupt::Interrupt;
@@ -215,9 +216,13 @@ impl Download {
         mut append: impl FnMut(&[u8]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let (mut arrived, bytes) = (self.first.len() as u64, self.base.bytes);
+        let shown = crate::progress::Shown::begin();
+        shown.progress.begin(Step::Copying, bytes);
+        shown.progress.add(arrived);
         append(&self.first)?;
         while let Some(chunk) = self.rest.next().await? {
             arrived += chunk.len() as u64;
+            shown.progress.add(chunk.len() as u64);
             append(&chunk)?;
         }
         match arrived == bytes {

@@ -12,7 +12,7 @@ use super::{Exit, Failure, Output, roles};
 use tidegate_node::config::units;
 
 const POLL_EVERY: Duration = Duration::from_millis(50);
-const BAR_WIDTH: u64 = 24;
+const BAR_WIDTH: u64 = 16;
 /// `status` suggests a compaction when this much of the database is free, and at least a tenth of it.
 const WORTHWHILE_BYTES: u64 = 1_000_000;
 
@@ -118,13 +118,26 @@ async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
 #[derive(Default)]
 struct Display {
     step: String,
+    /// The time and the bytes of the first report of this step.
+    first: (u64, u64),
 }
 
 impl Display {
     fn show(&mut self, report: &Value) {
         let step = report["step"].as_str().unwrap_or_default();
+        let number = |field: &str| report[field].as_u64().unwrap_or_default();
+        let (ms, bytes) = (number("took_ms"), number("bytes"));
+        if step != self.step || bytes < self.first.1 {
+            self.first = (ms, bytes);
+        }
         if std::io::stderr().is_terminal() {
-            eprint!("\r\x1b[K{}", progress(report));
+            let rest = number("expected_bytes").saturating_sub(bytes);
+            let left_ms = rest
+                .saturating_mul(ms.saturating_sub(self.first.0))
+                .checked_div(bytes - self.first.1)
+                .filter(|_| rest > 0);
+            let left = left_ms.map(|ms| format!(", {} s left", ms.div_ceil(1000)));
+            eprint!("\r\x1b[K{}{}", progress(report), left.unwrap_or_default());
         } else if step != self.step {
             eprintln!("{}", label(step));
         }
@@ -146,10 +159,7 @@ fn progress(report: &Value) -> String {
         None if number("passes") == 0 => String::new(),
         None => format!("pass {}", number("passes")),
     };
-    format!(
-        "{:5.1} s  {step:<24} {detail}",
-        number("took_ms") as f64 / 1e3
-    )
+    format!("{:5.1} s  {step} {detail}", number("took_ms") as f64 / 1e3)
 }
 
 /// A progress bar with its figures, unless nothing is expected.

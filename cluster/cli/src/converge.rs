@@ -367,7 +367,7 @@ fn progress_bar(output: Output) -> ProgressBar {
         return ProgressBar::hidden();
     }
     let style = ProgressStyle::with_template(
-        "comparing {bar:40.green/dim} {human_pos} of about {human_len} rows ({elapsed})",
+        "comparing {bar:40.green/dim} {human_pos} of about {human_len} rows, {eta} left",
     );
     ProgressBar::new(1).with_style(style.expect("the template is a constant"))
 }

@@ -46,7 +46,7 @@ pub enum DbCommand {
     Import {
         #[command(flatten)]
         target: Target,
-        /// SQLite database file, of up to 1 GiB; it is not modified
+        /// SQLite database file; it is not modified
         file: PathBuf,
     },
     /// Creates a database as a copy of another

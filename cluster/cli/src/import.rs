@@ -1,20 +1,14 @@
 //! `tidegate import`: takes over an existing SQLite file, or says why not.
 
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
-use tidegate_engine::progress::Progress;
 use tidegate_engine::snapshot::adopt::{self, Report};
 use tidegate_node::unfinished::Unfinished;
 
+use super::progress::shown;
 use super::{Exit, Failure, Output, counted};
-
-/// Nothing is shown of an import that is done within this time.
-const SHOWN_EVERY: Duration = Duration::from_millis(500);
 
 /// What to take over, and where to.
 #[derive(Args)]
@@ -58,27 +52,6 @@ pub fn run(args: &ImportArgs, output: Output) -> Result<Exit, Failure> {
     Ok(match report.is_acceptable() {
         true => Exit::Success,
         false => Exit::Failure,
-    })
-}
-
-/// Tells on a terminal how far it is, when it takes a while.
-fn shown<T>(work: impl FnOnce(&Progress) -> T) -> T {
-    let progress = Progress::default();
-    if !std::io::stderr().is_terminal() {
-        return work(&progress);
-    }
-    let (working, over) = mpsc::channel::<()>();
-    std::thread::scope(|scope| {
-        let progress = &progress;
-        scope.spawn(move || {
-            while over.recv_timeout(SHOWN_EVERY) == Err(RecvTimeoutError::Timeout) {
-                eprint!("\r\x1b[K{}", progress.now());
-            }
-            eprint!("\r\x1b[K");
-        });
-        let done = work(progress);
-        drop(working);
-        done
     })
 }
 

@@ -28,6 +28,7 @@ mod kill;
 mod members;
 mod moving;
 mod pages;
+mod progress;
 mod recover;
 mod restore;
 mod roles;

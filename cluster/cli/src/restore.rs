@@ -145,8 +145,10 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         Some(named) => Some(named.restore(data_dir, &mut warnings).await?),
         None => None,
     };
-    let (proven, has_databases) =
-        restore::with_detours(&folder, &plan, &into, &mut warnings).map_err(Failure::failed)?;
+    let (proven, has_databases) = crate::progress::shown(|it| {
+        restore::shown(&folder, &plan, &into, &mut warnings, it.clone())
+    })
+    .map_err(Failure::failed)?;
     let mut is_proven =
         proven.at == plan.reached() && named.as_ref().is_none_or(|it| it.missing.is_empty());
     if let Some(restored) = restored {

@@ -47,7 +47,6 @@ pub use archive::offline as archived;
 pub use databases::Databases;
 pub use host::parts::Parts;
 pub use host::{files, tally};
-pub use lifecycle::uploads::check_import_size;
 pub use local::database::Database;
 pub use local::demand::Hold;
 pub use model::name::{DEFAULT, Id, Name};

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::Failure;
 use super::http::{Certificates, Failed, Http};
+use super::payload::Payload;
 use tidegate_front::local::SOCKET;
 
 /// Client address of a node with default settings.
@@ -292,12 +293,12 @@ impl Node {
     }
 
     /// Posts a file; status and text of the answer.
-    pub async fn upload(&self, path: &str, file: Vec<u8>) -> Result<(u16, String), Failure> {
+    pub async fn upload(&self, path: &str, file: Payload) -> Result<(u16, String), Failure> {
         let headers = HeaderMap::from_iter([(
             CONTENT_TYPE,
             HeaderValue::from_static("application/octet-stream"),
         )]);
-        let answer = self.http.ask_bytes(path, Some(file.into()), &headers).await;
+        let answer = self.http.ask_bytes(path, Some(file), &headers).await;
         self.told(answer.map(|answer| (answer.status().as_u16(), answer.into_body())))
     }
 

@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
-use http_body_util::{BodyExt, Full};
-use hyper::body::{Bytes, Incoming};
+use http_body_util::BodyExt;
+use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue};
 use hyper::{HeaderMap, Method, Request, Response, Uri};
@@ -31,6 +31,8 @@ use tidegate_replica::dial;
 use tidegate_replica::link::Link;
 use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
+
+use crate::payload::Payload;
 
 /// A handshake takes this long at most.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
@@ -48,7 +50,7 @@ pub struct Http {
     authorization: Option<HeaderValue>,
     /// It is sent at once where nobody can read it on the way, and otherwise when the node asks for it.
     is_wanted: AtomicBool,
-    idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
+    idle: Mutex<Vec<SendRequest<Payload>>>,
 }
 
 /// What is shown and trusted where an address begins with `https://`.
@@ -84,7 +86,7 @@ enum To {
 }
 
 /// A response, and the connection that it came over.
-type Exchanged = (Response<Incoming>, SendRequest<Full<Bytes>>);
+type Exchanged = (Response<Incoming>, SendRequest<Payload>);
 
 /// Why there is no answer.
 #[derive(Debug)]
@@ -189,14 +191,14 @@ impl Http {
         body: Option<String>,
         headers: &HeaderMap,
     ) -> Result<Response<String>, Failed> {
-        self.ask_bytes(path, body.map(Bytes::from), headers).await
+        self.ask_bytes(path, body.map(Payload::from), headers).await
     }
 
     /// The same with any body.
     pub(crate) async fn ask_bytes(
         &self,
         path: &str,
-        body: Option<Bytes>,
+        body: Option<Payload>,
         headers: &HeaderMap,
     ) -> Result<Response<String>, Failed> {
         let (answer, sender) = self.exchange(path, body, headers).await?;
@@ -218,7 +220,7 @@ impl Http {
     async fn exchange(
         &self,
         path: &str,
-        body: Option<Bytes>,
+        body: Option<Payload>,
         headers: &HeaderMap,
     ) -> Result<Exchanged, Failed> {
         let path = format!("{}{path}", self.prefix);
@@ -238,7 +240,7 @@ impl Http {
         }
     }
 
-    async fn send(&self, request: impl Fn() -> Request<Full<Bytes>>) -> Result<Exchanged, Failed> {
+    async fn send(&self, request: impl Fn() -> Request<Payload>) -> Result<Exchanged, Failed> {
         // One that the node closed meanwhile is not asked.
         let kept = self.idle().pop().filter(|kept| !kept.is_closed());
         let is_kept = kept.is_some();
@@ -255,8 +257,8 @@ impl Http {
         Ok((answer.map_err(broke_off)?, sender))
     }
 
-    fn request(&self, path: &Uri, body: &Option<Bytes>) -> Request<Full<Bytes>> {
-        let mut request = Request::new(Full::new(body.clone().unwrap_or_default()));
+    fn request(&self, path: &Uri, body: &Option<Payload>) -> Request<Payload> {
+        let mut request = Request::new(body.clone().unwrap_or_default());
         *request.uri_mut() = path.clone();
         let headers = request.headers_mut();
         headers.insert(HOST, self.host.clone());
@@ -271,7 +273,7 @@ impl Http {
         request
     }
 
-    async fn connect(&self) -> Result<SendRequest<Full<Bytes>>, Failed> {
+    async fn connect(&self) -> Result<SendRequest<Payload>, Failed> {
         let unreached = |error: io::Error| Failed::Unreached(error.to_string());
         let link: Link = match &self.to {
             To::Socket(path) => Box::new(UnixStream::connect(path).await.map_err(unreached)?),
@@ -295,7 +297,7 @@ impl Http {
         Ok(sender)
     }
 
-    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<SendRequest<Full<Bytes>>>> {
+    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<SendRequest<Payload>>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use axum::body::{Body, Bytes, HttpBody};
+use axum::body::{Body, Bytes};
 use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{Extensions, Uri};
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
-use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order, check_import_size};
+use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, parse};
@@ -77,7 +77,6 @@ async fn restore(State(databases): Shared, extensions: Extensions, body: Bytes) 
 async fn import(State(databases): Shared, extensions: Extensions, uri: Uri, body: Body) -> Answer {
     let name = Name::parse(parameter(&uri, "name=")?)?;
     authorize_in(&extensions, name.as_str(), Role::Admin)?;
-    check_import_size(body.size_hint().lower())?;
     databases.import(name, body).await.map(Json)
 }
 

@@ -5,7 +5,7 @@ use tempfile::TempDir;
 use tidegate_e2e::node::{Node, NodeOptions};
 use tidegate_e2e::proxy::{Conditions, Proxy};
 
-use crate::backup::command;
+use crate::backup::{command, fails};
 use crate::{LIMIT, eventually, lone, order, wait_rows};
 
 const BYTES: u64 = 8_000_000;
@@ -141,4 +141,23 @@ async fn the_snapshot_of_an_idle_named_database_outlasts_an_outage() -> Result<(
     ensure!(!node.log().contains("no snapshot"), "{}", node.log());
     crate::wait_closed(&client, "a").await?;
     wait_released(&primary).await
+}
+
+#[tokio::test]
+async fn an_import_is_limited_by_the_disk_and_ends_when_its_file_changes() -> Result<()> {
+    let (node, dir) = lone(&[]).await?;
+    let (path, proxy) = (file(&dir)?, Proxy::start(node.options().ports[0]).await?);
+    let line = format!("db import a {path} --url {}", proxy.url());
+    let sparse = std::fs::File::options().write(true).open(&path)?;
+    sparse.set_len(1100 << 20)?;
+    let change = eventually(async || {
+        ensure!(proxy.bytes().0 > BYTES, "the upload has not begun");
+        Ok(sparse.set_modified(std::time::UNIX_EPOCH)?)
+    });
+    let (outcome, changed) = tokio::join!(command(&line), change);
+    fails(outcome, "it is in use").and(changed)?;
+    sparse.set_len(15 << 40)?;
+    fails(command(&line).await, "MiB free")?;
+    ensure!(crate::listed(&node.client(), "a").await.is_err());
+    Ok(())
 }

@@ -2,7 +2,9 @@
 
 use std::cell::Cell;
 use std::path::Path;
+use std::sync::Arc;
 
+use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
 use tidegate_engine::{Error as EngineError, Result as EngineResult, Seq};
@@ -37,6 +39,7 @@ pub(crate) struct Attempt<'a> {
     dir: &'a Path,
     /// No node serves from the same disk, so the copy is synced only at its end.
     pub(super) is_hurried: bool,
+    pub(super) progress: Arc<Progress>,
     pub(super) obstacle: Cell<Obstacle>,
 }
 
@@ -47,6 +50,7 @@ impl<'a> Attempt<'a> {
             folder,
             dir,
             is_hurried: false,
+            progress: Arc::default(),
             obstacle: Cell::new(Obstacle::Other),
         }
     }
@@ -96,7 +100,9 @@ impl<'a> Attempt<'a> {
     fn fetch_base(&self, plan: &Plan) -> Result<Restoring, Error> {
         let base = &plan.base.base;
         self.obstacle.set(Obstacle::Base);
-        let mut installer = Installer::begin(self.dir, base.bytes).map_err(of_engine)?;
+        self.progress.begin(Step::Copying, base.bytes);
+        let installer = Installer::begin(self.dir, base.bytes).map_err(of_engine)?;
+        let mut installer = installer.shown_by(self.progress.clone());
         plan.base
             .stream(&mut |chunk| installer.write(chunk).map_err(of_engine))?;
         let restoring = match installer.finish_restored(base.content().map_err(Error::Failed)?) {
@@ -118,6 +124,7 @@ impl<'a> Attempt<'a> {
         if self.is_hurried {
             restoring = restoring.hurried();
         }
+        self.progress.begin(Step::Preparing, 0);
         let proven = self.follow_segments(plan, &restoring)?;
         Ok((self.judge(finish(restoring))?, proven))
     }

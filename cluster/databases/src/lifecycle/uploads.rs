@@ -13,8 +13,6 @@ use crate::host::files::{Files, Staged};
 use crate::model::error::{Result, not_ready};
 use crate::model::name::Id;
 
-/// The largest file that a running cluster imports.
-const IMPORT_BYTES_MAX: u64 = 1 << 30;
 const UPLOADS_MAX: usize = 16;
 /// One that has not grown for so long is removed.
 const IDLE_MAX: Duration = Duration::from_secs(60);
@@ -53,7 +51,6 @@ impl Uploads {
             _ => self.take(id, offset)?,
         };
         (upload.bytes, upload.grown) = (offset + bytes.len() as u64, Instant::now());
-        check_import_size(upload.bytes)?;
         // The import needs as much again.
         require_space(upload.staged.dir(), upload.bytes)?;
         let file = std::fs::File::options()
@@ -87,16 +84,4 @@ impl Uploads {
     fn lock(&self) -> MutexGuard<'_, HashMap<Id, Upload>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// An error if a file of this size cannot be imported.
-pub fn check_import_size(bytes: u64) -> Result<()> {
-    if bytes > IMPORT_BYTES_MAX {
-        let why = format!(
-            "the file is larger than {} GiB: create the database, and load a dump with `tidegate sql`",
-            IMPORT_BYTES_MAX >> 30
-        );
-        return Err(WireError::new("TIDEGATE_TOO_LARGE", why));
-    }
-    Ok(())
 }

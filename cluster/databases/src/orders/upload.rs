@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::StreamExt;
+use tidegate_engine::disk::require_space;
 use tidegate_front::error::WireError;
+use tidegate_node::blocking::blocking;
 
 use super::Orders;
 use crate::model::error::{Result, not_enabled, not_ready, refused};
@@ -27,6 +29,8 @@ impl Orders {
         if self.catalog.shard().is_some() || self.host.parts().config.cluster.is_witness {
             self.order(Order::Shards(ShardOrder::Place(name.clone())))
                 .await?;
+        } else {
+            self.check_space(HttpBody::size_hint(&body).lower()).await?;
         }
         let (upload, mut body) = (Id::random()?, body.into_data_stream());
         let (mut bytes, mut piece, mut is_over) = (0, Vec::new(), false);
@@ -55,6 +59,13 @@ impl Orders {
             bytes,
         })
         .await
+    }
+
+    /// Refuses a file before it is sent. The primary holds both the upload and the database, and a replica one copy.
+    async fn check_space(&self, bytes: u64) -> Result<()> {
+        let copies = 1 + u64::from(self.host.term().leading.is_some());
+        let dir = self.host.parts().config.node.data_dir.clone();
+        Ok(blocking(move || require_space(&dir, bytes.saturating_mul(copies))).await?)
     }
 
     async fn upload(&self, name: Name, id: Id, offset: u64, piece: String) -> Result<()> {
