@@ -8,13 +8,13 @@ use tidegate_e2e::proxy::{Conditions, Proxy};
 use crate::backup::{command, fails};
 use crate::{LIMIT, eventually, lone, order, wait_rows};
 
-const BYTES: u64 = 8_000_000;
-const INTERRUPTED: &str = "a snapshot was interrupted";
+pub(crate) const BYTES: u64 = 3_200_000;
+pub(crate) const INTERRUPTED: &str = "a snapshot was interrupted";
 
 /// Imported rows are in no change log, so a replica needs a snapshot of them.
-fn file(dir: &TempDir) -> Result<String> {
+pub(crate) fn file(dir: &TempDir) -> Result<String> {
     let path = dir.path().join("in.db");
-    let rows = ["(randomblob(1000000))"; 8].join(",");
+    let rows = ["(randomblob(400000))"; 8].join(",");
     let sql = format!("CREATE TABLE t (v); INSERT INTO t VALUES {rows}");
     rusqlite::Connection::open(&path)?.execute_batch(&sql)?;
     Ok(path.display().to_string())

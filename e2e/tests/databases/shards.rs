@@ -7,6 +7,7 @@ mod moves;
 mod mysql;
 mod operating;
 mod orders;
+mod resuming;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
