@@ -22,6 +22,7 @@ use tokio::task::coop::consume_budget;
 
 use crate::activity::{Activity, Phase};
 use crate::adapter::Description;
+use crate::adapter::journal::NOT_ALONE;
 use crate::cause::Cause;
 use crate::change::Seq;
 use crate::ending::Ending;
@@ -729,7 +730,9 @@ fn unanswered() -> Error {
 /// True for an error with which this node, and not the statement, has ended a transaction.
 fn is_not_its_own_doing(error: &Error) -> bool {
     match error {
-        Error::TransactionGone { code, .. } => [CONFLICT, DEADLOCK].contains(code),
+        Error::TransactionGone { code, message } => {
+            [CONFLICT, DEADLOCK].contains(code) || message.ends_with(NOT_ALONE)
+        }
         _ => matches!(
             error,
             Error::TransactionTimeout(_) | Error::Fenced(_) | Error::Closed

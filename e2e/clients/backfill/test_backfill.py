@@ -21,6 +21,7 @@ INSERT INTO "w x" SELECT char(65 + abs(s) % 5 + 32 * (s & 1)), id, 0 FROM t;
 CREATE TABLE hidden (rowid, n);
 INSERT INTO hidden SELECT NULL, s FROM t;
 CREATE TABLE copy (k UNIQUE, n);
+CREATE TABLE tree (id INTEGER PRIMARY KEY, up REFERENCES tree ON DELETE SET NULL);
 CREATE VIEW v AS SELECT * FROM t;
 """
 
@@ -64,7 +65,8 @@ class Backfill(unittest.TestCase):
             tidegate("sql", node.url, "-c", SCHEMA)
             for sql, reason in [
                 ("UPDATE t SET id = id + 1000", "sets the key"),
-                ("UPDATE t SET n = (SELECT max(n) + 1 FROM t)", "a second time"),
+                ("UPDATE t SET n = (SELECT max(n) + 1 FROM (t))", "a second time"),
+                ("DELETE FROM tree WHERE up IS NULL", "ON DELETE"),
                 ("INSERT INTO copy SELECT count(*), 1 FROM t", "aggregate"),
                 ("INSERT INTO copy SELECT DISTINCT n, 1 FROM t", "DISTINCT"),
                 ("INSERT INTO copy SELECT id, abs(sum(s) OVER ()) FROM t", "OVER"),

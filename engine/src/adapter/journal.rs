@@ -28,6 +28,9 @@ const UNDO_PAGES: usize = 1 << 32;
 /// What a client can do about a write that is too large.
 pub(crate) const IN_RANGES: &str =
     "Split it into smaller transactions; `tidegate backfill` runs a statement in key ranges";
+/// Ends the error of a client's transaction that was rolled back here. SQLite would have kept it open, so the session must
+/// refuse the statements that follow.
+pub(crate) const NOT_ALONE: &str = " (too large to be undone in part; send ROLLBACK)";
 
 thread_local! {
     /// The journal of the connection whose statement runs on this thread.
@@ -50,8 +53,10 @@ pub(super) struct Journal {
     overwritten: HashSet<u32>,
     /// The length of the database at the transaction's first spill.
     old_pages: Option<u32>,
-    /// The quoted names of the open savepoints, oldest first.
-    savepoints: Vec<String>,
+    /// The quoted names of the open savepoints, oldest first, each with the value of `inherited` at its start.
+    savepoints: Vec<(String, usize)>,
+    /// The number of copies that finished statements have left to those savepoints. Each statement makes its own.
+    inherited: usize,
     /// So many of the oldest savepoints have lost their copies.
     lost: usize,
     changes_schema: bool,
@@ -101,8 +106,9 @@ impl Connection {
             old_pages: None,
             savepoints: savepoints
                 .iter()
-                .map(|name| crate::names::quote(name))
+                .map(|name| (crate::names::quote(name), 0))
                 .collect(),
+            inherited: 0,
             lost: 0,
             changes_schema: false,
             run: Run::default(),
@@ -282,19 +288,20 @@ impl Journal {
         }
         if has_succeeded {
             if let Some(name) = sql.strip_prefix("SAVEPOINT ") {
-                self.savepoints.push(name.to_owned());
+                self.savepoints.push((name.to_owned(), self.inherited));
             } else if let Some(at) = self.named(sql, "RELEASE ") {
                 self.savepoints.truncate(at);
                 self.lost = self.lost.min(at);
             } else if let Some(at) = self.named(sql, "ROLLBACK TO ") {
                 self.savepoints.truncate(at + 1);
+                self.inherited = self.savepoints[at].1;
                 if at == self.lost {
                     self.overwritten = HashSet::new();
                 }
             }
         }
-        if self.savepoints.len() == self.lost && !self.overwritten.is_empty() {
-            self.overwritten = HashSet::new();
+        if self.savepoints.len() == self.lost && self.inherited + self.overwritten.len() > 0 {
+            (self.inherited, self.overwritten) = (0, HashSet::new());
         }
     }
 
@@ -303,7 +310,7 @@ impl Journal {
         let name = sql.strip_prefix(words)?;
         self.savepoints
             .iter()
-            .rposition(|it| it.eq_ignore_ascii_case(name))
+            .rposition(|it| it.0.eq_ignore_ascii_case(name))
     }
 
     fn after_spill(&mut self) {
@@ -322,7 +329,7 @@ impl Journal {
         if self.run.undo == Undo::Refused || self.is_too_large() {
             self.discard_copies();
             self.run.undo = Undo::Refused;
-        } else if self.overwritten.len() as u64 * self.page_bytes
+        } else if (self.inherited + self.overwritten.len()) as u64 * self.page_bytes
             > memory::held_pages_max(self.bytes_max)
         {
             self.discard_copies();
@@ -353,7 +360,7 @@ impl Journal {
     fn discard_copies(&mut self) {
         // This only frees memory.
         self.pager.clear_savepoints().ok();
-        (self.lost, self.overwritten) = (self.savepoints.len(), HashSet::new());
+        (self.lost, self.inherited, self.overwritten) = (self.savepoints.len(), 0, HashSet::new());
     }
 
     fn unshield(&mut self, keeps_rows: bool) -> tc::Result<()> {
@@ -365,6 +372,7 @@ impl Journal {
             self.enlarge_cache();
         } else if keeps_rows {
             self.pager.release_savepoint()?;
+            self.inherited += std::mem::take(&mut self.overwritten).len();
         } else {
             self.enlarge_cache();
             self.pager.rollback_to_newest_savepoint()?;

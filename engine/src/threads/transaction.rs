@@ -22,6 +22,7 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use crate::activity::{Phase, WriteLockHold};
+use crate::adapter::journal::NOT_ALONE;
 use crate::adapter::{Connection, Description, table_exists};
 use crate::change::Seq;
 use crate::ddl::fold;
@@ -689,8 +690,13 @@ impl<'a> Transaction<'a> {
 
     /// An error that took the transaction with it says so.
     pub(crate) fn explain(&self, error: Error) -> Error {
-        let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_))
-            || self.connection.has_lacked_undo();
+        if self.connection.has_lacked_undo() && !matches!(error, Error::TransactionGone { .. }) {
+            return Error::TransactionGone {
+                code: error.code(),
+                message: format!("{error}{NOT_ALONE}"),
+            };
+        }
+        let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_));
         if self.is_open() || self.connection.is_broken() || !is_about_statement {
             return error;
         }

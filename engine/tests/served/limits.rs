@@ -230,8 +230,10 @@ async fn a_transaction_too_large_for_the_memory_is_undone_and_its_neighbours_are
     assert!(outcomes[0].is_ok() && outcomes[2].is_ok(), "{outcomes:?}");
     assert_eq!(code(&outcomes[1]), "TIDEGATE_TOO_LARGE");
     ok(&mut session, "BEGIN").await;
-    let refused = session.execute_script(&format!("{large}; COMMIT")).await;
-    assert_eq!(refused.unwrap_err().code(), "TIDEGATE_TOO_LARGE");
+    run(&mut session, large).await.ok();
+    run(&mut session, good).await.ok();
+    let refused = run(&mut session, "COMMIT").await;
+    assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 2);
 }
 

@@ -91,7 +91,10 @@ async fn a_large_write_is_undone_as_in_sqlite_or_ends_its_transaction() {
                 }
                 if is_gone {
                     ended += 1;
-                    run(&mut session, "ROLLBACK").await.ok();
+                    run(&mut session, "DELETE FROM t WHERE id = 1")
+                        .await
+                        .unwrap_err();
+                    ok(&mut session, "ROLLBACK").await;
                 }
                 // A read between the statements spills the pages that an undo has restored.
                 if is_gone || sql == "COMMIT" || draw(3) == 0 {

@@ -70,7 +70,7 @@ pub async fn run(args: BackfillArgs, output: Output) -> Result<Exit, Failure> {
             .map_err(|refusal| {
                 let why = failure(refusal).message;
                 Failure::failed(format!(
-                    "{why}\nEarlier ranges stay committed; the same command resumes behind them"
+                    "{why}\nEarlier ranges stay committed; the same command, without --again, resumes behind them"
                 ))
             })?;
         Ok::<_, Failure>((had_ended, changed_rows))
@@ -106,6 +106,22 @@ impl<'a> Backfill<'a> {
         {
             return Err(unsuitable(
                 "its aggregate would apply to each range by itself",
+            ));
+        }
+        let table = names::literal(&statement.table);
+        let actions = format!(
+            "SELECT 1 FROM pragma_foreign_key_list({table}) WHERE \"table\" = {table} COLLATE NOCASE AND on_delete LIKE 'SET%'"
+        );
+        if statement.deletes()
+            && !client
+                .execute(&actions)
+                .await
+                .map_err(failure)?
+                .rows
+                .is_empty()
+        {
+            return Err(unsuitable(
+                "its ON DELETE action would change the rows of later ranges",
             ));
         }
         // A faulty statement leaves no record.

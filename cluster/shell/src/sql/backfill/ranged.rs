@@ -82,6 +82,11 @@ impl<'a> Ranged<'a> {
         Vec::from_iter(tokens.iter().map(|it| it.text)).join(" ")
     }
 
+    /// True for a DELETE.
+    pub fn deletes(&self) -> bool {
+        self.query.is_none() && self.assigned.is_empty()
+    }
+
     /// The statement for the rows that also meet `range`.
     pub fn within(&self, range: &str) -> String {
         let (before, after) = (
@@ -189,7 +194,13 @@ fn check_clauses(tokens: &[Token<'_>], written: &str) -> Result<(), String> {
         }
         let is_table = names::same(token.text.trim_matches(['"', '`', '[', ']']), written);
         // Elsewhere the name is a column's. The first mention is the statement's own.
-        let is_source = mentions == 0 || ["FROM", "JOIN", "IN", ",", "."].into_iter().any(is_after);
+        let before = tokens[..index].iter().rfind(|it| !it.is("("));
+        let is_source = mentions == 0
+            || before.is_some_and(|it| {
+                ["FROM", "JOIN", "IN", ",", "."]
+                    .iter()
+                    .any(|word| it.is(word))
+            });
         mentions += u32::from(is_table && is_source && !is_before(".") && !is_before("="));
     }
     match mentions {
