@@ -89,6 +89,8 @@ pub(crate) async fn examine(
             .find(|(_, word)| told.as_bytes() == word.as_bytes())
             .map_or(Condition::Damaged, |(condition, _)| *condition),
         None if description.role == "primary" => Condition::Leads,
+        // Release 0.3.0 tells no role for a named database, which only its primary offers.
+        None if url.contains(dial::DATABASES_PATH) => Condition::Leads,
         None => Condition::Follows,
     };
     Ok(Examined {

@@ -264,6 +264,9 @@ async fn no_copy_abstains_beside_an_earlier_release() -> Result<()> {
     let mut pair = closed_pair(&[]).await?;
     restart(&mut pair.primary, Some(release.program))?;
     eventually(async || converges(&pair.primary, &[], 0, &[]).await).await?;
+    // A damaged copy is fetched from that release all the same.
+    zero_pages(&dir_of(&pair.replica, "blog").await?, "SQLite format 3").await?;
+    wait_rows(&pair.replica.client().in_database("blog"), 1).await?;
     let dir = falsify(&pair.replica, "UPDATE t SET v = 2").await?;
     converges(&pair.primary, &[], 1, &["t row 4711"]).await?;
     shows(&pair.replica.client(), "/readyz", 503, "[-]databases").await?;
