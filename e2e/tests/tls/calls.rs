@@ -172,6 +172,11 @@ async fn call(name: &str, node: &str, url: &str, settings: &Settings) -> Result<
         }
         "Databases/Ask" => Ok(format!("{:?}", databases.ask(question).await?)),
         "Control/Ask" => Ok(format!("{:?}", control.ask(question).await?)),
+        "Repairs/Ask" => {
+            let mut repairs =
+                pb::repairs_client::RepairsClient::new(dial::connect_lazy(&endpoint, settings));
+            Ok(format!("{:?}", repairs.ask(question).await?))
+        }
         _ => Err(Status::internal(
             "this test does not know how to make the call",
         )),
