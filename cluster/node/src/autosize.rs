@@ -312,6 +312,20 @@ mod tests {
     }
 
     #[test]
+    fn the_lowest_limit_of_threads_counts_in_either_version() {
+        let mount = tempfile::tempdir().expect("a directory");
+        let files = [
+            ("pod/pids.max", "1024\n"),
+            ("pod/app/pids.max", "max\n"),
+            ("pids/app/pids.max", "300\n"),
+        ];
+        write(mount.path(), &files);
+        assert_eq!(tasks_max_in(mount.path(), "0::/pod/app"), 1024);
+        assert_eq!(tasks_max_in(mount.path(), "8:pids:/app"), 300);
+        assert_eq!(tasks_max_in(mount.path(), "0::/"), u64::MAX);
+    }
+
+    #[test]
     fn version_two_takes_the_smallest_limit_of_all_levels() {
         let dir = tempfile::tempdir().expect("a directory");
         write(

@@ -190,3 +190,45 @@ impl Budget {
             .collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn trio(descriptors: usize, threads: usize) -> Budget {
+        Budget {
+            descriptors,
+            threads,
+            connections: 5096,
+            databases: 128,
+            peers: 2,
+            transactions: 32,
+            workers: 8,
+        }
+    }
+
+    #[test]
+    fn the_shares_fit_every_limit_and_none_is_cut_without_a_warning() {
+        for descriptors in (128..10_000).chain([usize::MAX]) {
+            for threads in [100, 1024, 1383, 1384, usize::MAX] {
+                let budget = trio(descriptors, threads);
+                let (open, connections) = (
+                    budget.fitting_databases().min(128),
+                    budget.for_connections(true),
+                );
+                assert!(
+                    budget.descriptors_of(open) + connections + budget.reserve() <= descriptors
+                );
+                assert!(budget.threads_of(open) + 50 <= threads && connections > 0);
+                let is_whole = open == 128 && connections >= 5096;
+                assert_eq!(budget.warnings(true).is_empty(), is_whole, "{budget:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_node_without_named_databases_leaves_their_share_to_connections() {
+        assert_eq!(trio(1024, 1024).for_connections(false), 704);
+        assert!(trio(5416, 1024).warnings(false).is_empty());
+    }
+}

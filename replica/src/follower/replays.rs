@@ -74,3 +74,37 @@ fn is_migration(sql: &str) -> bool {
             Ok(DdlEffect::Other | DdlEffect::DropTable(_))
         )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replay_explains_lag_until_it_could_have_caught_up_or_seems_to_hang() {
+        let (replays, start, seconds) = (Replays::default(), Instant::now(), Duration::from_secs);
+        let explains = |lag, at| replays.explain(seconds(lag), start + seconds(at));
+        assert!(!explains(9, 0));
+        replays.begin(400 << 20, start);
+        assert!(explains(160, 160) && !explains(161, 161));
+        replays.end(start + seconds(20));
+        replays.begin(400 << 20, start + seconds(21));
+        replays.end(start + seconds(22));
+        assert!(explains(9, 39) && !explains(9, 40));
+    }
+
+    #[test]
+    fn ordinary_load_is_no_migration() {
+        let long = [
+            "create unique index i on t (v)",
+            "ALTER TABLE t DROP v",
+            "DROP TABLE t",
+        ];
+        assert!(long.into_iter().all(is_migration));
+        let usual = [
+            "DELETE FROM t",
+            "CREATE TABLE t (v)",
+            "DROP TABLE tidegate_temp_1",
+        ];
+        assert!(!usual.into_iter().any(is_migration));
+    }
+}
