@@ -21,6 +21,7 @@ mod roles;
 mod sessions;
 mod settings;
 mod short_reads;
+mod streaming;
 mod support;
 mod transactions;
 mod trims;
