@@ -127,7 +127,18 @@ async fn a_moved_member_gets_its_new_address_although_the_others_list_the_old_on
         ensure!(Instant::now() < deadline, "{}", cluster.account().await);
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
-    Ok(())
+    let client = cluster.nodes[1].client();
+    let is_listed_once = async || {
+        let status = client.health_json("/status").await.unwrap_or_default();
+        let peers = status["peers"].as_array().into_iter().flatten();
+        peers
+            .filter(|it| it["node"] == "n3")
+            .map(|it| it["url"].as_str())
+            .eq([Some(url.as_str())])
+    };
+    cluster.nodes[1]
+        .wait_for("to list n3 once", LIMIT, is_listed_once)
+        .await
 }
 
 #[tokio::test]

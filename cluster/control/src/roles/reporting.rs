@@ -2,12 +2,20 @@
 
 use std::time::Instant;
 
-use tidegate_node::status::{PeerStatus, Reason, State};
+use tidegate_node::status::{NodeStatus, PeerStatus, Reason, State};
 
 use super::RoleKeeper;
 use super::damage::{Concern, REFUSAL};
 use crate::roles::peer_conflicts::{Findings, Verdict};
 use crate::roles::peers::Sightings;
+
+/// True for a silent address of a member that is dialled at another one. `cluster.peers` may still list it.
+fn is_former_address(peer: &PeerStatus, status: &NodeStatus) -> bool {
+    let members = || status.control.iter().flat_map(|control| &control.members);
+    !peer.reachable
+        && members().any(|it| peer.node.as_ref() == Some(&it.node))
+        && members().all(|it| it.url != peer.url)
+}
 
 impl RoleKeeper {
     /// State, reason and detail of a node that is or would be the primary; a follower tells its
@@ -44,7 +52,7 @@ impl RoleKeeper {
     /// Puts the other nodes into the status, and tells what is wrong with one once.
     pub(super) fn tell_peers(&self, seen: &Sightings, findings: &Findings) {
         let now = Instant::now();
-        let peers: Vec<PeerStatus> = seen
+        let mut peers: Vec<PeerStatus> = seen
             .peers
             .values()
             .map(|sighting| {
@@ -81,6 +89,7 @@ impl RoleKeeper {
                     tracing::error!(url, "{problem}");
                 }
             }
+            peers.retain(|peer| !is_former_address(peer, status));
             let moved = status.peers != peers;
             status.peers = peers;
             moved
