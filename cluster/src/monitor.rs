@@ -1,14 +1,14 @@
 //! The monitor: tests the node once a second and writes what it finds into the status.
 //!
 //! A self-test that does not come back leaves its earlier result to age, and age is what
-//! fails its check: a slow disk makes a node unready, an overloaded one stays ready.
+//! fails its check: a disk that hangs makes a node unready, and a busy one does not.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::snapshot::quarantine;
-use tidegate_engine::{Engine, Error, Params, disk};
+use tidegate_engine::{Engine, Error, Params, disk, watchdog};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -54,11 +54,20 @@ pub async fn run(
             // The first round is waited for, so that a node need not wait a second to be ready.
             tokio::time::timeout(PERIOD / 2, read.settle()).await.ok();
             tokio::time::timeout(PERIOD / 2, write.settle()).await.ok();
+            if is_storing(&engine) {
+                read.excuse();
+                write.excuse();
+            }
         }
         note(&health, &status, &data_dir, (read.take(), write.take()));
         tell_change(&health, &mut ready);
         warn_of_expiry(&health, &mut warned);
     }
+}
+
+/// True during a long COMMIT or checkpoint whose calls return. The tests wait behind it.
+fn is_storing(engine: &Engine) -> bool {
+    watchdog::advances() && engine.committing_for() > Some(PERIOD)
 }
 
 /// Writes what was found into the status. A test that has not come back leaves its earlier result.
@@ -144,6 +153,14 @@ impl Ongoing {
             let probe = running.await;
             self.running = None;
             self.done = Some(probe.unwrap_or_else(|e| Probe::now(Err(e.to_string()))));
+        }
+    }
+
+    fn excuse(&mut self) {
+        if self.running.is_some() {
+            self.done = Some(Probe::now(Ok(
+                "busy: a COMMIT or a checkpoint advances".to_owned()
+            )));
         }
     }
 

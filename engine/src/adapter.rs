@@ -73,6 +73,7 @@ mod uncounted;
 mod undo;
 mod verified;
 mod watch;
+mod watched_file;
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;

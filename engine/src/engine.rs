@@ -231,7 +231,7 @@ impl Engine {
         self.shared.acks.wait(position).await.is_ok()
     }
 
-    /// For how long a COMMIT or a checkpoint has been running: a disk that hangs says nothing else.
+    /// For how long a COMMIT or a checkpoint has been running.
     pub fn committing_for(&self) -> Option<Duration> {
         let since = self.shared.committing.lock();
         let since = since.unwrap_or_else(PoisonError::into_inner);

@@ -87,6 +87,8 @@ pub mod tenant;
 #[doc(hidden)]
 pub mod testing;
 pub mod threads;
+#[doc(hidden)]
+pub mod watchdog;
 
 pub use budget::PlanShare;
 pub use tidegate_gate as statement_gate;

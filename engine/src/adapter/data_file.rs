@@ -26,6 +26,7 @@ use turso_core as tc;
 use super::covering;
 use super::translate::contain;
 use super::verified::{self, Part};
+use super::watched_file::WatchedFile;
 use crate::error::{Error, Result};
 use crate::reserve::{self, Reserve};
 use crate::sums::guard::Guard;
@@ -239,7 +240,7 @@ impl Replacement {
         let text = path.to_str();
         let text = text.ok_or_else(|| Error::Io(format!("{} is not UTF-8", path.display())))?;
         let open = || tc::IO::open_file(&tc::UnixIO::new()?, text, tc::OpenFlags::None, false);
-        contain(open).map(Self)
+        Ok(Self(WatchedFile::around(contain(open)?)))
     }
 }
 

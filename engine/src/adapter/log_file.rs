@@ -26,6 +26,7 @@ use super::data_file::{Hooks, sync_error};
 use super::held_frames::HeldFrames;
 use super::translate::contain;
 use super::verified::{self, Part};
+use super::watched_file::WatchedFile;
 use super::{Connection, Database, cache_loan, covering, journal, recording, spared};
 use crate::error::{Error, Result};
 use crate::reserve::Reserve;
@@ -164,7 +165,8 @@ impl tc::IO for Disk {
         flags: tc::OpenFlags,
         direct: bool,
     ) -> tc::Result<Arc<dyn tc::File>> {
-        let mut file = self.0.open_file(path, flags, direct)?;
+        let watched = WatchedFile::around(self.0.open_file(path, flags, direct)?);
+        let mut file: Arc<dyn tc::File> = watched.clone();
         if path == self.1 {
             let log = Log::of(path);
             file = log.hooks.around(file, log.reserve.clone(), self.2.clone());
@@ -184,6 +186,7 @@ impl tc::IO for Disk {
         Ok(Arc::new(LogFile {
             file,
             synced,
+            watched,
             log,
             guard,
         }))
@@ -212,6 +215,7 @@ struct LogFile {
     file: Arc<dyn tc::File>,
     /// The same file. Linux tells of a failed write through every descriptor that was open at that time.
     synced: std::fs::File,
+    watched: Arc<WatchedFile>,
     log: Arc<Log>,
     guard: Arc<Guard>,
 }
@@ -306,7 +310,8 @@ impl tc::File for LogFile {
 
     fn sync(&self, c: tc::Completion, _: tc::io::FileSyncType) -> tc::Result<tc::Completion> {
         self.log.held.write()?;
-        let synced = self.guard.sync_log(|| self.synced.sync_data());
+        let sync = || self.watched.syncing(|| self.synced.sync_data());
+        let synced = self.guard.sync_log(sync);
         synced.map_err(sync_error)?;
         c.complete(0);
         Ok(c)

@@ -8,6 +8,8 @@ use std::os::unix::fs::FileExt;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::watchdog::watch;
+
 pub(super) const BYTES: usize = 512;
 pub(super) const WORDS: usize = 63;
 
@@ -16,7 +18,7 @@ pub(super) type Sector = [u64; WORDS];
 /// Gives zeros for a sector that was never written, and `None` for one that is damaged.
 pub(super) fn read(file: &File, number: u64) -> Option<Sector> {
     let mut bytes = [0; BYTES];
-    file.read_at(&mut bytes, number * BYTES as u64).ok()?;
+    watch(0, || file.read_at(&mut bytes, number * BYTES as u64)).ok()?;
     let word = |at: usize| u64::from_le_bytes(bytes.as_chunks().0[at]);
     (word(WORDS) == check(&bytes, number) || bytes == [0; BYTES]).then(|| std::array::from_fn(word))
 }
@@ -28,7 +30,7 @@ pub(super) fn write(file: &File, number: u64, sector: &Sector) -> io::Result<()>
     }
     let check = check(&bytes, number);
     bytes[WORDS * 8..].copy_from_slice(&check.to_le_bytes());
-    file.write_all_at(&bytes, number * BYTES as u64)
+    watch(0, || file.write_all_at(&bytes, number * BYTES as u64))
 }
 
 fn check(bytes: &[u8; BYTES], number: u64) -> u64 {

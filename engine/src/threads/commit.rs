@@ -17,6 +17,7 @@ use crate::log::logged::{self, Ledger, Sealed};
 use crate::reserve::Claim;
 use crate::threads::shared::Shared;
 use crate::threads::size_limit;
+use crate::watchdog::Call;
 
 /// Why a transaction was not committed.
 #[derive(Debug, Clone)]
@@ -114,14 +115,20 @@ fn admit(connection: &mut Connection, sealed: Sealed, shared: &Shared) -> Result
     Ok(sealed)
 }
 
-/// Lets others see for how long a COMMIT or a checkpoint has been running: a disk that hangs reports
-/// nothing.
-pub(crate) struct Running<'a>(&'a Shared);
+/// Lets others see for how long a COMMIT or a checkpoint has been running. The watchdog also sees one that stops between
+/// two calls.
+pub(crate) struct Running<'a> {
+    shared: &'a Shared,
+    _watched: Call,
+}
 
 impl<'a> Running<'a> {
     pub(crate) fn begin(shared: &'a Shared) -> Self {
         Self::note(shared, Some(Instant::now()));
-        Self(shared)
+        Self {
+            shared,
+            _watched: Call::begin(0),
+        }
     }
 
     fn note(shared: &Shared, since: Option<Instant>) {
@@ -132,7 +139,7 @@ impl<'a> Running<'a> {
 
 impl Drop for Running<'_> {
     fn drop(&mut self) {
-        Self::note(self.0, None);
+        Self::note(self.shared, None);
     }
 }
 
