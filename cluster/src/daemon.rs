@@ -342,7 +342,9 @@ impl Node {
             status: self.status.subscribe(),
             bounds,
             engine: self.slot.clone(),
-            metrics: Metrics::new(self.config.is_open_to_others()).with(self.databases.clone()),
+            metrics: Metrics::new(self.config.is_open_to_others())
+                .with(self.databases.clone())
+                .with_control(self.members.0.clone()),
             guards: self.guards,
             test_now: Notify::new(),
         });

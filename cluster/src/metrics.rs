@@ -27,6 +27,7 @@ use tidegate_engine::locking::TransactionStats;
 use tidegate_engine::stats::Histogram;
 use tidegate_sync::{Mirrors, Report};
 
+use crate::control::Control;
 use crate::front::mysql::counts::COUNTS;
 use crate::scrub::Scrubber;
 use crate::status::readiness::{self, Bounds, Check};
@@ -41,6 +42,7 @@ pub struct Metrics {
     databases: databases::Slot,
     mirrors: databases::Slot<Mirrors>,
     scrubber: databases::Slot<Scrubber>,
+    control: databases::Slot<Control>,
 }
 
 /// Counts how often the node became ready and unready.
@@ -74,6 +76,16 @@ impl Metrics {
     pub(crate) fn with(mut self, databases: Arc<OnceLock<Arc<Databases>>>) -> Self {
         self.databases.0.0 = databases;
         self
+    }
+
+    /// The same for a node that may belong to a managed cluster.
+    pub(crate) fn with_control(mut self, control: Arc<OnceLock<Arc<Control>>>) -> Self {
+        self.control.0.0 = control;
+        self
+    }
+
+    pub(crate) fn control(&self) -> Option<&Arc<Control>> {
+        self.control.0.get()
     }
 
     /// The named databases, once they are enabled.

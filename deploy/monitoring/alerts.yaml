@@ -54,6 +54,15 @@ groups:
           summary: "{{ $labels.instance }} acknowledges writes with fewer replicas than cluster.ack"
           runbook: docs/monitoring.md#tidegateonecopy
 
+      - alert: TidegateNoFailover
+        expr: tidegate_ready{check="failover"} == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} reports that the primary might not be replaced if it failed"
+          runbook: docs/monitoring.md#tidegatenofailover
+
       - alert: TidegateReplicaLagging
         expr: max by (namespace, job, replica) (tidegate_replication_lag_seconds) > 10
         for: 5m

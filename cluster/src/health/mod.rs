@@ -93,6 +93,10 @@ impl Health {
     pub(crate) fn checks(&self, status: &NodeStatus) -> Vec<Check> {
         let mut checks = readiness::checks(status, &self.bounds_now(), Instant::now());
         checks.push(damage::check(self.damage().as_ref(), status));
+        checks.extend(self.metrics.control().map(|control| Check {
+            name: readiness::FAILOVER_ALARM,
+            outcome: control.failover_alarm(),
+        }));
         if let Some(databases) = self.metrics.databases()
             && let Some(outcome) = databases.readiness()
         {

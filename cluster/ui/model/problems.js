@@ -63,6 +63,7 @@ const ALARMS = {
   damage: ["has a copy that was changed or rolled back", "The page Damage of the manual has the steps."],
   shard: ["reports a problem of its shard", "The view Databases shows the cause."],
   copies: ["accepts writes with too few copies", "Do not restart the primary until a replica is back."],
+  failover: ["reports that a failover might not finish", "Do not stop the primary until the cause is removed."],
   tls_cert: [
     "has a certificate problem",
     "Run `tidegate certs renew` and copy the new files to the node. It needs no restart.",

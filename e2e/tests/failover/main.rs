@@ -7,5 +7,6 @@ mod managed;
 mod reach;
 mod recovery;
 mod roles;
+mod slow;
 mod split_brain;
 mod takeover;

@@ -297,6 +297,6 @@ impl Control {
 
     /// Longer than a Raft election.
     pub(super) fn step_max(&self) -> Duration {
-        self.terms.lease * 2
+        (self.terms.lease * 2).max(self.steps(12))
     }
 }

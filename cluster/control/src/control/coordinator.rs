@@ -157,10 +157,12 @@ impl Coordinator {
 
     /// The primary has been silent for too long, here and for a majority.
     async fn is_missed(&mut self, state: &State) -> bool {
-        let terms = self.control.terms;
         // Who was started since, or has not been asked yet, gives the primary its time.
         let silence = self.control.local_voter.silence(state.epoch);
-        if silence.unwrap_or_else(|| self.seen.1.elapsed()) < terms.suspicion() {
+        let suspicion = self
+            .control
+            .suspicion(state.primary.filter(|_| silence.is_none()));
+        if silence.unwrap_or_else(|| self.seen.1.elapsed()) < suspicion {
             return false;
         }
         let Ok(members) = self.control.members().await else {
@@ -168,7 +170,7 @@ impl Coordinator {
         };
         let misses = |looked: &Looked| {
             let silence = looked.silence_ms.map(Duration::from_millis);
-            silence.is_none_or(|silence| silence >= terms.suspicion())
+            silence.is_none_or(|silence| silence >= suspicion)
         };
         let looked = self.look(&members, state.epoch, |all| {
             members
@@ -329,7 +331,7 @@ impl Coordinator {
         only: Option<MemberId>,
     ) -> Result<Grant, String> {
         let epoch = ballot.epoch;
-        let patience = self.control.terms.hold() * 2;
+        let patience = (self.control.terms.hold() * 2).max(self.control.steps(10));
         let deadline = Instant::now() + patience;
         let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
         let (mut extents, mut candidacies) = (BTreeMap::new(), BTreeMap::new());
@@ -365,7 +367,7 @@ impl Coordinator {
                         _ if choice.is_lowered && ballot.company.is_none() => LONELY_MAX,
                         _ => STRAGGLERS_MAX,
                     };
-                    due(choice, Some(since + others))
+                    due(choice, Some(since + others.max(self.control.steps(2))))
                 }
                 Err(why)
                     if is_over && !members.quorum.is_met(|id| ballot.answers.contains_key(&id)) =>

@@ -12,6 +12,7 @@
 //!   recovery  the recovery that made this member, or is to
 //!   outranked the epoch of a recovery that has left this member behind
 //!   probe     nothing; written to see whether the disk takes something again
+//!   pace      nothing; written regularly to measure the disk
 //! ```
 //!
 //! ```text
@@ -37,6 +38,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tidegate_engine::watchdog;
 
 /// Name of the directory inside a data directory.
 pub const CONTROL_DIR: &str = "control";
@@ -61,6 +63,11 @@ struct Trouble {
     under_way: BTreeMap<String, Instant>,
     /// Since when whatever was tried has failed.
     failed: Option<Instant>,
+    /// How long the last replacement took.
+    took: Duration,
+    /// When the rehearsal began that is under way.
+    rehearsal: Option<Instant>,
+    has_rehearsal_failed: bool,
 }
 
 /// What replaces a file, in this order.
@@ -134,11 +141,43 @@ impl Files {
         let written = steps.try_for_each(|step| self.take(*step, name, &bytes));
         let mut trouble = self.lock_trouble();
         trouble.under_way.remove(name);
+        trouble.took = begun.elapsed();
         trouble.failed = match &written {
             Ok(()) => None,
             Err(_) => trouble.failed.or(Some(begun)),
         };
         written
+    }
+
+    /// Replaces a file that nobody reads, to measure the disk. It does not affect [`Self::failing_for`].
+    pub(super) fn rehearse(&self) {
+        let is_closed = self
+            .is_closed
+            .read()
+            .unwrap_or_else(PoisonError::into_inner);
+        if *is_closed {
+            return;
+        }
+        let begun = Instant::now();
+        self.lock_trouble().rehearsal = Some(begun);
+        let written = encode(&()).and_then(|bytes| {
+            STEPS
+                .iter()
+                .try_for_each(|step| watchdog::watch(0, || self.take(*step, "pace", &bytes)))
+        });
+        let mut trouble = self.lock_trouble();
+        (trouble.rehearsal, trouble.took) = (None, begun.elapsed());
+        trouble.has_rehearsal_failed = written.is_err();
+    }
+
+    /// How long a replacement takes, by the last one and those under way. It is `None` while they fail.
+    pub(super) fn store_time(&self) -> Option<Duration> {
+        let trouble = self.lock_trouble();
+        let under_way = trouble.under_way.values().chain(&trouble.rehearsal);
+        let longest = under_way
+            .map(Instant::elapsed)
+            .fold(trouble.took, Duration::max);
+        (trouble.failed.is_none() && !trouble.has_rehearsal_failed).then_some(longest)
     }
 
     /// Removes a file, if it is there. Durable when it returns.

@@ -7,8 +7,12 @@
 //! A connection on which an answer did not come in time is not used for the next call. The network
 //! may have been cut, and TCP waits twice as long before each further try: a member that was cut off
 //! for two seconds was reached again only after two more.
+//!
+//! Probes measure the round trip to each address, and no deadline is too short to connect to it again.
 
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -20,13 +24,19 @@ use tidegate_replica::settings::Settings;
 use tidegate_replica::{Error, dial};
 use tonic::transport::Channel;
 
-use super::wire::{Consensus, Question, Word};
+use super::wire::{Consensus, Looked, Question, Word};
+
+/// A call gets at least so many round trips. With TCP and TLS, the first one on a connection needs three.
+const ROUND_TRIPS: u32 = 4;
+/// No deadline is extended beyond this time.
+const EXTENDED_MAX: Duration = Duration::from_secs(2);
 
 /// Connections by address.
 pub struct Links {
     channels: Channels,
     /// Who asks.
     node: String,
+    round_trips: Mutex<BTreeMap<String, Duration>>,
 }
 
 /// A body that belongs to one of the three calls.
@@ -44,6 +54,7 @@ impl Links {
         Self {
             channels: Channels::new(settings),
             node: String::new(),
+            round_trips: Mutex::default(),
         }
     }
 
@@ -55,7 +66,48 @@ impl Links {
         }
     }
 
-    /// Asks the node at `url`, and waits at most so long.
+    /// The round trip of the last probe, if that was answered.
+    pub(super) fn round_trip(&self, url: &str) -> Option<Duration> {
+        self.round_trips().get(url).copied()
+    }
+
+    /// Asks a question that needs no disk, and measures the round trip. An answer that comes too late is still measured.
+    pub(super) async fn probe(
+        self: &Arc<Self>,
+        url: &str,
+        word: &Word,
+        deadline: Duration,
+    ) -> Option<Looked> {
+        let (cached, deadline) = (self.channels.get(url).ok()?, self.extended(url, deadline));
+        let (links, address, word) = (self.clone(), url.to_owned(), word.clone());
+        let asking = tokio::spawn(async move {
+            let sent = Instant::now();
+            let looked: Option<Looked> = links.ask(&address, &word, EXTENDED_MAX).await.ok();
+            match looked.is_some() {
+                true => links.round_trips().insert(address, sent.elapsed()),
+                false => links.round_trips().remove(&address),
+            };
+            looked
+        });
+        let Ok(looked) = tokio::time::timeout(deadline, asking).await else {
+            self.channels.forget(url, &cached);
+            return None;
+        };
+        looked.ok().flatten()
+    }
+
+    fn extended(&self, url: &str, deadline: Duration) -> Duration {
+        let connecting = self.round_trip(url).unwrap_or_default() * ROUND_TRIPS;
+        deadline.max(connecting.min(EXTENDED_MAX))
+    }
+
+    fn round_trips(&self) -> MutexGuard<'_, BTreeMap<String, Duration>> {
+        self.round_trips
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Asks the node at `url`, and waits so long, or longer if the node is far away.
     pub async fn ask<B: Body, A: DeserializeOwned>(
         &self,
         url: &str,
@@ -71,7 +123,7 @@ impl Links {
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
         let answer = B::send(client, message);
-        let Ok(answer) = tokio::time::timeout(deadline, answer).await else {
+        let Ok(answer) = tokio::time::timeout(self.extended(url, deadline), answer).await else {
             self.channels.forget(url, &cached);
             return Err(Error::network(format!("{url} did not answer in time")));
         };

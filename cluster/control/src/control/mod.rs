@@ -37,12 +37,15 @@ pub mod founding;
 pub mod full_set;
 pub mod in_sync;
 pub mod lease;
+mod lease_members;
 mod links;
 mod low_disk_failover;
 pub mod membership;
 mod named_election;
 mod network;
 mod operator;
+mod outlook;
+mod pace;
 mod preference;
 mod probes;
 pub mod quorum;
@@ -51,6 +54,7 @@ pub mod recovery;
 mod replica;
 mod reporting;
 mod returning;
+mod runtime;
 pub mod service;
 pub mod state;
 mod store;
@@ -102,7 +106,7 @@ use recovery::Outset;
 use state::{Command, State};
 use store::Types;
 use voter::{Listed, LocalVoter};
-use wire::{Answer, CountOn, Looked, Move, NO_COORDINATOR, Progress, Question};
+use wire::{Answer, CountOn, Move, NO_COORDINATOR, Progress, Question};
 
 /// Wishes that may wait for the coordinator; more are refused.
 const WISHES_MAX: usize = 8;
@@ -150,7 +154,10 @@ pub struct Control {
     /// The last epoch that this node was to lead in, and whether it does.
     led: watch::Sender<Option<(u64, Result<(), String>)>>,
     /// The last answer of each member; `None` if it gave none.
-    probes: watch::Sender<BTreeMap<MemberId, Option<Looked>>>,
+    probes: watch::Sender<pace::Probes>,
+    known_list: lease_members::KnownList,
+    /// Since when, and why, the others could not replace the primary.
+    failover_obstacle: watch::Sender<Option<(Instant, String)>>,
     /// Why this node is in no cluster yet, while that is so.
     joining: watch::Sender<Option<bootstrap::Obstacle>>,
     /// The others have removed this member, or a recovery has.
@@ -242,9 +249,13 @@ impl Control {
         let local_voter =
             LocalVoter::open(files.clone(), terms, lease, promise).map_err(control_error)?;
         let addresses = Arc::new(Addresses::new(config.cluster.peers.clone()));
+        let (probes, known_list) = (watch::Sender::new(BTreeMap::new()), log.known_list.clone());
         let network = Network {
             links: parts.links.clone(),
             addresses: addresses.clone(),
+            probes: probes.subscribe(),
+            files: files.clone(),
+            lease: terms.lease,
         };
         let outranked_by: Option<u64> = files.read(recovery::OUTRANKED).map_err(control_error)?;
         let raft = Raft::new(identity.id, raft_config(terms)?, network, log, machine).await;
@@ -268,7 +279,9 @@ impl Control {
             wishes,
             counted_in: Mutex::default(),
             led: watch::Sender::new(None),
-            probes: watch::Sender::default(),
+            probes,
+            known_list,
+            failover_obstacle: watch::Sender::new(None),
             joining: watch::Sender::new(None),
             removed: watch::Sender::new(false),
             outranked_by: watch::Sender::new(None),
@@ -320,16 +333,12 @@ impl Control {
         let tasks = &self.parts.tasks;
         let stop = tasks.stopping();
         let coordinator = Coordinator::new(self.clone());
-        let consensus = Consensus {
-            raft: self.raft.clone(),
-            files: self.files.clone(),
-            terms: self.terms,
-            fitness: self.fitness.subscribe(),
-        };
+        let consensus = Consensus::new(self.clone());
         tasks.spawn("consensus", consensus.watch(stop.clone()));
         tasks.spawn("coordinator", coordinator.run(wished, stop.clone()));
         tasks.spawn("beginning", bootstrap::run(self.clone(), stop.clone()));
         tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
+        tasks.spawn("disk pace", self.clone().keep_rehearsing(stop.clone()));
         tasks.spawn("member probes", self.clone().keep_probing(stop.clone()));
         if self.parts.keeper.is_some() {
             tasks.spawn(
@@ -363,10 +372,11 @@ impl Control {
 
     /// The list of members that this one goes by at this moment.
     async fn members(&self) -> Result<Members, String> {
-        let lists = self
-            .raft
-            .with_raft_state(|state| state.membership_state.clone());
-        let lists = lists.await.map_err(|error| error.to_string())?;
+        // `with_raft_state` would log an error whenever a caller stops waiting.
+        let (sender, lists) = oneshot::channel();
+        self.raft
+            .external_request(|state| drop(sender.send(state.membership_state.clone())));
+        let lists = lists.await.map_err(|_| "raft stopped".to_owned())?;
         let voters =
             |list: &openraft::Membership<_, _>| Quorum::new(list.get_joint_config().clone());
         let membership = lists.effective().membership();
@@ -390,7 +400,7 @@ impl Control {
     async fn propose(&self, command: Command) -> Answer {
         if !self.coordinates() {
             return self
-                .ask_leader(&Question::Propose(command), ANSWER_MAX)
+                .ask_leader(&Question::Propose(command), ANSWER_MAX.max(self.steps(6)))
                 .await;
         }
         let written = self.raft.client_write(command).await;

@@ -12,31 +12,41 @@ use openraft::raft::{
 use openraft::{RaftNetwork, RaftNetworkFactory};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::watch;
 
 use super::addresses::Addresses;
+use super::files::Files;
 use super::founding::Member;
 use super::links::Links;
 use super::membership::Record;
+use super::pace::{self, Probes};
 use super::quorum::MemberId;
 use super::store::Types;
 use super::wire::{Consensus, ConsensusCall};
 
-const GIVES_UP_BEFORE: Duration = Duration::from_millis(5);
+/// A call gets at least so many steps. A member may have to store a vote, cut its log and append to it.
+const CALL_STEPS: u32 = 4;
 
 /// Makes a way to each member.
+#[derive(Clone)]
 pub struct Network {
     /// Connections.
     pub links: Arc<Links>,
     /// Where members are dialled.
     pub addresses: Arc<Addresses>,
+    /// What the members say of their disks.
+    pub probes: watch::Receiver<Probes>,
+    /// This member's own disk.
+    pub files: Files,
+    /// No step is longer than this.
+    pub lease: Duration,
 }
 
 /// The way to one member.
 pub struct Way {
-    links: Arc<Links>,
+    network: Network,
     to: MemberId,
     member: Member,
-    addresses: Arc<Addresses>,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -44,10 +54,9 @@ impl RaftNetworkFactory<Types> for Network {
 
     async fn new_client(&mut self, target: MemberId, node: &Record) -> Way {
         Way {
-            links: self.links.clone(),
+            network: self.clone(),
             to: target,
             member: node.member.clone(),
-            addresses: self.addresses.clone(),
         }
     }
 }
@@ -55,16 +64,23 @@ impl RaftNetworkFactory<Types> for Network {
 type Failure<E> = RPCError<MemberId, Record, RaftError<MemberId, E>>;
 
 impl Way {
+    /// Disks often slow down together, and this member knows it of its own first.
+    fn step(&self, url: &str) -> Duration {
+        let network = &self.network;
+        let theirs = pace::store_time(&network.probes.borrow(), self.to);
+        let store = theirs.max(network.files.store_time()).unwrap_or_default();
+        (store + network.links.round_trip(url).unwrap_or_default()).min(network.lease)
+    }
+
     async fn call<A, E>(&self, call: ConsensusCall, option: RPCOption) -> Result<A, Failure<E>>
     where
         A: DeserializeOwned,
         E: std::error::Error + Serialize + DeserializeOwned,
     {
         let body = Consensus { to: self.to, call };
-        // Before openraft gives up itself: the connection is not used again then.
-        let deadline = option.hard_ttl().saturating_sub(GIVES_UP_BEFORE);
-        let url = self.addresses.of(&self.member);
-        let answer = self.links.ask(&url, &body, deadline).await;
+        let url = self.network.addresses.of(&self.member);
+        let deadline = option.hard_ttl().max(self.step(&url) * CALL_STEPS);
+        let answer = self.network.links.ask(&url, &body, deadline).await;
         let answer: Result<A, RaftError<MemberId, E>> =
             answer.map_err(|error| RPCError::Unreachable(Unreachable::new(&error)))?;
         answer.map_err(|error| RPCError::RemoteError(RemoteError::new(self.to, error)))

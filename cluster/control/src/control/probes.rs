@@ -52,6 +52,7 @@ impl Control {
                 ));
                 let probes = members.map(|id| (id, looked.remove(&id)));
                 self.probes.send_replace(probes.collect());
+                self.note_outlook();
                 tokio::time::sleep(PERIOD).await;
             }
         };
@@ -91,7 +92,7 @@ impl Control {
         };
         async move {
             for url in addresses.all_of(&member) {
-                if let Ok(looked) = links.ask(&url, &word, ANSWER_MAX).await {
+                if let Some(looked) = links.probe(&url, &word, ANSWER_MAX).await {
                     addresses.answered(&member, &url);
                     return Some(looked);
                 }
@@ -219,8 +220,16 @@ impl Control {
             let candidacy = named
                 .clone()
                 .find_map(|(id, _)| probes.get(id)?.as_ref()?.candidacy);
+            let pace = named
+                .clone()
+                .find_map(|(id, _)| probes.get(id)?.as_ref()?.pace.as_ref());
+            let round_trip = member["url"]
+                .as_str()
+                .and_then(|url| self.parts.links.round_trip(url));
             let answers = named.filter_map(|(id, _)| probes.get(id).map(Option::is_some));
             member["reachable"] = json!(answers.max());
+            member["sync_seconds"] = json!(pace.and_then(|it| Some(it.store?.as_secs_f64() / 2.0)));
+            member["round_trip_seconds"] = json!(round_trip.as_ref().map(Duration::as_secs_f64));
             member["never_primary"] = json!(never_primary);
             member["priority"] = json!(candidacy.map(|it| it.priority));
             member["damaged"] = json!(candidacy.map(|it| it.is_damaged));

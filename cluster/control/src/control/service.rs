@@ -130,7 +130,7 @@ impl Served for Service {
         };
         match call {
             WordCall::Renew { epoch, listed } => {
-                let ours = control.members().await.map_err(Status::unavailable)?;
+                let ours = control.lease_members().await.map_err(Status::unavailable)?;
                 if caller.vouched.is_some() {
                     let primary = control.primary_of(epoch).await;
                     match primary.and_then(|primary| ours.all.get(&primary)) {
@@ -264,6 +264,7 @@ impl Control {
             primary: agreed.primary.map(|id| (agreed.epoch, id)),
             candidacy: Some(candidacy),
             level: LEVEL,
+            pace: Some(self.pace()),
             lease: self.terms.lease,
             members: self.committed_list(),
             unreached: self.unreached(),
@@ -299,7 +300,7 @@ impl Control {
             _ => None,
         };
         if let Some(holding) = &mut holding {
-            holding.is_fit &= !self.is_unfit();
+            holding.is_fit &= !self.is_unfit() && !tidegate_engine::watchdog::hangs();
             // One database must not stop the others where no member can have more of it, or an operator has decided.
             let is_alone = self
                 .agreed()

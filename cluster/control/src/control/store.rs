@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::files::Files;
+use super::lease_members::KnownList;
 use super::membership::Record;
 use super::quorum::MemberId;
 use super::state::{Command, State};
@@ -36,6 +37,7 @@ openraft::declare_raft_types!(
         Node = Record,
         Entry = Entry<Types>,
         SnapshotData = Cursor<Vec<u8>>,
+        AsyncRuntime = super::runtime::Runtime,
 );
 
 /// What became of a committed command: nothing, if it came too late.
@@ -51,6 +53,7 @@ const FULL_PERIOD: Duration = Duration::from_secs(1);
 pub struct Log {
     files: Files,
     log: Arc<Mutex<Entries>>,
+    pub(super) known_list: KnownList,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -64,6 +67,7 @@ pub struct Machine {
     files: Files,
     agreed: Agreed,
     state: watch::Sender<State>,
+    known_list: KnownList,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -81,6 +85,7 @@ pub struct Copier {
 /// Opens both. The state is seen through the `watch`.
 pub fn open(files: &Files) -> std::io::Result<(Log, Machine, watch::Receiver<State>)> {
     let log = Log {
+        known_list: KnownList::default(),
         log: Arc::new(Mutex::new(files.read("log")?.unwrap_or_default())),
         files: files.clone(),
     };
@@ -88,6 +93,7 @@ pub fn open(files: &Files) -> std::io::Result<(Log, Machine, watch::Receiver<Sta
     let state = watch::Sender::new(agreed.state.clone());
     let seen = state.subscribe();
     let machine = Machine {
+        known_list: log.known_list.clone(),
         files: files.clone(),
         agreed,
         state,
@@ -153,6 +159,12 @@ impl RaftLogStorage<Types> for Log {
         I::IntoIter: OptionalSend,
     {
         let new: Vec<_> = entries.into_iter().collect();
+        if new
+            .iter()
+            .any(|it| matches!(it.payload, EntryPayload::Membership(_)))
+        {
+            self.known_list.forget();
+        }
         self.change(|log| {
             log.entries
                 .extend(new.into_iter().map(|e| (e.log_id.index, e)))
@@ -163,6 +175,7 @@ impl RaftLogStorage<Types> for Log {
     }
 
     async fn truncate(&mut self, log_id: LogId<MemberId>) -> Result<()> {
+        self.known_list.forget();
         self.change(|log| drop(log.entries.split_off(&log_id.index)))
             .await
     }
@@ -237,6 +250,7 @@ impl RaftStateMachine<Types> for Machine {
         meta: &SnapshotMeta<MemberId, Record>,
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<()> {
+        self.known_list.forget();
         let state = serde_json::from_slice(snapshot.get_ref());
         let state = state.map_err(|e| failed(ErrorSubject::Snapshot(None), e.into()))?;
         self.adopt(Agreed {

@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Head, Seq, clock};
+use tidegate_engine::{Head, Seq, clock, watchdog};
 use tidegate_replica::lag::HeadTrail;
 use tidegate_replica::source::followers::FollowerStatus;
 use tokio::sync::oneshot;
@@ -24,8 +24,6 @@ use super::quorum::MemberId;
 use super::state::{Command, InSync, State};
 use super::wire::{Word, WordCall};
 
-/// A COMMIT or a checkpoint that runs for longer is taken for a disk that hangs.
-const COMMIT_MAX: Duration = Duration::from_secs(10);
 /// The in-sync set is looked at this often at least,
 const PERIOD: Duration = Duration::from_millis(200);
 /// and after something happened not more often than this.
@@ -232,7 +230,7 @@ impl Control {
         if let Some(why) = self.cannot_write() {
             return tracing::error!("{why}: this node stops renewing its lease");
         }
-        let Ok(members) = self.members().await else {
+        let Ok(members) = self.lease_members().await else {
             return;
         };
         self.local_voter.count_by(members.quorum.clone());
@@ -282,16 +280,11 @@ impl Control {
         if self.is_unfit() {
             return Some("the other members cannot reach this one".to_owned());
         }
+        if watchdog::hangs() {
+            return Some("a read, a write or a sync hangs".to_owned());
+        }
         let engine = self.parts.engine.get()?;
-        let named = self.named().map(|it| it.engines()).unwrap_or_default();
-        let hangs = named
-            .iter()
-            .chain([&engine])
-            .any(|it| it.committing_for() > Some(COMMIT_MAX));
-        let hangs = hangs.then(|| "a COMMIT or a checkpoint hangs".to_owned());
-        hangs
-            .or_else(|| engine.lost_files())
-            .or_else(|| self.named()?.cannot_write())
+        engine.lost_files().or_else(|| self.named()?.cannot_write())
     }
 
     /// Acknowledgements of these members count in this epoch, and nobody else's.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::ballot::Holding;
 use super::founding::{Introduction, Member};
 use super::membership::{Change, Record, Running};
+use super::pace::Pace;
 use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::recovery::Intention;
@@ -109,6 +110,9 @@ pub struct Looked {
     /// How well it would do as the primary.
     #[serde(default)]
     pub candidacy: Option<Candidacy>,
+    /// How fast its disk and its links are.
+    #[serde(default)]
+    pub pace: Option<Pace>,
 }
 
 impl Looked {

@@ -91,7 +91,7 @@ impl Check {
     pub fn passes(&self) -> bool {
         self.outcome.is_ok()
             || ALARMS.contains(&self.name)
-            || [DAMAGE_ALARM, DATABASES_ALARM, SHARD_ALARM].contains(&self.name)
+            || [DAMAGE_ALARM, DATABASES_ALARM, FAILOVER_ALARM, SHARD_ALARM].contains(&self.name)
     }
 }
 
@@ -103,6 +103,8 @@ pub const DATABASES_CHECK: &str = "databases";
 pub const DATABASES_ALARM: &str = "database_copies";
 /// The alarm of a node of a shard.
 pub const SHARD_ALARM: &str = "shard";
+/// The alarm of a managed cluster that could not replace its primary.
+pub const FAILOVER_ALARM: &str = "failover";
 
 /// Checks that only tell.
 const ALARMS: [&str; 5] = ["log_retention", "copies", "tls_cert", "tokens", "backup"];
