@@ -333,6 +333,8 @@ impl Coordinator {
         let epoch = ballot.epoch;
         let patience = (self.control.terms.hold() * 2).max(self.control.steps(10));
         let deadline = Instant::now() + patience;
+        // This is taken now, so that a promise that hangs does not prolong the wait for itself.
+        let answering = self.control.steps(2);
         let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
         let (mut extents, mut candidacies) = (BTreeMap::new(), BTreeMap::new());
         let seal = WordCall::Seal {
@@ -367,7 +369,7 @@ impl Coordinator {
                         _ if choice.is_lowered && ballot.company.is_none() => LONELY_MAX,
                         _ => STRAGGLERS_MAX,
                     };
-                    due(choice, Some(since + others.max(self.control.steps(2))))
+                    due(choice, Some(since + others.max(answering)))
                 }
                 Err(why)
                     if is_over && !members.quorum.is_met(|id| ballot.answers.contains_key(&id)) =>

@@ -46,6 +46,8 @@ pub(super) const LAG_MAX: Duration = Duration::from_secs(5);
 pub struct Counting {
     leaving: Option<Leaving>,
     away_max: Duration,
+    /// How long an election takes at the measured pace. Nobody leaves for a shorter absence.
+    pub(super) election: Duration,
     asked: Asked,
 }
 
@@ -64,6 +66,7 @@ impl Counting {
     pub fn new(hold: Duration, asked: Asked) -> Self {
         Self {
             leaving: None,
+            election: Duration::ZERO,
             away_max: AWAY_MAX.max(hold + Duration::from_secs(1)),
             asked,
         }
@@ -96,7 +99,12 @@ impl Counting {
             // Asked before, and nobody knows what came of it.
             return Some(Wish::Leave(leaving.member));
         }
-        let wish = next(state, replicas, held, (led_for, self.away_max));
+        let wish = next(
+            state,
+            replicas,
+            held,
+            (led_for, self.away_max.max(self.election)),
+        );
         let wish = wish.filter(|wish| !matches!(wish, Wish::Join(_)) || self.asked.admits(state));
         if let Some(Wish::Leave(member)) = wish {
             self.leaving = Some(Leaving {

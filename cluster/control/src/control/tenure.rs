@@ -380,6 +380,7 @@ impl Control {
             }
             undecided = full.undecided().map(Wish::Join);
         }
+        counting.election = self.steps(12);
         let wish = counting.next(state, &joinable, engine.held(), reign.since.elapsed());
         let (member, joins) = match wish.or(undecided) {
             None => {
