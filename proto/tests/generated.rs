@@ -37,8 +37,15 @@ fn the_descriptor_names_the_service_for_reflection() {
         .flat_map(|file| file.service.iter().map(|s| (file.package(), s.name())))
         .collect();
     let package = "tidegate.peer.v1";
-    let expected =
-        ["Replication", "Control", "Dashboard", "Databases", "Tunnel"].map(|name| (package, name));
+    let expected = [
+        "Replication",
+        "Control",
+        "Dashboard",
+        "Databases",
+        "Repairs",
+        "Tunnel",
+    ]
+    .map(|name| (package, name));
     assert_eq!(services, expected);
 }
 

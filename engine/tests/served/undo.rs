@@ -55,7 +55,7 @@ fn statement(draw: &mut impl FnMut(u64) -> u64) -> String {
 
 #[tokio::test]
 async fn a_large_write_is_undone_as_in_sqlite_or_ends_its_transaction() {
-    let rounds = std::env::var("TIDEGATE_TEST_SEEDS").map_or(8, |it| it.parse().unwrap());
+    let rounds = std::env::var("TIDEGATE_UNDO_ROUNDS").map_or(8, |it| it.parse().unwrap());
     // A schema statement lifts the limit of a transaction, but not that of its journal.
     for bytes_max in [1 << 30, 3 << 20] {
         let (node, mut session) = filled(bytes_max, 2000).await;

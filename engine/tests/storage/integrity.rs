@@ -20,6 +20,7 @@ fn store_with_a_hollow_index(dir: &std::path::Path) -> Store {
         )
         .unwrap();
     drop(sqlite);
+    std::fs::remove_dir_all(dir.join("incoming-sums")).unwrap();
     Store::open(dir).unwrap()
 }
 

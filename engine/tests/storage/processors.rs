@@ -41,6 +41,8 @@ impl Directory {
     fn run(&self, sql: &str) {
         let sqlite = rusqlite::Connection::open(self.0.path().join("tidegate.db")).unwrap();
         sqlite.execute_batch(sql).unwrap();
+        // The other processor would have written matching checksums.
+        std::fs::remove_dir_all(self.0.path().join("incoming-sums")).ok();
     }
 
     /// Gives `i` other entries than its definition does here.

@@ -257,6 +257,7 @@ fn a_database_whose_index_has_lost_a_row_is_not_installed() {
         )
         .unwrap();
     drop(sqlite);
+    std::fs::remove_dir_all(dir.path().join("a/incoming-sums")).unwrap();
     let snapshot = Snapshot::take(&Store::open(&dir.path().join("a")).unwrap()).unwrap();
     let bytes = bytes_of(&snapshot);
     let outcome = send_bytes(&bytes, &dir.path().join("b"), snapshot.content());
