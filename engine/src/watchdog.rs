@@ -33,6 +33,8 @@ struct Observed {
     slot: Weak<Slot>,
     events: u64,
     since: Instant,
+    /// The most bytes that have been under way since then.
+    bytes: u64,
 }
 
 /// The thread is watched until this is dropped. A call inside another one counts as its progress.
@@ -69,20 +71,23 @@ pub fn advances() -> bool {
 
 /// The age of the oldest call, less the time for the bytes that are under way.
 fn overdue(threads: &mut [Observed], now: Instant) -> Duration {
-    let (mut longest, mut bytes) = (Duration::ZERO, 0);
+    // A small sync may have to wait for a large one.
+    let slots = threads.iter().filter_map(|thread| thread.slot.upgrade());
+    let bytes: u64 = slots.map(|slot| slot.bytes.load(Relaxed)).sum();
+    let mut longest = Duration::ZERO;
     for thread in threads {
         let Some(slot) = thread.slot.upgrade() else {
             continue;
         };
         let events = slot.events.load(Relaxed);
         if events != thread.events || slot.depth.load(Relaxed) == 0 {
-            (thread.events, thread.since) = (events, now);
+            (thread.events, thread.since, thread.bytes) = (events, now, 0);
         }
-        longest = longest.max(now.saturating_duration_since(thread.since));
-        // A small sync may have to wait for a large one.
-        bytes += slot.bytes.load(Relaxed);
+        thread.bytes = thread.bytes.max(bytes);
+        let due = thread.since + Duration::from_secs(thread.bytes / BYTES_PER_SECOND_MIN);
+        longest = longest.max(now.saturating_duration_since(due));
     }
-    longest.saturating_sub(Duration::from_secs(bytes / BYTES_PER_SECOND_MIN))
+    longest
 }
 
 fn note(deeper: i64, bytes: u64) {
@@ -108,6 +113,7 @@ impl Observed {
         Self {
             slot: Arc::downgrade(slot),
             events: 0,
+            bytes: 0,
             since: Instant::now(),
         }
     }

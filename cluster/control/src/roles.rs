@@ -135,6 +135,8 @@ pub struct RoleKeeper {
     led_as: Option<Own>,
     /// Since when it leads, if it does.
     leads_since: Option<Instant>,
+    /// A replica's rows have differed since then.
+    has_differed: bool,
     /// The newest epoch that the control plane has it serve in.
     charged: u64,
     /// False after it was to lead in a managed cluster and could not.
@@ -192,6 +194,7 @@ impl RoleKeeper {
             concern: Concern::default(),
             led_as: None,
             leads_since: None,
+            has_differed: false,
             charged: 0,
             could_lead: true,
             going_on: None,
@@ -366,7 +369,7 @@ impl RoleKeeper {
         );
         self.inside.spawn(&self.parts.tasks, "followers", watch);
         self.duty = Task::Leading;
-        self.leads_since = Some(Instant::now());
+        (self.leads_since, self.has_differed) = (Some(Instant::now()), false);
         self.show();
         self.led_as = self.own(&engine).await.ok();
         Ok(())

@@ -121,14 +121,18 @@ impl Ballot {
                 self.names(self.answers.keys())
             ));
         }
-        let may_pass_over = self.state.ack > 0 || self.accepts_loss;
+        let is_last_resort = |member| candidacies.get(&member).is_some_and(|it| it.is_last_resort);
+        let may_pass_over = match self.accepts_loss {
+            // The operator has not accepted the loss of what the named member holds.
+            true => !self.wanted.is_some_and(is_last_resort),
+            false => self.state.ack > 0,
+        };
         let sound = self
             .able(|_| false)
             .and_then(|able| self.choose_among(able, candidacies));
         if may_pass_over && sound.is_ok() {
             return sound;
         }
-        let is_last_resort = |member| candidacies.get(&member).is_some_and(|it| it.is_last_resort);
         self.choose_among(self.able(is_last_resort)?, candidacies)
     }
 

@@ -119,7 +119,11 @@ impl RoleKeeper {
             return;
         };
         let (before, reviewed) = (self.concern, engine.clone());
-        let is_proven = before.rolled_back.is_none() && self.has_equal_replica();
+        // A replica that an operator has named as the source of a repair reports itself as equal.
+        self.has_differed |= self.has_verdict(proof::Verdict::Diverged);
+        let is_proven = before.rolled_back.is_none()
+            && !self.has_differed
+            && self.has_verdict(proof::Verdict::Equal);
         let review = move || {
             if is_proven && reviewed.damage().is_some_and(|it| it.kind == Kind::Edited) {
                 tracing::warn!("the edited database is sound: its rows equal those of a replica");
@@ -139,11 +143,11 @@ impl RoleKeeper {
         }
     }
 
-    fn has_equal_replica(&self) -> bool {
+    fn has_verdict(&self, verdict: proof::Verdict) -> bool {
         let register = self.parts.followers.status();
         let register = register.borrow();
         let mut reports = register.values().filter_map(|it| it.report.as_ref());
-        reports.any(|it| it.verdict == proof::Verdict::Equal && Some(it.ended) > self.leads_since)
+        reports.any(|it| it.verdict == verdict && Some(it.ended) > self.leads_since)
     }
 
     /// Before an edited copy leads: it counts as damaged if there are other copies that it should equal.

@@ -74,6 +74,19 @@ impl Archives {
             progress.book().urgent.remove(&id);
             let outcome;
             (archive, outcome) = visit(archive, database.slot(), writes, is_urgent).await?;
+            if let Some(nodes) = distrusted.filter(|_| outcome.is_err()) {
+                progress
+                    .book()
+                    .distrusted
+                    .entry(id)
+                    .or_default()
+                    .extend(nodes);
+            }
+            if is_damaged && self.host.damage_in(id).is_some() {
+                return Err(
+                    "its archive needs a base backup, which a damaged copy cannot give".to_owned(),
+                );
+            }
             let before = progress.reach(id);
             let reach = self.note_visit(&database, &archive, is_damaged);
             let mark = self.host.mark(id).map(|mark| (mark.epoch, mark.seq));

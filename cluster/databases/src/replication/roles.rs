@@ -82,7 +82,8 @@ impl Replication {
             ))
         })
         .await?;
-        let is_chosen = self.host.parts().member == 0 || loss_epoch == epoch;
+        // After a loss, another survivor may still hold more of a database in which this copy abstains.
+        let is_chosen = self.host.parts().member == 0 || loss_epoch == epoch && !self.may_abstain();
         if is_chosen {
             self.withdraw_notes();
         }

@@ -73,7 +73,9 @@ impl Remains {
         let is_log_whole = self.standing.is_some() && self.kind != Kind::LostCommits;
         Ok(Surplus {
             fork: self.fork(source)?,
-            is_unknown: self.kind == Kind::Edited || (was_promoted && !is_log_whole),
+            // A successor withdraws its verdict for a wrong index here, although its own rows may be the wrong ones.
+            is_unknown: self.kind == Kind::Edited
+                || (was_promoted && (!is_log_whole || self.kind == Kind::Index)),
         })
     }
 

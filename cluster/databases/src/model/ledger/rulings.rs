@@ -245,7 +245,11 @@ impl Ledger {
             // A restart forgets why a copy abstains, and its rows may be wrong. So one without a note leads instead.
             if replica.abstentions.has_belonged
                 && replica.counts_in(id)
-                && replica.mark(id) == Some(at)
+                && (replica.mark(id) == Some(at)
+                    || self
+                        .replicas
+                        .known_members(now)
+                        .any(|(_, it)| it.node == *node))
                 && !self.serves_more_than(replica)
             {
                 return false;
