@@ -283,7 +283,9 @@ async fn a_primary_whose_read_hangs_is_replaced() -> Result<()> {
         return Ok(());
     };
     let client = trio.cluster.nodes[old].client();
-    tokio::spawn(async move { client.execute("SELECT max(v) FROM t", &[]).await });
+    // A short read would hang on a thread of the runtime, which can cost the lease without the watchdog.
+    let long = "SELECT count(*) FROM generate_series(1, 1000000) UNION ALL SELECT max(v) FROM t";
+    tokio::spawn(async move { client.execute(long, &[]).await });
     trio.replace(old).await?;
     ensure!(
         trio.cluster.nodes[old]
