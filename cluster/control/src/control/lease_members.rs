@@ -6,7 +6,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::{Control, Members};
+use super::members::Members;
 
 /// Clones share the list.
 #[derive(Clone, Default)]
@@ -27,7 +27,7 @@ impl KnownList {
     }
 
     /// Keeps the list that `reading` gives, unless it may have changed meanwhile.
-    async fn refresh(
+    pub(super) async fn refresh(
         &self,
         reading: impl Future<Output = Result<Members, String>>,
     ) -> Result<Arc<Members>, String> {
@@ -40,31 +40,12 @@ impl KnownList {
         members
     }
 
-    fn get(&self) -> Option<Arc<Members>> {
+    pub(super) fn get(&self) -> Option<Arc<Members>> {
         self.lock().members.clone()
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Control {
-    /// Like `members`, but `agreed` may be out of date. It still waits for a disk that hangs or is full.
-    pub(super) async fn lease_members(&self) -> Result<Arc<Members>, String> {
-        let mut fresh = std::pin::pin!(self.known_list.refresh(self.members()));
-        loop {
-            if let Ok(members) = tokio::time::timeout(self.terms.renewal() / 10, &mut fresh).await {
-                return members;
-            }
-            let is_storing = self
-                .files
-                .failing_for()
-                .is_some_and(|time| time < self.terms.lease);
-            if let Some(members) = self.known_list.get().filter(|_| is_storing) {
-                return Ok(members);
-            }
-        }
     }
 }
 

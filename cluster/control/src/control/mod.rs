@@ -40,6 +40,7 @@ pub mod lease;
 mod lease_members;
 mod links;
 mod low_disk_failover;
+mod members;
 pub mod membership;
 mod named_election;
 mod network;
@@ -98,14 +99,15 @@ use files::Files;
 use founding::{Introduction, Member};
 use lease::Terms;
 pub use links::Links;
-use membership::{Change, Newcomer, Records, Running};
+use members::Members;
+use membership::{Change, Newcomer, Running};
 use network::Network;
 use quorum::{MemberId, Quorum};
 use reach::Fitness;
 use recovery::Outset;
 use state::{Command, State};
 use store::Types;
-use voter::{Listed, LocalVoter};
+use voter::LocalVoter;
 use wire::{Answer, CountOn, Move, NO_COORDINATOR, Progress, Question};
 
 /// Wishes that may wait for the coordinator; more are refused.
@@ -154,7 +156,7 @@ pub struct Control {
     /// The last epoch that this node was to lead in, and whether it does.
     led: watch::Sender<Option<(u64, Result<(), String>)>>,
     /// The last answer of each member; `None` if it gave none.
-    probes: watch::Sender<pace::Probes>,
+    probes: watch::Sender<wire::Probes>,
     known_list: lease_members::KnownList,
     /// Since when, and why, the others could not replace the primary.
     failover_obstacle: watch::Sender<Option<(Instant, String)>>,
@@ -203,17 +205,6 @@ struct Probed {
     running: BTreeMap<MemberId, Running>,
     newcomer: Option<Newcomer>,
     at: Instant,
-}
-
-/// Who belongs to the cluster, as this member knows it at one moment.
-struct Members {
-    listed: Listed,
-    quorum: Quorum,
-    /// Of the last list that is agreed on; the one above may still be taken back.
-    agreed: Quorum,
-    all: BTreeMap<MemberId, Member>,
-    /// The same members, with what operators have set.
-    records: Records,
 }
 
 /// Who this data directory is.
@@ -419,18 +410,6 @@ impl Control {
         let url = self.url(leader);
         let answer = self.parts.links.ask(&url, question, deadline).await;
         answer.map_err(|error| self.lost_quorum().unwrap_or(error.to_string()))?
-    }
-}
-
-impl Members {
-    fn is_never_primary(&self, id: MemberId) -> bool {
-        self.records.get(&id).is_some_and(|r| r.never_primary)
-    }
-
-    fn named(&self, name: &str) -> Option<(MemberId, &Member)> {
-        let mut all = self.all.iter();
-        let found = all.find(|(_, member)| member.name == name)?;
-        Some((*found.0, found.1))
     }
 }
 

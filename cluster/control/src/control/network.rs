@@ -19,10 +19,9 @@ use super::files::Files;
 use super::founding::Member;
 use super::links::Links;
 use super::membership::Record;
-use super::pace::{self, Probes};
 use super::quorum::MemberId;
 use super::store::Types;
-use super::wire::{Consensus, ConsensusCall};
+use super::wire::{Consensus, ConsensusCall, Probes, store_time};
 
 /// A call gets at least so many steps. A member may have to store a vote, cut its log and append to it.
 const CALL_STEPS: u32 = 4;
@@ -67,7 +66,7 @@ impl Way {
     /// Disks often slow down together, and this member knows it of its own first.
     fn step(&self, url: &str) -> Duration {
         let network = &self.network;
-        let theirs = pace::store_time(&network.probes.borrow(), self.to);
+        let theirs = store_time(&network.probes.borrow(), self.to);
         let store = theirs.max(network.files.store_time()).unwrap_or_default();
         (store + network.links.round_trip(url).unwrap_or_default()).min(network.lease)
     }

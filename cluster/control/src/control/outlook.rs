@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use super::Control;
 use super::membership::Records;
-use super::pace::Probes;
 use super::quorum::{MemberId, Quorum};
+use super::wire::Probes;
 
 /// An obstacle raises the alarm after this time, so that neither a restart nor one slow sync does.
 const OBSTACLE_MAX: Duration = Duration::from_secs(10);
@@ -158,8 +158,8 @@ impl Outlook {
 mod tests {
     use super::*;
     use crate::control::membership::Record;
-    use crate::control::pace::Pace;
     use crate::control::wire::Looked;
+    use crate::control::wire::Pace;
 
     /// Gives voters with these times in milliseconds, of which n1 is the primary.
     fn cluster(size: u64, sync: u64, round_trip: u64) -> Outlook {

@@ -4,40 +4,37 @@
 //! usual time or a number of steps, whichever is longer. No lease, and no hold of a voter, depends on a step.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
-use super::Control;
 use super::quorum::{MemberId, Quorum};
-use super::wire::Looked;
+use super::wire::{Pace, store_time};
+use super::{Control, Members};
 
 /// A member measures its disk this often, because it may store nothing between two elections.
 const REHEARSAL_PERIOD: Duration = Duration::from_secs(5);
 
-/// The last answer of each member, or `None` if it gave none.
-pub(super) type Probes = BTreeMap<MemberId, Option<Looked>>;
-
-/// What a member has measured.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Pace {
-    /// The time in which it stores a file, with two syncs. It is `None` if the disk fails or hangs.
-    pub store: Option<Duration>,
-    /// The round trips from it to the other members.
-    pub round_trips: BTreeMap<MemberId, Duration>,
-}
-
-/// Gives `None` for a member that is silent or stores nothing, and zero for a release that does not measure.
-pub(super) fn store_time(probes: &Probes, member: MemberId) -> Option<Duration> {
-    let pace = probes.get(&member)?.as_ref()?.pace.as_ref();
-    pace.map_or(Some(Duration::ZERO), |pace| pace.store)
-}
-
 impl Control {
+    /// Like `members`, but `agreed` may be out of date. It still waits for a disk that hangs or is full.
+    pub(super) async fn lease_members(&self) -> Result<Arc<Members>, String> {
+        let mut fresh = std::pin::pin!(self.known_list.refresh(self.members()));
+        loop {
+            if let Ok(members) = tokio::time::timeout(self.terms.renewal() / 10, &mut fresh).await {
+                return members;
+            }
+            let is_storing = self
+                .files
+                .failing_for()
+                .is_some_and(|time| time < self.terms.lease);
+            if let Some(members) = self.known_list.get().filter(|_| is_storing) {
+                return Ok(members);
+            }
+        }
+    }
+
     /// Measures the disk until this node stops.
     pub(super) async fn keep_rehearsing(
         self: Arc<Self>,
@@ -117,6 +114,8 @@ fn step_of_quorum(
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
 
     #[test]

@@ -1,6 +1,6 @@
 //! What members of the control plane say to each other: JSON in the bodies of three calls.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest, VoteRequest};
@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::ballot::Holding;
 use super::founding::{Introduction, Member};
 use super::membership::{Change, Record, Running};
-use super::pace::Pace;
 use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::recovery::Intention;
@@ -288,3 +287,21 @@ pub type Answer = Result<String, String>;
 /// Ends the messages that say that no majority answers.
 pub const RECOVERY_ADVICE: &str =
     "If the others are lost for good, run `tidegate recover` on a survivor";
+
+/// The last answer of each member, or `None` if it gave none.
+pub(super) type Probes = BTreeMap<MemberId, Option<Looked>>;
+
+/// What a member has measured.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Pace {
+    /// The time in which it stores a file, with two syncs. It is `None` if the disk fails or hangs.
+    pub store: Option<Duration>,
+    /// The round trips from it to the other members.
+    pub round_trips: BTreeMap<MemberId, Duration>,
+}
+
+/// Gives `None` for a member that is silent or stores nothing, and zero for a release that does not measure.
+pub(super) fn store_time(probes: &Probes, member: MemberId) -> Option<Duration> {
+    let pace = probes.get(&member)?.as_ref()?.pace.as_ref();
+    pace.map_or(Some(Duration::ZERO), |pace| pace.store)
+}
