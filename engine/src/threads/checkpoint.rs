@@ -148,9 +148,14 @@ impl Checkpointer {
         let Some(_drained) = drained else {
             return Ok(false);
         };
-        let mut connection = match self.connection.take() {
-            Some(connection) => connection,
-            None => shared.store.internal()?,
+        let kept = self.connection.take();
+        let mut connection = match kept.map_or_else(|| shared.store.internal(), Ok) {
+            Ok(connection) => connection,
+            // Connecting only reads, so its failure leaves no write in doubt.
+            Err(error) => {
+                tracing::warn!(%error, "a checkpoint could not begin");
+                return Ok(false);
+            }
         };
         let running = Running::begin(shared);
         let outcome = match until {
