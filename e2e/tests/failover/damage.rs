@@ -6,11 +6,13 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::client::as_integer;
+use tidegate_e2e::lab::Tracer;
 use tidegate_e2e::listed::{
     LIMIT, count, order, promote, refused, run, run_soon, started, status, stop_and_compare,
     wait_count, wait_state,
 };
 use tidegate_e2e::managed::Managed;
+use tidegate_e2e::skipped::skip;
 use tidegate_e2e::{Node, NodeOptions};
 use tidegate_proto::peer::v1::SnapshotRequest;
 use tidegate_replica::dial;
@@ -338,5 +340,43 @@ async fn a_lone_node_tells_of_an_older_file_and_names_the_way_out_of_an_unreadab
         "{}",
         node.log_tail()
     );
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_checkpoint_that_cannot_read_does_not_end_the_node() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut node = started(dir.path(), &["n1"])
+        .await?
+        .pop()
+        .context("one node")?;
+    // An open read puts off the first checkpoint, which has no connection yet.
+    let mut reader = node.client().stream();
+    for sql in ["BEGIN", "SELECT * FROM t"] {
+        reader.execute(sql, &[]).await.rows()?;
+    }
+    run(&node, FILL).await?;
+    let (pid, log) = (
+        node.pid().context("it runs")?,
+        node.database().with_extension("db-wal"),
+    );
+    let Some(tracer) = Tracer::attach(pid, &log, "pread64", "error=EIO") else {
+        skip("it takes strace, and the right to attach it");
+        return Ok(());
+    };
+    reader.execute("ROLLBACK", &[]).await;
+    let deadline = std::time::Instant::now() + LIMIT;
+    while !node.log().contains("a checkpoint ") {
+        ensure!(
+            std::time::Instant::now() < deadline,
+            "no checkpoint: {}",
+            node.log()
+        );
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    }
+    drop(tracer);
+    wait_told(&mut node, "damage", "unreadable").await?;
+    run_soon(&node, "INSERT INTO t VALUES ('again')").await?;
+    ensure!(count(&node).await? == ROWS + 1);
     Ok(())
 }
