@@ -111,12 +111,18 @@ async fn own_damage(admin: &Admin) -> String {
     loop {
         tokio::time::sleep(ALARM_DELAY).await;
         let backup = admin.status.borrow().backup.clone();
-        let problem = backup.filter(|it| it.writes).and_then(|it| it.problem);
-        // The alarm also shows the problems of named databases.
-        if let Some(why) =
-            problem.filter(|it| it.contains(COPY_DAMAGED) && !it.starts_with("database "))
-        {
+        let Some(why) = backup.filter(|it| it.writes).and_then(|it| it.problem) else {
+            continue;
+        };
+        if why.contains(COPY_DAMAGED) && !why.starts_with("database ") {
             return why;
+        }
+        // The alarm shows one problem, which may be that of a named database.
+        if let Some(damage) = admin.engine.damage() {
+            return format!(
+                "{COPY_DAMAGED}: {}; `tidegate status` names the way out",
+                damage.detail
+            );
         }
     }
 }
