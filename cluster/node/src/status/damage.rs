@@ -12,7 +12,9 @@ pub const RESTORE: &str = "restore a backup into an empty data directory (`tideg
 /// Says what happens next, or what an operator has to do.
 pub fn advice(damage: &Damage, status: &NodeStatus) -> String {
     let alone = match damage.kind {
-        Kind::Index => format!("run REINDEX and then `tidegate scrub`, or {RESTORE}"),
+        Kind::Index => {
+            format!("run REINDEX and then `tidegate scrub`; if a table is malformed, {RESTORE}")
+        }
         Kind::Unreadable => format!("repair the disk and run `tidegate scrub`, or {RESTORE}"),
         Kind::Frame => format!(
             "{RESTORE}, or restart the node and give up its latest commits with `tidegate scrub --accept`"
