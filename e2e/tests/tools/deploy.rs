@@ -36,9 +36,10 @@ async fn every_series_of_the_alerts_and_the_dashboard_exists() -> Result<()> {
     // The tests of shards look for these.
     asked.retain(|one| !one.name.starts_with("tidegate_shard_"));
     // Only a managed cluster has this alarm.
-    for one in &mut asked {
+    let asked = Vec::from_iter(asked.into_iter().map(|mut one| {
         one.labels.retain(|label| label != "check=\"failover\"");
-    }
+        one
+    }));
     ensure!(asked.len() > 20, "only {asked:#?}");
     // With certificates, an archive and named databases, which have series of their own.
     let dir = TempDir::new()?;
