@@ -27,6 +27,8 @@ pub(super) struct Ranged<'a> {
     query: Option<usize>,
     /// The WHERE clause with its keyword, or the place for one.
     condition: Range<usize>,
+    /// The condition may join tables, which needs their indexes.
+    joins: bool,
 }
 
 struct Token<'a> {
@@ -72,6 +74,16 @@ impl<'a> Ranged<'a> {
                 .map(|name| name.as_str().to_owned())
                 .collect(),
             query: find("SELECT"),
+            joins: match &statement {
+                Stmt::Update(update) => update.from.is_some(),
+                Stmt::Insert {
+                    body: InsertBody::Select(select, _),
+                    ..
+                } => {
+                    matches!(&select.body.select, OneSelect::Select { from: Some(from), .. } if !from.joins.is_empty())
+                }
+                _ => false,
+            },
             condition: find("WHERE").map_or(end, |at| at.min(end))..end,
         })
     }
@@ -94,7 +106,9 @@ impl<'a> Ranged<'a> {
             &self.sql[self.condition.end..],
         );
         match self.sql[self.condition.clone()].get("WHERE".len()..) {
-            Some(own) => format!("{before} WHERE {range} AND ({own}) {after}"),
+            Some(own) if self.joins => format!("{before} WHERE {range} AND ({own}) {after}"),
+            // The engine would otherwise search by the statement's own condition, anew for each range.
+            Some(own) => format!("{before} WHERE {range} AND ({own}) IS TRUE {after}"),
             None => format!("{before} WHERE {range} {after}"),
         }
     }
