@@ -10,8 +10,10 @@
 //! Each machine is a network namespace with a host name, on one bridge. The test itself stands
 //! at the bridge, so what is cut between machines never keeps the test from asking them.
 
+mod delay_line;
 mod disk;
 mod enter;
+mod starver;
 mod tool;
 mod tracer;
 mod wound;
@@ -23,8 +25,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+pub(crate) use delay_line::DelayLine;
 pub use disk::Disk;
 pub use enter::{Entered, enter, enter_with, run};
+pub(crate) use starver::Starver;
 pub use tracer::Tracer;
 pub use wound::{Aim, Harm, Part, Wound};
 

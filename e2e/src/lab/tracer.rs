@@ -1,8 +1,9 @@
-//! Makes the system calls of a running process fail, or end it, with `strace`.
+//! Makes the system calls of a running process fail or wait, or end it, with `strace`.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use crate::node::signal;
 
@@ -13,9 +14,22 @@ impl Tracer {
     /// Gives these calls on one file an effect, such as `error=EIO`. The result is `None` where `strace` is missing or
     /// may not attach.
     pub fn attach(pid: u32, file: &Path, calls: &str, effect: &str) -> Option<Self> {
+        Self::inject(pid, Some(file), calls, effect)
+    }
+
+    /// Delays the syncs of all files.
+    pub(crate) fn delay_syncs(pid: u32, delay: Duration) -> Option<Self> {
+        let effect = format!("delay_enter={}ms", delay.as_millis());
+        Self::inject(pid, None, "fsync,fdatasync", &effect)
+    }
+
+    fn inject(pid: u32, file: Option<&Path>, calls: &str, effect: &str) -> Option<Self> {
         let mut command = Command::new("strace");
-        command.args(["-f", "-o", "/dev/null", "-p", &pid.to_string(), "-P"]);
-        command.arg(file).arg(format!("--trace={calls}"));
+        command.args(["-f", "-o", "/dev/null", "-p", &pid.to_string()]);
+        if let Some(file) = file {
+            command.arg("-P").arg(file);
+        }
+        command.arg(format!("--trace={calls}"));
         command.arg(format!("--inject={calls}:{effect}"));
         let mut tracer = Self(command.stderr(Stdio::piped()).spawn().ok()?);
         let lines = BufReader::new(tracer.0.stderr.as_mut()?).lines();

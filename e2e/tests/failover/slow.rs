@@ -286,9 +286,22 @@ async fn a_primary_whose_read_hangs_is_replaced() -> Result<()> {
     // Only the watchdog notices this read. A short one that hangs on a thread of the runtime may cost the lease sooner.
     let long = "SELECT count(*) FROM generate_series(1, 1000000) UNION ALL SELECT max(v) FROM t";
     tokio::spawn(async move { client.execute(long, &[]).await });
-    trio.replace(old).await?;
+    let next = trio.replace(old).await?;
+    ensure!(trio.cluster.nodes[old].is_running(), "it has crashed");
+    // The former primary may refuse, forward or stay silent, but must not act on its own copy.
+    let client = trio.cluster.nodes[old].client().with_patience(PAUSE * 10);
+    let fresh = client.with_freshness("linearizable");
+    let read = fresh.execute("SELECT 1 FROM probe", &[]).await;
+    ensure!(
+        !read.rows().is_ok_and(|rows| rows.is_empty()),
+        "it has missed its successor's write"
+    );
+    let write = client.execute("INSERT INTO t (id) VALUES (301)", &[]).await;
+    let last = 300 + i64::from(write.is_acknowledged());
     drop(tracer);
-    trio.check(&(1..=300).collect()).await
+    trio.cluster.wait_in_sync(next, 3).await?;
+    ensure!(trio.settle().await? != old, "it leads again");
+    trio.check(&(1..=last).collect()).await
 }
 
 #[tokio::test]

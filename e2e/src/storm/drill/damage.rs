@@ -61,6 +61,7 @@ impl Drill {
         let (choice, at) = (&case.choice, case.wound.as_ref().map_or(0, |it| it.at));
         self.latest = format!("{choice} at byte {at} on the {role} {}", case.node);
         self.step(format!("damage: {}", self.latest));
+        let is_slow = self.must_heal(&case) && self.slow_down(Kind::SlowDisk, &case.node, 20);
         let timer = tokio::spawn(healing::time(self.site.client(&case.node), case.record()));
         let outcome = self.follow(&mut case).await;
         self.alarms_read
@@ -73,11 +74,14 @@ impl Drill {
         let word = outcome.as_ref().ok().filter(|_| self.checker.is_content());
         let word = *word.unwrap_or(&FAILED);
         self.step(format!("outcome: {word}"));
-        self.tally.note(&case.choice.circumstances(role), word);
+        let mut circumstances = Vec::from_iter(is_slow.then(|| "disk: slow".to_owned()));
+        circumstances.extend(case.choice.circumstances(role));
+        self.tally.note(&circumstances, word);
         self.disturbed = self.now();
         timer.abort();
         if let Ok(time) = timer.await
             && word == healing::HEALED
+            && !is_slow
             && !case.choice.has_second_fault
         {
             self.tally.note_healing(role, time.as_secs_f64());

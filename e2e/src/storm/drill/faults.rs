@@ -46,6 +46,12 @@ pub(super) enum Kind {
     ShardsParted,
     /// A database begins to change its shard.
     Move,
+    /// Each sync waits.
+    SlowDisk,
+    /// Packets between members arrive late.
+    SlowLink,
+    /// It is stopped and continued several times a second.
+    Starved,
 }
 
 impl Drill {
@@ -96,7 +102,10 @@ impl Drill {
                 self.pause(1_000).await;
                 self.end_somehow(node)?;
             }
-            Kind::Frozen => self.signal(node, "STOP")?,
+            Kind::Frozen => {
+                self.site.machine(node).brake.release();
+                self.signal(node, "STOP")?;
+            }
             Kind::CutOff => others
                 .iter()
                 .try_for_each(|other| self.site.lab.part(node, other))?,
@@ -127,10 +136,15 @@ impl Drill {
                 }
             }
             Kind::Move => drop(self.begin_move().await),
+            Kind::SlowDisk | Kind::SlowLink | Kind::Starved => unreachable!("see `slow_down`"),
         }
+        self.note_fault(kind, node);
+        Ok(())
+    }
+
+    pub(super) fn note_fault(&mut self, kind: Kind, node: &str) {
         let (node, since) = (node.to_owned(), self.now());
         self.faults.push(Fault { kind, node, since });
-        Ok(())
     }
 
     /// Waits until slow faults have had their time, and looks what they have done.
@@ -148,7 +162,7 @@ impl Drill {
         let is_alone = others
             .clone()
             .all(|fault| matches!(fault.kind, Kind::StoreMisbehaves | Kind::StoreDown));
-        if slow.kind != Kind::Unreachable || !is_alone {
+        if slow.kind != Kind::Unreachable || !is_alone || self.is_slowed() {
             return Ok(());
         }
         let other = self.site.members.iter().find(|other| **other != slow.node);
@@ -185,6 +199,7 @@ impl Drill {
             return Ok(());
         }
         self.step("the faults end");
+        self.end_slowness();
         // A start that the store has failed already may end at any moment, when the fault no longer excuses it.
         let may_be_ending = self.site.shape.nodes == 1 && self.may_exit();
         for member in self.site.everyone() {
@@ -211,7 +226,7 @@ impl Drill {
         Ok(())
     }
 
-    fn has_fault(&self, kinds: &[Kind]) -> bool {
+    pub(super) fn has_fault(&self, kinds: &[Kind]) -> bool {
         self.faults.iter().any(|fault| kinds.contains(&fault.kind))
     }
 

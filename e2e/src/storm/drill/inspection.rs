@@ -39,6 +39,8 @@ impl Drill {
             self.wait_for_shards().await?;
         }
         self.wait_until_well().await?;
+        self.check_stream().await?;
+        self.check_backfill().await?;
         let held = self.load.hold().await;
         let mut writes = self.load.writes.records();
         self.load

@@ -11,13 +11,15 @@
 //! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
-//! | `faults` | what strikes, and how it ends |
+//! | `faults`, `slowness` | what strikes, and how it ends |
+//! | `streams`, `backfills` | long jobs that the faults interrupt |
 //! | `damage`, `canaries` | damaged files, and the rows that show whether the damage has spread |
 //! | `dense`, `tally` | many damages or crashes in a row, and their outcomes |
 //! | `plan`, `update` | what is to be played, what an earlier release lacks, and the update from it |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
 
+mod backfills;
 mod canaries;
 mod consumer;
 mod damage;
@@ -36,6 +38,8 @@ mod security;
 mod shape;
 mod shards;
 mod site;
+mod slowness;
+mod streams;
 mod syncers;
 mod tally;
 mod tenants;
@@ -49,6 +53,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 
 use crate::checker::guarantees::{Checker, Rule};
+use crate::lab::DelayLine;
 use crate::rng::Rng;
 use crate::sizes::number;
 use faults::Fault;
@@ -73,6 +78,11 @@ struct Drill {
     checker: Checker,
     /// Of the present episode, so that timing in one does not change the choices of the next.
     rng: Rng,
+    /// Slowness and long jobs draw from this, so a seed's other choices are the same on a release that lacks them.
+    side_seeds: Rng,
+    delay_line: Option<DelayLine>,
+    streaming: Option<streams::Streaming>,
+    backfill: Option<backfills::Backfill>,
     began: Instant,
     steps: Vec<String>,
     /// How often each fault and procedure ran.
@@ -112,6 +122,7 @@ pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
     }
     drill.step("the end");
     let summary = format!("seed {seed}, {}", drill.summary());
+    tally.note_runs(std::mem::take(&mut drill.counts));
     tally.add(std::mem::take(&mut drill.tally));
     if let Some(keep_in) = keep_in {
         std::fs::create_dir_all(keep_in)?;
@@ -153,6 +164,10 @@ impl Drill {
             tenants,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
+            side_seeds: Rng::new(!plan.seed),
+            delay_line: None,
+            streaming: None,
+            backfill: None,
             began,
             steps: Vec::new(),
             counts: BTreeMap::new(),
@@ -181,6 +196,11 @@ impl Drill {
                 .await?;
         }
         self.start_keyed().await?;
+        if shape.has_long_jobs() {
+            for sql in streams::SETUP.into_iter().chain(backfills::SETUP) {
+                self.execute(sql).await?;
+            }
+        }
         for sql in load::setup() {
             self.execute(&sql).await?;
         }
@@ -254,6 +274,8 @@ impl Drill {
             2_000
         })
         .await;
+        self.maybe_slow_down().await?;
+        self.begin_long_jobs().await;
         for _ in 0..self.rng.below(3) {
             self.strike().await?;
             self.pause(4_000).await;
@@ -270,6 +292,21 @@ impl Drill {
             true => self.settle().await,
             false => Ok(()),
         }
+    }
+
+    /// The jobs get a head start, so that the next fault or procedure meets them half-way.
+    async fn begin_long_jobs(&mut self) {
+        if self.site.shape.has_long_jobs() {
+            self.maybe_begin_stream();
+            self.maybe_begin_backfill();
+            let ms = 100 + self.side_seeds.below(600);
+            tokio::time::sleep(Duration::from_millis(ms)).await;
+        }
+    }
+
+    /// A generator for one decision, so that the number of its draws does not change the next one.
+    fn side_choices(&mut self) -> Rng {
+        Rng::new(self.side_seeds.next_u64())
     }
 
     fn summary(&self) -> String {

@@ -42,6 +42,8 @@ pub(super) enum Offer {
     /// This release also added freshness, embedded replicas, priorities, `recover` and MySQL's exact constraints.
     Db,
     Scrub,
+    /// This release also added streamed results, and elections on slow disks and links.
+    Backfill,
 }
 
 impl Offer {
@@ -50,7 +52,13 @@ impl Offer {
         let help = help.with_context(|| format!("running {}", program.display()))?;
         let help = String::from_utf8_lossy(&help.stdout);
         let is_listed = |it: &Self| help.contains(&format!("\n  {it:?} ").to_lowercase());
-        let later = [Self::Scrub, Self::Db, Self::Changes, Self::Backup];
+        let later = [
+            Self::Backfill,
+            Self::Scrub,
+            Self::Db,
+            Self::Changes,
+            Self::Backup,
+        ];
         Ok(later.into_iter().find(is_listed).unwrap_or(Self::Serve))
     }
 }

@@ -5,6 +5,7 @@ use std::fmt;
 use anyhow::{Result, ensure};
 
 use super::plan::{Dense, Offer, Plan};
+use super::streams;
 use crate::node::binary;
 use crate::rng::Rng;
 use crate::sizes::number;
@@ -135,6 +136,7 @@ impl Shape {
             (self.has_priorities, "--priority=n5=3"),
             (self.has_priorities, "--switch-back-after=3s"),
             (self.syncs, "--sync-enabled"),
+            (self.has_long_jobs(), streams::FLAGS),
             (self.compacts, "--compaction-free-percent=1"),
             (self.compacts, "--compaction-free-min=4KiB"),
             (self.is_managed(), "--mode=managed"),
@@ -157,6 +159,11 @@ impl Shape {
     /// Transfers over MySQL write receipts.
     pub fn has_receipts(self) -> bool {
         self.offer >= Offer::Db && self.dense.is_none()
+    }
+
+    /// Streamed results and backfills run beside the episodes.
+    pub fn has_long_jobs(self) -> bool {
+        self.offer >= Offer::Backfill && self.dense.is_none()
     }
 
     /// The cluster must survive one damaged copy by itself.

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use super::plan::{Dense, Offer};
 use super::security::Security;
 use super::shape::Shape;
+use super::slowness::Brake;
 use crate::client::Client;
 use crate::lab::{Disk, Family, Lab};
 use crate::node::{Node, NodeOptions, tidegate};
@@ -37,6 +38,7 @@ pub(super) struct Mood {
 
 pub(super) struct Machine {
     shard: usize,
+    pub brake: Brake,
     pub disk: Disk,
     pub options: NodeOptions,
     /// `None` while it is meant to be down.
@@ -177,6 +179,7 @@ impl Site {
         };
         let machine = Machine {
             shard: self.shard,
+            brake: Brake::default(),
             disk,
             options,
             node: None,
@@ -195,6 +198,12 @@ impl Site {
         self.machines
             .values()
             .for_each(|machine| drop(machine.disk.free()));
+    }
+
+    pub fn remove_brakes(&mut self) {
+        for machine in self.machines.values_mut() {
+            machine.brake = Brake::default();
+        }
     }
 
     pub fn is_witness(&self, name: &str) -> bool {
@@ -248,6 +257,7 @@ impl Site {
             self.targets
                 .send_modify(|targets| drop(targets.insert(name.to_owned(), client)));
         }
+        self.machine(name).brake.apply(node.pid());
         self.machine(name).node = Some(node);
         Ok(())
     }
@@ -310,6 +320,7 @@ impl Site {
 
     /// Takes a node's process from the site. Dropping it kills it.
     pub fn take(&mut self, name: &str) -> Option<Node> {
+        self.machine(name).brake.release();
         self.machine(name).node.take()
     }
 

@@ -1,4 +1,4 @@
-//! What became of the damages and crashes of one seed or of many.
+//! What ran in one seed or in many, and what became of the damages and crashes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,6 +15,8 @@ pub struct Tally {
     pub injected: u64,
     /// One line for each failed seed.
     pub failures: Vec<String>,
+    /// How often each fault, procedure and long job ran.
+    runs: BTreeMap<String, usize>,
     /// For each circumstance, how often each outcome followed.
     outcomes: BTreeMap<String, BTreeMap<String, u64>>,
     /// For each role, the seconds from finding damage until the node was sound and ready.
@@ -26,6 +28,7 @@ impl Tally {
     pub fn add(&mut self, other: Self) {
         self.injected += other.injected;
         self.failures.extend(other.failures);
+        self.note_runs(other.runs);
         for (circumstance, more) in other.outcomes {
             let counts = self.outcomes.entry(circumstance).or_default();
             for (outcome, count) in more {
@@ -45,6 +48,12 @@ impl Tally {
         }
     }
 
+    pub(super) fn note_runs(&mut self, runs: BTreeMap<String, usize>) {
+        for (what, count) in runs {
+            *self.runs.entry(what).or_default() += count;
+        }
+    }
+
     pub(super) fn note_healing(&mut self, role: &str, seconds: f64) {
         for role in [role, "all"] {
             let times = self.healings.entry(role.to_owned()).or_default();
@@ -55,6 +64,9 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (what, count) in &self.runs {
+            writeln!(f, "{what:23} {count}")?;
+        }
         for (circumstance, counts) in &self.outcomes {
             let counts = Vec::from_iter(counts.iter().map(|(what, it)| format!("{it} {what}")));
             writeln!(f, "{circumstance:24}{}", counts.join(", "))?;

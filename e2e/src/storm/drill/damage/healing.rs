@@ -13,6 +13,7 @@ use crate::storm::drill::canaries::Database;
 
 pub(super) const HEALED: &str = "healed";
 const HEALING_MAX: Duration = Duration::from_secs(45);
+const SLOW_HEALING_MAX: Duration = Duration::from_secs(135);
 /// Where the operator may help, the cluster gets so long by itself.
 const UNHELPED: Duration = Duration::from_secs(15);
 const TIMER_PERIOD: Duration = Duration::from_millis(25);
@@ -35,6 +36,10 @@ impl Drill {
         let database = case.choice.database;
         self.scrub(&case.node, database != Database::Default).await;
         let mut was_helped = self.wait_until_sound(case).await?;
+        if self.is_slowed() {
+            // A scrub that has to find the damage must not run out of time.
+            self.repair()?;
+        }
         if self.lurks(case) {
             self.provoke_checkpoint(case).await;
         }
@@ -77,13 +82,18 @@ impl Drill {
     /// Tells whether the operator had to help.
     async fn wait_until_sound(&mut self, case: &Case) -> Result<bool> {
         let (mut began, mut was_helped) = (Instant::now(), false);
+        let limit = if self.is_slowed() {
+            SLOW_HEALING_MAX
+        } else {
+            HEALING_MAX
+        };
         while let Err(why) = self.require_sound(case).await {
             if self.must_heal(case) {
                 self.require_alive(&case.node)?;
             } else if !was_helped && began.elapsed() > UNHELPED && self.help(case).await? {
                 (began, was_helped) = (Instant::now(), true);
             }
-            if began.elapsed() > HEALING_MAX {
+            if began.elapsed() > limit {
                 let status = self.site.status(&case.node).await;
                 bail!(
                     "{} has not healed (ready: {}, alarms: {}): {why:#}",
