@@ -5,6 +5,7 @@ use std::time::Duration;
 
 pub use tidegate_cli::{Exit, Failure, Output};
 use tidegate_cli::{ServeArgs, fit_into};
+use tidegate_node::capacity;
 use tidegate_node::options::to_usize;
 
 use crate::autosize::{Limits, Sizes};
@@ -35,6 +36,7 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
     for warning in warnings {
         tracing::warn!("{warning}");
     }
+    capacity::require_threads(to_usize(sizes.workers.value)).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(to_usize(sizes.workers.value))
         .thread_name("tidegate-async")

@@ -73,6 +73,8 @@ impl Bucket {
         let variable = |name: &str| std::env::var(name).ok();
         let builder = builder(bucket, access, &variable)?;
         let store = builder.build().map_err(|error| told(&error))?;
+        // The runtime needs a worker, and a thread for its blocking calls.
+        tidegate_node::threads::require(2).map_err(|error| error.to_string())?;
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("backup-store")

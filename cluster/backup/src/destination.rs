@@ -12,6 +12,7 @@ use std::sync::mpsc::sync_channel;
 pub use tidegate_node::config::backup::{
     Access, BUCKET, check, directory, doubt, ignored_variables,
 };
+use tidegate_node::{capacity, threads};
 
 use super::bucket::Bucket;
 use super::disk::Disk;
@@ -22,7 +23,7 @@ use crate::Error;
 #[doc(hidden)]
 pub use crate::released::{Trouble, ahead, open};
 
-/// So many pieces are read ahead at a time.
+/// So many pieces are read ahead at a time, at most.
 pub const PIECES: usize = 4;
 /// The same for what is short: a far store takes long to answer, but answers many.
 pub const HEADS: usize = 16;
@@ -103,6 +104,12 @@ pub fn is_fresh(word: &str) -> bool {
     word.is_empty() || word.len() == 16 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+/// Returns how many pieces fit into an eighth of the memory. A reader holds its piece both packed and unpacked.
+pub(crate) fn pieces_ahead() -> usize {
+    let fitting = capacity::memory() / 8 / (2 * PIECE_BYTES as u64);
+    fitting.clamp(1, PIECES as u64) as usize
+}
+
 /// Does this with each, so many at a time, and hands over what came of it in order. The first error ends it.
 pub fn read_ahead<T: Sync, R: Send>(
     workers: usize,
@@ -112,21 +119,21 @@ pub fn read_ahead<T: Sync, R: Send>(
 ) -> Result<(), Error> {
     std::thread::scope(|scope| {
         let workers = workers.min(all.len());
-        let workers: Vec<_> = (0..workers)
+        let workers = (0..workers)
             .map(|worker| {
                 // One waits here while the next is being made.
                 let (done, next) = sync_channel(0);
                 let (work, mine) = (&work, all.iter().skip(worker).step_by(workers));
-                scope.spawn(move || {
+                let started = std::thread::Builder::new().spawn_scoped(scope, move || {
                     for one in mine {
                         if done.send(work(one)).is_err() {
                             return;
                         }
                     }
                 });
-                next
+                started.map(|_| next).map_err(threads::refused)
             })
-            .collect();
+            .collect::<Result<Vec<_>, _>>()?;
         for index in 0..all.len() {
             let made = workers[index % workers.len()].recv();
             take(made.map_err(|_| Error::failed("read-ahead was interrupted"))?)?;

@@ -16,8 +16,11 @@
 
 use std::collections::BTreeSet;
 use std::io::Read;
+use std::sync::Arc;
 
+use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::{Seq, Spool};
+use tidegate_node::underway;
 use tidegate_replica::archive::line::Mark;
 use tidegate_replica::archive::reading::Reading;
 use tidegate_replica::ids::ClusterId;
@@ -54,6 +57,7 @@ pub(super) const SPOOL_CHANGED: &str =
 pub struct Folder {
     destination: Destination,
     cluster: String,
+    progress: Option<Arc<Progress>>,
 }
 
 /// The place of one backup, as people write it: the place that it lies in, and its name there.
@@ -73,7 +77,22 @@ impl Folder {
         Self {
             destination: destination.clone(),
             cluster: cluster.to_owned(),
+            progress: None,
         }
+    }
+
+    /// Returns the same folder for a caller that watches its restores and verifications.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shown_by(&self, progress: &Arc<Progress>) -> Self {
+        Self {
+            progress: Some(progress.clone()),
+            ..self.clone()
+        }
+    }
+
+    pub(crate) fn progress(&self) -> Arc<Progress> {
+        self.progress.clone().unwrap_or_default()
     }
 
     /// Every cluster that has a part in it, by id.
@@ -221,12 +240,15 @@ impl Folder {
             return self.base_backup(kind, base.mark());
         };
         let (mut offset, mut chunk, mut hash) = (0, vec![0; 1 << 20], Xxh3::new());
+        let progress = underway::begin(None);
+        progress.begin(Step::Copying, base.bytes);
         while offset < base.bytes {
             let length = copy.read_at(offset, &mut chunk);
             let length = length.map_err(Error::failed)?;
             writer.append(&chunk[..length])?;
             hash.update(&chunk[..length]);
             offset += length as u64;
+            progress.add(length as u64);
         }
         if hash.digest128() != copy.content().hash {
             return Err(Error::failed(SPOOL_CHANGED));

@@ -6,7 +6,9 @@ use tidegate_engine::snapshot::Content;
 use tidegate_replica::archive::line::POSITION_MAX;
 
 use super::base::{Base, FORMAT, PLAIN};
-use super::destination::{Destination, GLIMPSE, PIECES, exists, fresh, is_fresh, read_ahead};
+use super::destination::{
+    Destination, GLIMPSE, PIECES, exists, fresh, is_fresh, pieces_ahead, read_ahead,
+};
 use super::encrypted::refuse_encrypted;
 use super::pieces::{Packer, Piece, stream};
 use crate::Error;
@@ -145,7 +147,7 @@ impl Found {
     /// Reads every piece back.
     pub(super) fn check(&self) -> Result<(), Error> {
         let check = |piece: &Piece| piece.check(&self.destination).map(drop);
-        read_ahead(PIECES, &self.all_pieces(), check, |checked| checked)
+        read_ahead(pieces_ahead(), &self.all_pieces(), check, |checked| checked)
     }
 
     /// Sees that every piece is there, without reading them.

@@ -9,7 +9,7 @@ use std::vec::IntoIter;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::base::hex;
-use super::destination::{Destination, PIECES, read_ahead};
+use super::destination::{Destination, pieces_ahead, read_ahead};
 use crate::Error;
 
 #[doc(hidden)]
@@ -224,7 +224,7 @@ pub fn stream(
     sink: &mut dyn FnMut(&[u8]) -> Result<(), Error>,
 ) -> Result<(), Error> {
     read_ahead(
-        PIECES,
+        pieces_ahead(),
         pieces,
         |piece| piece.fetch(destination),
         |read| sink(&read?),

@@ -63,6 +63,14 @@ impl Export {
         })
     }
 
+    /// Returns the same export for a caller that watches its checks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shown_by(mut self, progress: Arc<Progress>) -> Self {
+        self.installer = self.installer.shown_by(progress);
+        self
+    }
+
     /// Takes the next pages.
     pub fn append(&mut self, chunk: &[u8]) -> Result<(), Error> {
         self.installer.write(chunk).map_err(of_engine)
@@ -120,22 +128,9 @@ pub fn with_detours(
     into: &Becomes,
     warnings: &mut Vec<String>,
 ) -> Result<(Proven, bool), Error> {
-    shown(folder, plan, into, warnings, Arc::default())
-}
-
-/// Does the same for a caller that watches its progress.
-#[doc(hidden)]
-pub fn shown(
-    folder: &Folder,
-    plan: &Plan,
-    into: &Becomes,
-    warnings: &mut Vec<String>,
-    progress: Arc<Progress>,
-) -> Result<(Proven, bool), Error> {
     let (dir, _scratch) = into.workplace()?;
     let mut attempt = Attempt::new(folder, &dir);
     attempt.is_hurried = true;
-    attempt.progress = progress;
     let (has_databases, proven) =
         by_any_way(&attempt, plan, |it| into.install(it, plan), warnings)?;
     Ok((proven, has_databases))

@@ -76,8 +76,8 @@ impl Retention {
         }
         self.begun = Some(now);
         let (folder, keep) = (folder.clone(), self.keep);
-        self.thread = Some(std::thread::spawn(move || {
-            match expire(&folder, keep, clock::now_ms()) {
+        let started =
+            tidegate_node::threads::spawn(move || match expire(&folder, keep, clock::now_ms()) {
                 Ok(0) => {}
                 Ok(removed) => {
                     tracing::info!(removed, "expired backups were removed from the archive")
@@ -85,8 +85,11 @@ impl Retention {
                 Err(why) => {
                     tracing::warn!(%why, "expired backups could not be removed from the archive")
                 }
-            }
-        }));
+            });
+        match started {
+            Ok(thread) => self.thread = Some(thread),
+            Err(why) => tracing::warn!(%why, "expired backups stay in the archive for now"),
+        }
     }
 }
 

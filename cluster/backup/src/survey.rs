@@ -8,10 +8,11 @@ use std::path::Path;
 
 use serde::Serialize;
 use tidegate_engine::Seq;
+use tidegate_engine::progress::Step;
 use tidegate_replica::archive::line::Mark;
 
 use super::base::Base;
-use super::destination::{HEADS, PIECES, read_ahead};
+use super::destination::{HEADS, pieces_ahead, read_ahead};
 use super::folder::{BASES, COPIES, Folder};
 use super::pieces::Piece;
 use super::plan::Point;
@@ -134,8 +135,13 @@ pub fn inspect_all(
             .copies
             .extend(taken.and_then(|(_, at, is_whole)| is_whole.then_some(at)));
     }
+    folder.progress().begin(Step::Checking, 0);
     let marks: Vec<Mark> = segments.iter().copied().collect();
-    let workers = if contents.is_some() { PIECES } else { HEADS };
+    let workers = if contents.is_some() {
+        pieces_ahead()
+    } else {
+        HEADS
+    };
     read_ahead(
         workers,
         &marks,
@@ -178,8 +184,14 @@ impl Survey {
                 return None;
             }
         };
+        let progress = folder.progress();
+        progress.begin(Step::Checking, found.base.bytes);
+        let mut count = |piece: &[u8]| -> Result<(), Error> {
+            progress.add(piece.len() as u64);
+            Ok(())
+        };
         let problem = match contents {
-            Some(_) => found.stream(&mut |_| Ok(())).err(),
+            Some(_) => found.stream(&mut count).err(),
             None => found.require_pieces().err(),
         };
         let is_whole = problem.is_none();

@@ -123,7 +123,8 @@ impl Verifier {
             !self.every.is_zero() && self.passed_ms > 0 && since_ms >= self.every.as_millis();
         if writes && is_due {
             let (folder, scratch) = (folder.clone(), self.scratch.clone());
-            self.thread = Some(std::thread::spawn(move || newest(&folder, &scratch)));
+            let started = tidegate_node::threads::spawn(move || newest(&folder, &scratch));
+            self.thread = Some(started.map_err(|error| error.to_string())?);
         }
         Ok(())
     }

@@ -8,26 +8,30 @@ const TUNABLES: &str = "GLIBC_TUNABLES";
 /// glibc hides its own variable from a program that has capabilities.
 const BEGUN_AGAIN: &str = "_TIDEGATE_BEGUN_AGAIN";
 
-/// A restore changes hundreds of megabytes of pages at random, which is a fifth faster in huge pages.
-pub fn ask_for_huge_pages() {
-    if env::var_os(TUNABLES).is_none() {
-        begin_again_with("glibc.malloc.hugetlb=1");
-    }
+/// Large values get mappings of their own, which are returned when they are freed.
+const MMAP_THRESHOLD: u64 = 4 << 20;
+const TRIM_THRESHOLD: u64 = 8 << 20;
+
+/// A restore changes hundreds of megabytes of pages at random, which is a fifth faster in huge pages. The thresholds
+/// keep each reading thread from retaining the pieces of the backup that it has freed.
+pub fn fit_restore() {
+    tune("glibc.malloc.hugetlb=1");
 }
 
 /// Bounds what stays resident after it was freed. Each arena keeps about the largest result that one of its threads has
 /// made, and there are eight arenas for each CPU unless told. Short-lived threads visit all of them in turn, so memory
-/// keeps rising until each has served every kind of work. Large values get mappings of their own, which are returned.
+/// keeps rising until each has served every kind of work.
 pub fn fit_into(memory: u64, cpus: u64, result_bytes_max: u64) {
     const ARENAS_PER_CPU: u64 = 2;
-    const MMAP_THRESHOLD: u64 = 4 << 20;
-    const TRIM_THRESHOLD: u64 = 8 << 20;
     let arenas = (memory / 3 / result_bytes_max.max(1))
         .min(cpus.saturating_mul(ARENAS_PER_CPU))
         .clamp(2, 256);
+    tune(&format!("glibc.malloc.arena_max={arenas}"));
+}
+
+fn tune(setting: &str) {
     let mut tunables = format!(
-        "glibc.malloc.arena_max={arenas}:glibc.malloc.mmap_threshold={MMAP_THRESHOLD}:\
-         glibc.malloc.trim_threshold={TRIM_THRESHOLD}"
+        "{setting}:glibc.malloc.mmap_threshold={MMAP_THRESHOLD}:glibc.malloc.trim_threshold={TRIM_THRESHOLD}"
     );
     // Of two values the later one counts.
     if let Ok(users) = env::var(TUNABLES) {

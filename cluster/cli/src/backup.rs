@@ -19,6 +19,7 @@ use tidegate_engine::progress::Step;
 
 use super::address::{Address, CLIENT_DEFAULT, Chunks, Node};
 use super::interrupt::Interrupt;
+use super::progress::{Shown, shown, watched};
 use super::store::StoreArgs;
 use super::{Exit, Failure, Output, compact, counted, restore, terminal};
 use look::{ALL, Closely, Looked, RECENT, look};
@@ -153,7 +154,8 @@ fn finish(exit: Exit, report: &Value, output: Output) -> Exit {
 }
 
 async fn order(node: &Node, what: &str, output: Output) -> Result<(Exit, Value), Failure> {
-    tell(node, node.order(what, &json!({})).await?, output)
+    let answer = watched(node, None, node.order(what, &json!({}))).await?;
+    tell(node, answer, output)
 }
 
 /// Prints a node's answer to an order, or turns it into a failure.
@@ -185,7 +187,9 @@ struct Download {
 }
 
 async fn download(node: &Node, path: &str) -> Result<Download, Failure> {
+    let waiting = Shown::begin();
     let mut copy = node.stream(path).await?;
+    drop(waiting);
     let mut head = Vec::new();
     let rest = loop {
         let Some(chunk) = copy.next().await? else {
@@ -216,7 +220,7 @@ impl Download {
         mut append: impl FnMut(&[u8]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let (mut arrived, bytes) = (self.first.len() as u64, self.base.bytes);
-        let shown = crate::progress::Shown::begin();
+        let shown = Shown::begin();
         shown.progress.begin(Step::Copying, bytes);
         shown.progress.add(arrived);
         append(&self.first)?;
@@ -277,7 +281,7 @@ async fn write_file(
     download
         .pour(|chunk| export.append(chunk).map_err(Failure::failed))
         .await?;
-    export.finish(&base).map_err(Failure::failed)?;
+    shown(|it| export.shown_by(it.clone()).finish(&base)).map_err(Failure::failed)?;
     if output == Output::Json {
         let mut report = told_of(&base, Some(place.to_owned()));
         report["warnings"] = json!(warning.as_slice());

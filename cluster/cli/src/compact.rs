@@ -1,7 +1,6 @@
 //! `tidegate compact`: starts a compaction on one node, and shows its progress until it ends.
 
-use std::io::IsTerminal;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -10,6 +9,7 @@ use super::address::{CLIENT_DEFAULT, Node};
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, roles};
 use tidegate_node::config::units;
+use tidegate_shell::meter::Meter;
 
 const POLL_EVERY: Duration = Duration::from_millis(50);
 const BAR_WIDTH: u64 = 16;
@@ -44,17 +44,13 @@ pub async fn run(args: CompactArgs, output: Output) -> Result<Exit, Failure> {
     if status != 202 {
         return Ok(roles::tell(status, &report, output));
     }
-    let mut display = Display::default();
+    let mut meter = Meter::new(output);
     while report["step"] != "done" && report["step"] != "failed" {
-        if output == Output::Text {
-            display.show(&report);
-        }
+        show(&mut meter, &report);
         tokio::time::sleep(POLL_EVERY).await;
-        report = follow(&node, &report["id"])
-            .await
-            .inspect_err(|_| display.clear())?;
+        report = follow(&node, &report["id"]).await?;
     }
-    display.clear();
+    drop(meter);
     let is_done = report["step"] == "done";
     match output {
         Output::Json => println!("{report}"),
@@ -114,41 +110,13 @@ async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
     }
 }
 
-/// Progress on standard error: one line that is redrawn on a terminal, and elsewhere a line for each step.
-#[derive(Default)]
-struct Display {
-    step: String,
-    /// The time and the bytes of the first report of this step.
-    first: (u64, u64),
-}
-
-impl Display {
-    fn show(&mut self, report: &Value) {
-        let step = report["step"].as_str().unwrap_or_default();
-        let number = |field: &str| report[field].as_u64().unwrap_or_default();
-        let (ms, bytes) = (number("took_ms"), number("bytes"));
-        if step != self.step || bytes < self.first.1 {
-            self.first = (ms, bytes);
-        }
-        if std::io::stderr().is_terminal() {
-            let rest = number("expected_bytes").saturating_sub(bytes);
-            let left_ms = rest
-                .saturating_mul(ms.saturating_sub(self.first.0))
-                .checked_div(bytes - self.first.1)
-                .filter(|_| rest > 0);
-            let left = left_ms.map(|ms| format!(", {} s left", ms.div_ceil(1000)));
-            eprint!("\r\x1b[K{}{}", progress(report), left.unwrap_or_default());
-        } else if step != self.step {
-            eprintln!("{}", label(step));
-        }
-        step.clone_into(&mut self.step);
-    }
-
-    fn clear(&self) {
-        if !self.step.is_empty() && std::io::stderr().is_terminal() {
-            eprint!("\r\x1b[K");
-        }
-    }
+fn show(meter: &mut Meter, report: &Value) {
+    let number = |field: &str| report[field].as_u64().unwrap_or_default();
+    meter.enter(label(report["step"].as_str().unwrap_or_default()));
+    let mut line = progress(report);
+    let left = meter.seconds_left(number("bytes"), number("expected_bytes"), Instant::now());
+    line.extend(left.map(|left| format!(", {left} s left")));
+    meter.draw(&line);
 }
 
 fn progress(report: &Value) -> String {

@@ -14,6 +14,7 @@ use tidegate_databases::bodies::{
 };
 
 use super::address::{Access, CLIENT_DEFAULT, Node};
+use super::progress::watched;
 use super::{Exit, Failure, Output};
 use tidegate_node::config::units;
 
@@ -114,18 +115,14 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             let done = judge(copies::import(&target.via.node()?, &target.name, &file).await?)?;
             return Ok(tell(&done, None, output));
         }
-        DbCommand::Fork { from, target, at } => (
-            target.via,
-            "fork",
-            json!(ForkDatabase::new(target.name, from, at)),
-            None,
-        ),
-        DbCommand::Restore { target, at } => (
-            target.via,
-            "restore",
-            json!(RestoreDatabase::new(target.name, at)),
-            None,
-        ),
+        DbCommand::Fork { from, target, at } => {
+            let body = json!(ForkDatabase::new(target.name.clone(), from, at));
+            return copy(&target, "fork", &body, output).await;
+        }
+        DbCommand::Restore { target, at } => {
+            let body = json!(RestoreDatabase::new(target.name.clone(), at));
+            return copy(&target, "restore", &body, output).await;
+        }
         DbCommand::Enable(via) => (
             via,
             "enable",
@@ -173,6 +170,18 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
     };
     let done = order(&via.node()?, action, &body).await?;
     Ok(tell(&done, hint, output))
+}
+
+/// Gives an order that copies a database, and shows its progress.
+async fn copy(
+    target: &Target,
+    action: &str,
+    body: &Value,
+    output: Output,
+) -> Result<Exit, Failure> {
+    let node = target.via.node()?;
+    let done = watched(&node, Some(&target.name), order(&node, action, body)).await?;
+    Ok(tell(&done, None, output))
 }
 
 pub(super) fn tell(done: &Value, hint: Option<String>, output: Output) -> Exit {

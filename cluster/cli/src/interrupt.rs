@@ -42,7 +42,8 @@ impl Interrupt {
             }
             code
         };
-        std::thread::spawn(move || scratch::exit(runtime.block_on(listening)));
+        tidegate_node::threads::spawn(move || scratch::exit(runtime.block_on(listening)))
+            .map_err(Failure::failed)?;
         Ok(Self(interrupted))
     }
 

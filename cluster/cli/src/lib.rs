@@ -176,7 +176,7 @@ pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>) -> ExitCode {
         Command::Dev(args) => block_on(dev::run(args)),
         Command::Backup(args) => block_on(backup::backup(*args, cli.output)),
         Command::Restore(args) => {
-            allocator::ask_for_huge_pages();
+            allocator::fit_restore();
             block_on(restore::run(*args, cli.output))
         }
         Command::Scrub(args) => block_on(scrub::run(args, cli.output)),

@@ -146,7 +146,7 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         None => None,
     };
     let (proven, has_databases) = crate::progress::shown(|it| {
-        restore::shown(&folder, &plan, &into, &mut warnings, it.clone())
+        restore::with_detours(&folder.shown_by(it), &plan, &into, &mut warnings)
     })
     .map_err(Failure::failed)?;
     let mut is_proven =

@@ -1,6 +1,5 @@
 //! `tidegate scrub`: has one node verify its files now, and shows the progress and the result.
 
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use serde_json::{Value, json};
 use tidegate_engine::damage;
 use tidegate_engine::disk::DATABASE_FILE;
 use tidegate_node::config::units;
+use tidegate_shell::meter::Meter;
 
 use super::address::Node;
 use super::compact::{bar, size};
@@ -89,22 +89,13 @@ fn accept_stopped(dir: &Path, output: Output) -> Result<Exit, Failure> {
     Ok(roles::tell(200, &json!({"message": message}), output))
 }
 
-/// Shows the progress on standard error: one line that is redrawn on a terminal, and elsewhere a line every five seconds.
+/// Shows the progress, and returns the last report.
 async fn follow(node: &Node, mut report: Value, output: Output) -> Result<Value, Failure> {
-    let is_redrawn = output == Output::Text && std::io::stderr().is_terminal();
-    let mut shown_ms = number(&report, "took_ms");
+    let mut meter = Meter::new(output);
     while report["step"] != "done" {
-        if is_redrawn {
-            eprint!("{}", progress(&report));
-        } else if output == Output::Text && number(&report, "took_ms") >= shown_ms + 5000 {
-            shown_ms = number(&report, "took_ms");
-            eprintln!("{}", progress(&report));
-        }
+        meter.show(&progress(&report));
         tokio::time::sleep(POLL_EVERY).await;
         let next = node.get_json("/admin/v1/scrub").await.ok();
-        if is_redrawn {
-            eprint!("\r\x1b[K");
-        }
         report = next
             .filter(|it| it["id"] == report["id"])
             .ok_or_else(|| Failure {

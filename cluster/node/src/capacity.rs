@@ -8,14 +8,17 @@ use std::sync::{Once, OnceLock};
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-use crate::autosize::{self, Sizes};
+use crate::autosize::{self, Limits, Sizes};
 use crate::config::Config;
 use crate::options::to_usize;
+use crate::threads;
 
 /// The reserve has these descriptors, and two for the temporary files of each transaction.
 const RESERVED_DESCRIPTORS: usize = 256;
 /// The reserve has these threads for blocking calls and background work, besides those that are sized.
 const RESERVED_THREADS: usize = 64;
+/// A node does not start without these threads, besides its runtime workers.
+const THREADS_MIN: usize = 8;
 /// Each unit of `databases.open_max` counts for two open databases, because a replica also opens those that its primary
 /// writes. Each peer adds two descriptors and a thread.
 const DATABASE_DESCRIPTORS: usize = 16;
@@ -25,6 +28,7 @@ const DATABASE_THREADS: usize = 8;
 pub const EXHAUSTED: &str = "the node has reached its limit of open files; raise `ulimit -Hn`";
 
 static BUDGET: OnceLock<Budget> = OnceLock::new();
+static MEMORY: OnceLock<u64> = OnceLock::new();
 static HAS_DATABASES: Once = Once::new();
 static CONNECTIONS: AtomicUsize = AtomicUsize::new(0);
 
@@ -62,11 +66,14 @@ impl Drop for Descriptor {
 
 /// Raises the soft limits of the process, and warns if the configured maxima do not fit them.
 pub fn establish(config: &Config, open_max: usize, sizes: &Sizes) {
+    if let Some(memory) = config.node.memory {
+        MEMORY.set(memory).ok();
+    }
     let has_mysql = config.mysql.address.is_some() || config.mysql.socket.is_some();
     let mysql = usize::from(has_mysql) * config.mysql.connections_max;
     let budget = BUDGET.get_or_init(|| Budget {
         descriptors: to_usize(raise(Resource::RLIMIT_NOFILE)),
-        threads: to_usize(raise(Resource::RLIMIT_NPROC).min(autosize::tasks_max())),
+        threads: threads_max(),
         connections: config.http.connections_max.saturating_add(mysql),
         databases: open_max,
         peers: config.cluster.peers.len(),
@@ -75,6 +82,24 @@ pub fn establish(config: &Config, open_max: usize, sizes: &Sizes) {
             .saturating_mul(2),
     });
     budget.warn(false);
+}
+
+/// Raises the soft limit of threads, and fails unless a node with so many runtime workers can start.
+pub fn require_threads(workers: usize) -> std::io::Result<()> {
+    let (limit, needed) = (threads_max(), workers.saturating_add(THREADS_MIN));
+    if limit < needed {
+        let why = format!("the limit is {limit}, and a node needs at least {needed}");
+        return Err(threads::refused(why));
+    }
+    threads::require(needed)
+}
+
+/// Returns `node.memory`, or else the memory that the system gives this process.
+pub fn memory() -> u64 {
+    MEMORY
+        .get()
+        .copied()
+        .unwrap_or_else(|| Limits::read().memory)
 }
 
 /// Sets the share of named databases aside. A node without them leaves it to its connections.
@@ -96,6 +121,10 @@ pub fn refusals_max(wanted: usize) -> usize {
     BUDGET
         .get()
         .map_or(wanted, |it| wanted.min(it.reserve() / 5))
+}
+
+fn threads_max() -> usize {
+    to_usize(raise(Resource::RLIMIT_NPROC).min(autosize::tasks_max()))
 }
 
 /// Returns the soft limit that is in force afterwards.
@@ -174,12 +203,7 @@ impl Budget {
                 descriptors,
                 "`ulimit -Hn` or LimitNOFILE",
             ),
-            (
-                "threads",
-                self.threads,
-                threads,
-                "pids.max, TasksMax or `ulimit -Hu`",
-            ),
+            ("threads", self.threads, threads, threads::SETTINGS),
         ];
         resources
             .into_iter()

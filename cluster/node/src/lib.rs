@@ -5,9 +5,9 @@
 //! | [`config`], [`autosize`], [`capacity`], [`options`], [`scratch`] | configuration, and limits derived from the machine |
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
-//! | [`status`] | the node's status and readiness checks |
+//! | [`status`], [`underway`] | the node's status and readiness checks, and the progress of its copies |
 //! | [`archive_end`], [`convergence`] | judgements of an archive, and of an operator's consistency check |
-//! | [`tasks`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
+//! | [`tasks`], [`threads`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -27,4 +27,6 @@ pub mod scratch;
 pub mod seen;
 pub mod status;
 pub mod tasks;
+pub mod threads;
+pub mod underway;
 pub mod unfinished;

@@ -5,6 +5,7 @@
 pub mod address;
 pub mod database;
 pub mod http;
+pub mod meter;
 pub mod payload;
 pub mod scale;
 pub mod signals;

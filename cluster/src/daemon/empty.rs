@@ -144,6 +144,7 @@ fn restore_all(
                 &planned,
                 dir,
                 &mut warnings,
+                &std::sync::Arc::default(),
             ))?);
         }
         Ok(databases.is_some())

@@ -1,4 +1,4 @@
-//! `/admin/v1/databases`: importing, forking and restoring. Any node takes these.
+//! `/admin/v1/databases`: importing, forking and restoring, and the progress of copies. Any node takes these.
 
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use axum::http::{Extensions, Uri};
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use serde_json::{Value, json};
 use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
 use tidegate_front::routes::Mount;
@@ -26,6 +27,7 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
         .mount("/admin/v1/databases/restore", post(restore))
         .mount("/admin/v1/databases/import", post(import))
         .mount("/admin/v1/databases/copy", get(copy))
+        .mount("/admin/v1/progress", get(progress))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(databases)
 }
@@ -86,6 +88,22 @@ async fn copy(State(databases): Shared, uri: Uri) -> Result<Response, WireError>
     databases
         .stream_backup(id.map_err(|why| WireError::new("TIDEGATE_MALFORMED", why))?)
         .await
+}
+
+async fn progress(
+    State(databases): Shared,
+    extensions: Extensions,
+    uri: Uri,
+) -> Result<Json<Value>, WireError> {
+    let name = match uri.query() {
+        None | Some("") => None,
+        Some(_) => Some(Name::parse(parameter(&uri, "name=")?)?),
+    };
+    if let Some(name) = &name {
+        authorize_in(&extensions, name.as_str(), Role::Admin)?;
+    }
+    let line = databases.progress(name).await;
+    Ok(Json(json!({"progress": line})))
 }
 
 fn parameter<'a>(uri: &'a Uri, key: &str) -> Result<&'a str, WireError> {

@@ -79,6 +79,24 @@ class Backfill(unittest.TestCase):
                 self.assertIn(reason, tidegate("backfill", node.url, "-c", sql, code=3))
             self.assertEqual(rows(node, "SELECT count(*), sum(n) FROM t"), [("100", "0")])
 
+    def test_a_large_join_searches_its_range_or_is_refused(self) -> None:
+        schema = """
+            CREATE TABLE b (id INTEGER PRIMARY KEY, n, s INTEGER); CREATE INDEX by_s ON b (s);
+            INSERT INTO b SELECT value, 0, 1 FROM generate_series(1, 10001);
+            CREATE TABLE e (k INTEGER, v); INSERT INTO e SELECT id, 2 FROM b WHERE id % 1000 = 0;
+            CREATE TABLE o (k, v)"""
+        update = "UPDATE b AS x SET n = v FROM e WHERE e.k = x.id AND x.s = 1"
+        insert = "INSERT INTO o SELECT x.id, v FROM b x JOIN e ON e.k = x.id WHERE x.s = 1"
+        done = "done: 10 rows changed\n"
+        with single_node() as node:
+            tidegate("sql", node.url, "-c", schema)
+            for sql in (update, insert):
+                self.assertIn("--allow-scans", tidegate("backfill", node.url, "-c", sql, code=3))
+            self.assertEqual(tidegate("backfill", node.url, "--allow-scans", "-c", update), done)
+            tidegate("sql", node.url, "-c", "CREATE INDEX by_k ON e (k)")
+            for sql in (update, insert):
+                self.assertEqual(tidegate("backfill", node.url, "--again", "-c", sql), done)
+
     def test_it_resumes_after_a_crash_and_beside_a_copy_of_itself(self):
         sql = "UPDATE t SET n = n + 1"
         with pair() as (primary, replica):

@@ -1,4 +1,4 @@
-//! A node with few file descriptors keeps some for itself.
+//! A node with few file descriptors keeps some for itself. One with too few threads says so.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -35,6 +35,28 @@ async fn hear(socket: &mut (impl AsyncReadExt + Unpin)) -> Result<String> {
         .await
         .context("no answer")??;
     Ok(String::from_utf8_lossy(&heard).into_owned())
+}
+
+#[test]
+fn a_node_without_enough_threads_names_the_limit_and_does_not_panic() -> Result<()> {
+    let dir = TempDir::new()?;
+    let ran = std::process::Command::new("prlimit")
+        .arg("--nproc=2")
+        .arg(binary()?)
+        .args([
+            "serve",
+            "--role=primary",
+            "--until-stdin-closes",
+            "--data-dir",
+        ])
+        .arg(dir.path())
+        .output()?;
+    let said = String::from_utf8_lossy(&ran.stderr);
+    ensure!(
+        ran.status.code() == Some(3) && said.contains("raise pids.max"),
+        "{said}"
+    );
+    Ok(())
 }
 
 #[tokio::test]

@@ -1,12 +1,13 @@
 //! Whole databases travel over links that break.
 
 use anyhow::{Result, ensure};
+use serde_json::json;
 use tempfile::TempDir;
 use tidegate_e2e::node::{Node, NodeOptions};
 use tidegate_e2e::proxy::{Conditions, Proxy};
 
 use crate::backup::{command, fails};
-use crate::{LIMIT, eventually, lone, order, wait_rows};
+use crate::{LIMIT, create, eventually, lone, order, pair, run, wait_rows};
 
 pub(crate) const BYTES: u64 = 3_200_000;
 pub(crate) const INTERRUPTED: &str = "a snapshot was interrupted";
@@ -128,7 +129,7 @@ async fn the_snapshot_of_an_idle_named_database_outlasts_an_outage() -> Result<(
     .await?;
     let (mut node, proxy) = cut_off(&primary, &dir).await?;
     // A database that is used later has closed by the end of the outage.
-    order(&client, "create", serde_json::json!({"name": "b"})).await?;
+    order(&client, "create", json!({"name": "b"})).await?;
     crate::wait_closed(&client, "b").await?;
     proxy.heal();
     node.wait_ready(LIMIT).await?;
@@ -159,5 +160,35 @@ async fn an_import_is_limited_by_the_disk_and_ends_when_its_file_changes() -> Re
     sparse.set_len(15 << 40)?;
     fails(command(&line).await, "MiB free")?;
     ensure!(crate::listed(&node.client(), "a").await.is_err());
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_replica_reports_the_progress_of_a_fork_until_it_ends() -> Result<()> {
+    let pair = pair(&[]).await?;
+    let (primary, replica) = (pair.primary.client(), pair.replica.client());
+    let shop = create(&primary, "shop").await?;
+    run(&shop, "INSERT INTO t VALUES (1, zeroblob(900000))").await?;
+    let path = "/admin/v1/progress?name=copy";
+    // A fork can end between two looks.
+    eventually(async || {
+        let body = json!({"name": "copy", "from": "shop"});
+        let (mut fork, mut seen) = (Box::pin(order(&primary, "fork", body)), String::new());
+        let forked = loop {
+            tokio::select! {
+                forked = &mut fork => break forked,
+                answer = replica.get(path) => seen.push_str(&answer?.1),
+            }
+        };
+        forked?;
+        order(&primary, "drop", json!({"name": "copy"})).await?;
+        ensure!(
+            seen.contains(" s left") || seen.contains(", for "),
+            "{seen}"
+        );
+        Ok(())
+    })
+    .await?;
+    ensure!(replica.get(path).await?.1 == r#"{"progress":null}"#);
     Ok(())
 }

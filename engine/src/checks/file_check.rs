@@ -181,9 +181,11 @@ fn at_a_time<J: Sync, R: Send>(jobs: &[J], work: impl Fn(&J) -> R + Sync) -> Vec
         }
     };
     std::thread::scope(|scope| {
-        for _ in 0..threads() {
-            scope.spawn(run);
+        // The caller works too, so a thread that the system refuses only costs time.
+        for _ in 1..threads() {
+            std::thread::Builder::new().spawn_scoped(scope, run).ok();
         }
+        run();
     });
     let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
     done.sort_unstable_by_key(|(at, _)| *at);

@@ -227,6 +227,10 @@ pub static ROUTES: &[Route] = &[
         post("renew_base_backup", "Continues the archive from a new base backup")
             .with(&["database", "all"]).gives(Json("Backup")).under(&[200, 202]),
     ]),
+    row("/admin/v1/progress", ADMIN, Node, &[
+        get("get_progress", "Reports how far a new database is, or without a name a backup")
+            .with(&["only_name"]).gives(Json("CopyProgress")),
+    ]).polled(),
 
     // Named databases.
     row("/admin/v1/databases", READ, Catalog, &[

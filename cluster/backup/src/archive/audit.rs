@@ -115,14 +115,18 @@ impl Auditor {
             rotation: self.rotation,
             pages: 0,
         };
-        self.thread = Some(std::thread::spawn(move || {
+        let started = tidegate_node::threads::spawn(move || {
             let outcome = match pass.run() {
                 Ok(finding) => Ok(finding),
                 Err(Error::Damaged(why) | Error::TooNew(why)) => Ok(Finding::Damaged(why)),
                 Err(error) => Err(error),
             };
             (pass, outcome)
-        }));
+        });
+        match started {
+            Ok(thread) => self.thread = Some(thread),
+            Err(why) => self.problem = Some(format!("the archive could not be checked: {why}")),
+        }
     }
 }
 

@@ -95,11 +95,11 @@ impl Capture {
             wanted: Arc::downgrade(&wanted),
             engine: engine.clone(),
         };
-        std::thread::spawn(move || {
+        tidegate_node::threads::spawn(move || {
             if let Err(error) = sending.read(reader) {
                 sending.parts.send(Part::Failed(error)).ok();
             }
-        });
+        })?;
         match arriving.recv() {
             Ok(Part::State(reading)) => Ok(Self {
                 reading: *reading,

@@ -44,7 +44,7 @@ impl Making {
         let (folder, maker, way) = (folder.clone(), maker.clone(), way.to_owned());
         self.is_distrusted = Arc::default();
         let is_distrusted = self.is_distrusted.clone();
-        self.thread = Some(std::thread::spawn(move || {
+        let started = tidegate_node::threads::spawn(move || {
             let base = make(&folder, &maker, &mut last, &way)?;
             if is_distrusted.load(Ordering::Relaxed) {
                 let why = format!(
@@ -54,7 +54,12 @@ impl Making {
                 renewal::cast_doubt(&folder, &base, &why);
             }
             Ok(base)
-        }));
+        });
+        if let Err(error) = &started {
+            self.failed = Some((Instant::now(), PAUSE_MIN));
+            self.problem = Some(format!("the base backup could not be written: {error}"));
+        }
+        self.thread = started.ok();
     }
 
     /// Puts the one that is being written in doubt. Its upload may outlast the repair of this node.

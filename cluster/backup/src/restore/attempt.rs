@@ -8,12 +8,12 @@ use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
 use tidegate_engine::{Error as EngineError, Result as EngineResult, Seq};
-use tidegate_node::autosize::Limits;
+use tidegate_node::capacity;
 use tidegate_replica::archive::replay::Replay;
 
 use super::Proven;
 use crate::Error;
-use crate::destination::{PIECES, read_ahead};
+use crate::destination::{pieces_ahead, read_ahead};
 use crate::folder::Folder;
 use crate::plan::{Plan, Point, Stage};
 use crate::segment::{State, Stored};
@@ -39,7 +39,7 @@ pub(crate) struct Attempt<'a> {
     dir: &'a Path,
     /// No node serves from the same disk, so the copy is synced only at its end.
     pub(super) is_hurried: bool,
-    pub(super) progress: Arc<Progress>,
+    progress: Arc<Progress>,
     pub(super) obstacle: Cell<Obstacle>,
 }
 
@@ -50,7 +50,7 @@ impl<'a> Attempt<'a> {
             folder,
             dir,
             is_hurried: false,
-            progress: Arc::default(),
+            progress: folder.progress(),
             obstacle: Cell::new(Obstacle::Other),
         }
     }
@@ -124,14 +124,15 @@ impl<'a> Attempt<'a> {
         if self.is_hurried {
             restoring = restoring.hurried();
         }
-        self.progress.begin(Step::Preparing, 0);
+        let log_bytes = plan.stages.iter().map(|it| it.link.bytes()).sum();
+        self.progress.begin(Step::Copying, log_bytes);
         let proven = self.follow_segments(plan, &restoring)?;
         Ok((self.judge(finish(restoring))?, proven))
     }
 
     fn follow_segments(&self, plan: &Plan, restoring: &Restoring) -> Result<Proven, Error> {
         let (folder, base, last) = (self.folder, &plan.base.base, last_proof(plan));
-        let cache_bytes = Limits::read().memory / CACHE_SHARE;
+        let cache_bytes = capacity::memory() / CACHE_SHARE;
         let mut copy = self.judge(Replay::begin(restoring.store(), cache_bytes))?;
         // A later proof would cover it.
         if last.is_none() {
@@ -161,9 +162,16 @@ impl<'a> Attempt<'a> {
                     (proven.at, proven.holds) = (Point::from(state), holds.clone());
                 }
             }
+            self.progress.add(stored.link.bytes());
             Ok(())
         };
-        read_ahead(PIECES, &plan.stages, |stage| open(folder, stage), apply)?;
+        read_ahead(
+            pieces_ahead(),
+            &plan.stages,
+            |stage| open(folder, stage),
+            apply,
+        )?;
+        self.progress.begin(Step::Checking, 0);
         self.judge(copy.end())?;
         Ok(proven)
     }

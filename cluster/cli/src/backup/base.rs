@@ -8,6 +8,7 @@ use tidegate_databases::{DEFAULT, Name};
 
 use super::{finish, order, shards, tell};
 use crate::address::{Address, CLIENT_DEFAULT, Node};
+use crate::progress::watched;
 use crate::{Exit, Failure, Output};
 
 /// Which archives get a new base backup.
@@ -57,9 +58,8 @@ async fn ask(
     field: &str,
     output: Output,
 ) -> Result<(Exit, Value), Failure> {
-    let (status, told) = node
-        .order(&format!("base-backup?{query}"), &json!({}))
-        .await?;
+    let (what, body) = (format!("base-backup?{query}"), json!({}));
+    let (status, told) = watched(node, None, node.order(&what, &body)).await?;
     if matches!(status, 200 | 202) && told[field].is_null() {
         return Err(Failure::failed(format!(
             "{} runs a version that takes base backups on request only of `default`: upgrade it",

@@ -68,16 +68,20 @@ pub(super) fn look(
     let named = at.store.open_named(&at.at)?;
     let chosen = Chosen::find(&destination, &named, database, closely > Closely::Heads)?;
     let clusters = &chosen.folders;
-    let surveys = clusters.iter().map(|cluster| inspect_all(cluster, scratch));
+    let shown = crate::progress::Shown::begin();
+    let watched = clusters.iter().map(|it| it.shown_by(&shown.progress));
+    let watched = Vec::from_iter(watched);
+    let surveys = watched.iter().map(|cluster| inspect_all(cluster, scratch));
     let surveys: Result<(Vec<Survey>, Vec<_>), _> = surveys.collect();
     let (mut surveys, abandoned) = surveys.map_err(Failure::failed)?;
     if closely == Closely::Rows {
-        for (cluster, survey) in clusters.iter().zip(&mut surveys) {
+        for (cluster, survey) in watched.iter().zip(&mut surveys) {
             let failed = verification::verify_all(cluster, survey, &temporary);
             let failed = failed.map_err(Failure::failed)?;
             survey.problems.extend(failed.into_iter().map(String::from));
         }
     }
+    drop(shown);
     let (mut text, mut listed) = (String::new(), Vec::new());
     for ((cluster, survey), abandoned) in clusters.iter().zip(&surveys).zip(&abandoned) {
         let mut one = json!(survey);

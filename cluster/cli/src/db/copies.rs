@@ -16,7 +16,7 @@ use tidegate_shell::address::Node;
 use tidegate_shell::payload::Payload;
 
 use crate::answers;
-use crate::progress::Shown;
+use crate::progress::watched_or;
 
 const PIECE_BYTES: u64 = 512 << 10;
 
@@ -38,13 +38,13 @@ pub(super) async fn import(node: &Node, name: &Name, file: &Path) -> Result<(u16
             "this cluster has only the database `default`: run `tidegate db enable` first",
         ));
     }
-    let shown = Shown::begin();
-    let (sent, progress) = (source.clone(), shown.progress.clone());
+    let own = Arc::new(Progress::default());
+    let (sent, progress) = (source.clone(), own.clone());
     let payload = Payload::new(source.before.len(), move |offset| {
         sent.piece_at(offset, &progress).map(Into::into)
     });
-    let (status, text) = node
-        .upload(&format!("/admin/v1/databases/import?name={name}"), payload)
+    let path = format!("/admin/v1/databases/import?name={name}");
+    let (status, text) = watched_or(&own, node, Some(name), node.upload(&path, payload))
         .await
         .map_err(|failure| source.check().err().map_or(failure, unusable))?;
     let answer = serde_json::from_str(&text)

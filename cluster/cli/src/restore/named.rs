@@ -51,8 +51,9 @@ impl Named {
         data_dir: &Path,
         warnings: &mut Vec<String>,
     ) -> Result<Provisional, Failure> {
+        let shown = crate::progress::Shown::begin();
         self.archived
-            .restore(&self.planned, data_dir, warnings)
+            .restore(&self.planned, data_dir, warnings, &shown.progress)
             .await
             .map_err(Failure::failed)
     }

@@ -268,6 +268,12 @@ impl Databases {
         self.membership.shard_problem()
     }
 
+    /// Describes how far the new database `name` is, or else a backup of this shard.
+    #[doc(hidden)]
+    pub async fn progress(&self, name: Option<Name>) -> Option<String> {
+        self.reports.progress(name).await
+    }
+
     /// Their numbers now.
     pub fn summary(&self) -> Summary {
         self.reports.summary()

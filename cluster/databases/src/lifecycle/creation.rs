@@ -1,10 +1,13 @@
 //! Every new database is listed, built, copied and archived before it becomes live.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::clock;
+use tidegate_engine::progress::{Progress, Step};
 use tidegate_node::blocking::blocking;
+use tidegate_node::underway;
 
 use super::Lifecycle;
 use super::settings::{check_limit, inherited_limit, last_named};
@@ -41,7 +44,9 @@ impl Lifecycle {
         let turn = tokio::time::timeout(3 * WAIT_MAX, self.creations.acquire());
         let _turn = turn.await.map_err(|_| too_many())?;
         let size_limit = inherited_limit(&self.host.view(), &name, size_limit)?;
-        let empty = |dir: PathBuf| async { Ok(blocking(move || write_blank(&dir)).await?) };
+        let empty = |dir: PathBuf, _: Arc<Progress>| async {
+            Ok(blocking(move || write_blank(&dir)).await?)
+        };
         let row = self
             .create(
                 term,
@@ -65,7 +70,7 @@ impl Lifecycle {
         &self,
         term: &Term,
         new: New,
-        build: impl FnOnce(PathBuf) -> F,
+        build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
     ) -> Result<Row> {
         let New {
             name,
@@ -98,7 +103,9 @@ Ok(vec![row]) }).await?;
 
         let files = self.host.files().clone();
         let staged = blocking(move || files.stage(id)).await?;
-        build(staged.dir().to_owned()).await?;
+        let progress = underway::begin(Some(row.name.as_str()));
+        build(staged.dir().to_owned(), progress.clone()).await?;
+        progress.begin(Step::Syncing, 0);
         blocking(move || staged.install()).await?;
         let database = self.local.get(id);
         let _copying = database.stream().await?;

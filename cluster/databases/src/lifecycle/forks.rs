@@ -1,6 +1,7 @@
 //! Forks and restores in a running cluster. Each makes a new database; a restore then moves the name to it.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_backup::at::{At, Topic, described};
@@ -9,6 +10,7 @@ use tidegate_backup::folder::Folder;
 use tidegate_backup::plan::{Plan, Target};
 use tidegate_backup::{Error, destination, restore};
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::{CHUNK_BYTES, Installer, Snapshot};
 use tidegate_engine::{ReadView, Seq, clock};
 use tidegate_front::error::WireError;
@@ -69,9 +71,9 @@ impl Lifecycle {
             size_limit: self.catalog.row(&from).and_then(|row| row.size_limit),
             replaces: None,
         };
-        let build = |dir: PathBuf| async {
+        let build = |dir: PathBuf, progress: Arc<Progress>| async {
             let _turn = COPYING.acquire().await;
-            Ok(blocking(move || copy(&slot, &dir)).await?)
+            Ok(blocking(move || copy(&slot, &dir, &progress)).await?)
         };
         Ok(done(self.create(term, new, build).await?, &what))
     }
@@ -122,10 +124,10 @@ impl Lifecycle {
             ..
         } = source;
         let what = format!("{what} at {}{remarks}", described(plan.reached()));
-        let build = |dir: PathBuf| async {
+        let build = |dir: PathBuf, progress: Arc<Progress>| async {
             let _turn = COPYING.acquire().await;
             let work = move || {
-                restore::in_node(&folder, &plan, &dir, |copy| {
+                restore::in_node(&folder.shown_by(&progress), &plan, &dir, |copy| {
                     copy.into_cluster(plan.archived)?.install()
                 })
             };
@@ -278,7 +280,7 @@ async fn wait_until_past(target: Target) -> Result<()> {
 }
 
 /// Copies what is committed now, and compares the copy with the rows of the same view.
-fn copy(slot: &EngineSlot, dir: &Path) -> tidegate_engine::Result<()> {
+fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_engine::Result<()> {
     let (snapshot, holds) = {
         let (engine, stop) = (slot.get().ok_or(tidegate_engine::Error::Closed)?, || {
             slot.get().is_none()
@@ -291,12 +293,14 @@ fn copy(slot: &EngineSlot, dir: &Path) -> tidegate_engine::Result<()> {
         )
     };
     let (content, mut chunk) = (snapshot.content(), vec![0; CHUNK_BYTES]);
-    let mut installer = Installer::begin(dir, content.bytes)?;
+    progress.begin(Step::Copying, content.bytes);
+    let mut installer = Installer::begin(dir, content.bytes)?.shown_by(progress.clone());
     while let length @ 1.. = snapshot.read_at(installer.bytes(), &mut chunk)? {
         installer.write(&chunk[..length])?;
     }
     drop(snapshot);
     let copy = installer.finish_restored(content)?;
+    progress.begin(Step::Checking, 0);
     copy.prove(&holds)?;
     copy.into_cluster(Seq::ZERO)?.install()
 }

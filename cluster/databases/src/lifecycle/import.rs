@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use tidegate_engine::progress::Progress;
 use tidegate_engine::snapshot::adopt::{self, Report};
 use tidegate_node::blocking::blocking;
 
@@ -26,9 +27,10 @@ impl Lifecycle {
         bytes: u64,
     ) -> Result<Done> {
         let (upload, mut what) = (self.uploads.take(upload, bytes)?, String::new());
-        let build = |dir: PathBuf| async {
+        let build = |dir: PathBuf, progress: Arc<Progress>| async {
             let (_turn, path) = (COPYING.acquire().await, upload.path().display().to_string());
-            let report = blocking(move || adopt::import(&upload.path(), &dir)).await;
+            let report =
+                blocking(move || adopt::import_shown(&upload.path(), &dir, &progress)).await;
             let unusable = |error| {
                 refused(format!("the file cannot be imported: {error}").replace(&path, "it"))
             };

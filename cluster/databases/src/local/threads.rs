@@ -54,8 +54,10 @@ fn start(workers: usize) -> Option<Runtime> {
         .worker_threads(workers)
         .thread_name("databases")
         .thread_stack_size(tidegate_engine::STACK_BYTES)
-        .enable_all()
-        .build()
+        .enable_all();
+    // One more serves its blocking calls.
+    tidegate_node::threads::require(workers + 1)
+        .and_then(|()| builder.build())
         .inspect_err(|error| tracing::warn!(%error, "named databases share the node's threads"))
         .ok()
 }

@@ -110,6 +110,8 @@ pub(crate) enum Question {
     BaseBackup(Id, Option<Mark>),
     /// The revision of the catalog.
     Revision,
+    /// The answer describes how far this node is with the new database of this name, or else with a backup.
+    Progress(Option<Name>),
     /// Answered with [`Done`].
     Order(Order),
     /// The same for the shard that it concerns.

@@ -31,7 +31,7 @@ use crate::orders::Orders;
 use crate::peers::messages::{Envelope, Question, Reply, encode, to_json};
 use crate::replication::Replication;
 use crate::routing::Routing;
-use crate::status::Reports;
+use crate::status::{Reports, progress};
 
 pub(crate) struct Service {
     host: Arc<Host>,
@@ -179,6 +179,7 @@ impl Service {
             Question::BaseBackup(id, least) => {
                 encode(self.archives.write_base_backup(id, least).await?)
             }
+            Question::Progress(name) => encode(progress::own(name.as_ref())),
             Question::Revision => {
                 self.host.leading()?;
                 self.catalog.refresh().await?;

@@ -3,9 +3,9 @@
 //! That transaction also reads and advances a row of the table `tidegate_backfill`. So each range takes effect once,
 //! whatever interrupts the command, and however many copies of it run.
 
+mod plan;
 mod ranged;
 
-use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -16,6 +16,7 @@ use tidegate_engine::{Value, names};
 use super::client::{Answer, Call, Client, Refusal};
 use crate::address::CLIENT_DEFAULT;
 use crate::database::DatabaseAddress;
+use crate::meter::Meter;
 use crate::{Exit, Failure, Output};
 use ranged::Ranged;
 
@@ -40,6 +41,9 @@ pub struct BackfillArgs {
     /// Runs a statement once more that has already been backfilled to its end
     #[arg(long)]
     again: bool,
+    /// Runs a join although each range reads a whole table, which is harmless if that table is small
+    #[arg(long)]
+    allow_scans: bool,
 }
 
 struct Backfill<'a> {
@@ -62,7 +66,7 @@ pub async fn run(args: BackfillArgs, output: Output) -> Result<Exit, Failure> {
     let statement = Ranged::parse(&args.command).map_err(|why| unsuitable(&why))?;
     let mut client = Client::new(args.address.node(CLIENT_DEFAULT)?);
     let outcome = async {
-        let mut backfill = Backfill::of(&mut client, statement).await?;
+        let mut backfill = Backfill::of(&mut client, statement, args.allow_scans).await?;
         let had_ended = backfill.register(args.again).await.map_err(failure)?;
         let changed_rows = backfill
             .run_ranges(args.rows, output)
@@ -94,8 +98,12 @@ pub async fn run(args: BackfillArgs, output: Output) -> Result<Exit, Failure> {
 }
 
 impl<'a> Backfill<'a> {
-    async fn of(client: &'a mut Client, statement: Ranged<'a>) -> Result<Self, Failure> {
-        let key = key_of(client, &statement).await?;
+    async fn of(
+        client: &'a mut Client,
+        mut statement: Ranged<'a>,
+        allows_scans: bool,
+    ) -> Result<Self, Failure> {
+        let key = key_of(client, &mut statement).await?;
         if let Some(query) = statement.empty_query()
             && !client
                 .execute(&query)
@@ -124,9 +132,13 @@ impl<'a> Backfill<'a> {
                 "its ON DELETE action would change the rows of later ranges",
             ));
         }
-        // A faulty statement leaves no record.
+        if !allows_scans {
+            plan::check(client, &statement, &key).await?;
+        }
+        // A faulty statement leaves no record. With a constant condition, UPDATE … FROM would read all pairs of rows.
+        let walked = format!("{}.{key}", names::quote(&statement.alias));
         client
-            .execute(&statement.within("0"))
+            .execute(&statement.within(&format!("{walked} >= 1 AND {walked} < 1")))
             .await
             .map_err(failure)?;
         Ok(Self {
@@ -165,7 +177,7 @@ impl<'a> Backfill<'a> {
             match self.run_range(rows).await {
                 Ok(progress) if progress.keys[1] == Value::Null => return Ok(progress.changed_rows),
                 Ok(progress) => {
-                    meter.show(&progress);
+                    progress.show(&mut meter);
                     let factor = RANGE_TIME
                         .div_duration_f64(begun.elapsed())
                         .clamp(0.25, 2.0);
@@ -247,7 +259,7 @@ impl<'a> Backfill<'a> {
 }
 
 /// The rowid, or the first column of the primary key of a table WITHOUT ROWID.
-async fn key_of(client: &mut Client, statement: &Ranged<'_>) -> Result<String, Failure> {
+async fn key_of(client: &mut Client, statement: &mut Ranged<'_>) -> Result<String, Failure> {
     let table = names::literal(&statement.table);
     let kind = format!(
         "SELECT wr FROM pragma_table_list WHERE name = {table} COLLATE NOCASE AND type = 'table'"
@@ -270,6 +282,7 @@ async fn key_of(client: &mut Client, statement: &Ranged<'_>) -> Result<String, F
             "it sets the key {name}, so a later range could meet a row again"
         )));
     }
+    statement.has_rowid = kind[0] == Value::Integer(0);
     let is_free = |alias: &&str| !columns.iter().any(|row| names::same(&named(row), alias));
     let key = match kind[0] {
         Value::Integer(0) => ["rowid", "_rowid_", "oid"].into_iter().find(is_free),
@@ -279,55 +292,22 @@ async fn key_of(client: &mut Client, statement: &Ranged<'_>) -> Result<String, F
         .ok_or_else(|| unsuitable("the table's columns hide its rowid"))
 }
 
-/// Shows the progress on standard error: one line that is redrawn on a terminal, and elsewhere a line every five seconds.
-struct Meter {
-    output: Output,
-    is_redrawn: bool,
-    shown: Instant,
-    /// The first fraction of this run, and its time.
-    first: Option<(f64, Instant)>,
-}
-
-impl Meter {
-    fn new(output: Output) -> Self {
-        let is_redrawn = output == Output::Text && std::io::stderr().is_terminal();
-        Self {
-            output,
-            is_redrawn,
-            shown: Instant::now(),
-            first: None,
-        }
-    }
-
-    fn show(&mut self, progress: &Progress) {
-        let mut line = format!("{} rows changed", progress.changed_rows);
+impl Progress {
+    fn show(&self, meter: &mut Meter) {
+        let mut line = format!("{} rows changed", self.changed_rows);
         if let [
             Value::Integer(first),
             Value::Integer(next),
             Value::Integer(last),
-        ] = progress.keys
+        ] = self.keys
         {
-            let done = next.abs_diff(first) as f64 / (last.abs_diff(first) as f64 + 1.0);
-            let (before, since) = *self.first.get_or_insert((done, Instant::now()));
-            if done > before {
-                let left = since.elapsed().as_secs_f64() * (1.0 - done) / (done - before);
-                line = format!("{:3.0} %  {line}, {left:.0} s left", done * 100.0);
+            let (done, all) = (next.abs_diff(first), last.abs_diff(first).saturating_add(1));
+            if let Some(left) = meter.seconds_left(done, all, Instant::now()) {
+                let percent = done as f64 / all as f64 * 100.0;
+                line = format!("{percent:3.0} %  {line}, {left} s left");
             }
         }
-        if self.is_redrawn {
-            eprint!("\r\x1b[K{line}");
-        } else if self.output == Output::Text && self.shown.elapsed() > Duration::from_secs(5) {
-            self.shown = Instant::now();
-            eprintln!("{line}");
-        }
-    }
-}
-
-impl Drop for Meter {
-    fn drop(&mut self) {
-        if self.is_redrawn {
-            eprint!("\r\x1b[K");
-        }
+        meter.show(&line);
     }
 }
 

@@ -5,7 +5,7 @@ mod past;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use tidegate_backup::at::{At, Topic};
 use tidegate_backup::destination::Destination;
@@ -13,6 +13,7 @@ use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::plan::{Plan, Point, Target};
 use tidegate_backup::restore::{self, Becomes};
 use tidegate_backup::{Error, catch_up, gaps};
+use tidegate_engine::progress::Progress;
 use tidegate_engine::{STACK_BYTES, clock};
 
 use crate::catalog;
@@ -227,6 +228,7 @@ impl Archived {
         planned: &[Planned],
         data_dir: &Path,
         told: &mut Vec<String>,
+        progress: &Arc<Progress>,
     ) -> Result<Provisional, Error> {
         let (mut restored, files, mut rows) = (
             Provisional::begin(data_dir)?,
@@ -237,7 +239,7 @@ impl Archived {
             let id = Id::random().map_err(Error::failed)?;
             let staged = files.stage(id).map_err(Error::failed)?;
             let (proven, _) = restore::with_detours(
-                &self.folder(row),
+                &self.folder(row).shown_by(progress),
                 plan,
                 &Becomes::Node(staged.dir().to_owned()),
                 told,

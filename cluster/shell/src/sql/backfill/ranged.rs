@@ -13,6 +13,8 @@ const FORMS: &str = "give one UPDATE, DELETE or INSERT … SELECT … FROM a tab
 /// With these clauses, the ranges together would not do what the statement does.
 const WHOLE_CLAUSES: &str =
     "DISTINCT EXCEPT FULL GROUP HAVING INTERSECT LIMIT ORDER RETURNING RIGHT UNION WITH";
+/// These words can follow the first table of a join.
+const AFTER_TABLE: &str = ", CROSS INDEXED INNER JOIN LEFT NATURAL SET";
 
 /// A statement, cut where the condition on the key belongs.
 pub(super) struct Ranged<'a> {
@@ -28,7 +30,11 @@ pub(super) struct Ranged<'a> {
     /// The WHERE clause with its keyword, or the place for one.
     condition: Range<usize>,
     /// The condition may join tables, which needs their indexes.
-    joins: bool,
+    pub joins: bool,
+    /// The table is walked by its rowid, and so needs none of its indexes.
+    pub has_rowid: bool,
+    /// The place for that table's NOT INDEXED, unless the statement chooses an index itself.
+    hint: Option<usize>,
 }
 
 struct Token<'a> {
@@ -74,6 +80,8 @@ impl<'a> Ranged<'a> {
                 .map(|name| name.as_str().to_owned())
                 .collect(),
             query: find("SELECT"),
+            has_rowid: false,
+            hint: place_of_hint(&tokens),
             joins: match &statement {
                 Stmt::Update(update) => update.from.is_some(),
                 Stmt::Insert {
@@ -101,12 +109,17 @@ impl<'a> Ranged<'a> {
 
     /// The statement for the rows that also meet `range`.
     pub fn within(&self, range: &str) -> String {
-        let (before, after) = (
-            &self.sql[..self.condition.start],
-            &self.sql[self.condition.end..],
-        );
+        let mut before = self.sql[..self.condition.start].to_owned();
+        let after = &self.sql[self.condition.end..];
+        if let Some(at) = self
+            .hint
+            .filter(|at| self.joins && self.has_rowid && *at < before.len())
+        {
+            before.insert_str(at, " NOT INDEXED ");
+        }
         match self.sql[self.condition.clone()].get("WHERE".len()..) {
-            Some(own) if self.joins => format!("{before} WHERE {range} AND ({own}) {after}"),
+            // Of two bounds on a key, the engine searches by the later one.
+            Some(own) if self.joins => format!("{before} WHERE ({own}) AND {range} {after}"),
             // The engine would otherwise search by the statement's own condition, anew for each range.
             Some(own) => format!("{before} WHERE {range} AND ({own}) IS TRUE {after}"),
             None => format!("{before} WHERE {range} {after}"),
@@ -158,6 +171,20 @@ fn tokens(sql: &str) -> Result<Vec<Token<'_>>, String> {
         at = end;
     }
     Ok(tokens)
+}
+
+/// Finds the end of the walked table's name and alias in a join.
+fn place_of_hint(tokens: &[Token<'_>]) -> Option<usize> {
+    let is_from = |it: &[Token<'_>]| it[1].is_outer && it[1].is("FROM") && !it[0].is("DISTINCT");
+    let start = match tokens.first()?.is("UPDATE") {
+        true => 2,
+        false => tokens.windows(2).position(is_from)? + 3,
+    };
+    let end = tokens
+        .iter()
+        .skip(start)
+        .find(|it| AFTER_TABLE.split(' ').any(|word| it.is(word)))?;
+    (!end.is("INDEXED")).then_some(end.at)
 }
 
 /// The table that is written, and the one that is walked.
