@@ -11,7 +11,8 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from html import escape
 from math import log10
@@ -46,16 +47,19 @@ def on_sqlite(database: sqlite3.Connection, sql: str) -> tuple[float, Rows]:
     return (time.thread_time() - start) * 1000, rows
 
 
-def on_node(node: Node, link: Client, sql: str) -> tuple[float, Rows]:
+def on_node(node: Node, link: Client, sql: str, values: Sequence[int | str] = ()) -> tuple[float, Rows]:
+    args = [{"type": "integer" if isinstance(value, int) else "text", "value": str(value)} for value in values]
     start = cpu_seconds(node.process.pid)
-    answer = link.call("/v1/execute", {"stmt": {"sql": sql}}).body
+    answer = link.call("/v1/execute", {"stmt": {"sql": sql, "args": args}}).body
     spent = (cpu_seconds(node.process.pid) - start) * 1000
     if "result" not in answer:
         sys.exit(f"{sql}\n{answer}")
     return spent, rows_of(answer["result"])
 
 
-def measure(schema: Schema, rows: int, arguments: list[str]) -> Iterator[Result]:
+@contextmanager
+def loaded(schema: Schema, rows: int, arguments: list[str]) -> Iterator[tuple[sqlite3.Connection, Node, Client]]:
+    """SQLite and a running node with the same rows."""
     node = Node("primary", "--role=primary", *arguments)
     file = node.directory / "source.db"
     database = sqlite3.connect(file)
@@ -64,7 +68,11 @@ def measure(schema: Schema, rows: int, arguments: list[str]) -> Iterator[Result]
     subprocess.run(command, check=True, capture_output=True)
     with node:
         node.wait_ready()
-        link = Client(node.client_port, timeout=None)
+        yield database, node, Client(node.client_port, timeout=None)
+
+
+def measure(schema: Schema, rows: int, arguments: list[str]) -> Iterator[Result]:
+    with loaded(schema, rows, arguments) as (database, node, link):
         for name, sql in schema.shapes.items():
             turns = [(on_sqlite(database, sql), on_node(node, link, sql)) for _ in range(3)]
             (_, theirs), (_, ours) = turns[0]

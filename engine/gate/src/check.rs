@@ -126,9 +126,7 @@ impl<'f> Inspector<'f> {
         }
         self.searches |= self.facts.is_searched(name);
         self.suspects.table(name, self.facts);
-        if self.facts.is_view(name) {
-            self.slow.view();
-        }
+        self.slow.table(name, self.facts);
         self.weigher.add(name);
         Ok(())
     }

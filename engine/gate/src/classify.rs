@@ -210,6 +210,9 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     inspector.rewritten |= row_id_targets::lower(statement, facts)?;
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
+    if !matches!(target.action, Action::Insert { .. }) {
+        inspector.slow.table(&target.table, facts);
+    }
     inspector.rewritten |= null_conflicts::lower(statement, facts)?;
     inspector.rewritten |= conflict_clauses::lower_upsert(statement, facts);
     inspector.rewritten |= traced::lower_upsert(statement)?;

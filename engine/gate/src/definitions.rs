@@ -8,7 +8,7 @@ use std::sync::Arc;
 use turso_parser::ast::*;
 
 use super::facts_of::{inputs, key_terms, table_facts};
-use super::index_facts::{Indexed, key_parts, leading};
+use super::index_facts::{Indexed, key_parts, leading, without_nulls};
 use super::object_traits::Guards;
 use super::schema_facts::{
     Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, Trait, key,
@@ -60,6 +60,7 @@ impl Definition {
                     unique_terms: unique.then(|| (key_terms(columns), where_clause.clone())),
                     vector: where_clause.as_deref().and_then(vectors::stored),
                     default: tidegate_sql::markers::default(statement),
+                    without_nulls: without_nulls(columns, where_clause),
                     key_parts: key_parts(idx_name.name.as_str(), columns)
                         .filter(|_| where_clause.is_none()),
                 });

@@ -4,6 +4,7 @@ use tidegate_sql::{forms, names};
 use turso_parser::ast::*;
 
 use super::schema_facts::{SchemaFacts, TableFacts, key};
+use super::walk::{self, Reach};
 
 /// Of one table, with folded names.
 #[derive(Debug, Clone, Default)]
@@ -126,6 +127,21 @@ impl SchemaFacts {
         indexed.flat_map(|table| table.indexes.iter().zip(&table.descending))
     }
 
+    /// The folded columns of each unique key that holds all rows and has only plain columns.
+    pub(super) fn unique_keys(&self, table: &str) -> Vec<Vec<String>> {
+        let declared = self.table(table).into_iter().flat_map(|it| &it.keys);
+        let created = self
+            .indexes_of(table)
+            .filter(|it| !it.has_expression && matches!(it.unique_terms, Some((_, None))))
+            .map(|it| &it.unique_inputs);
+        let is_plain = |names: &&Vec<String>| {
+            self.index_orders(table).any(|(index, _)| {
+                index.len() == names.len() && index.iter().all(|it| names.contains(it))
+            })
+        };
+        declared.chain(created).filter(is_plain).cloned().collect()
+    }
+
     /// The first column of each index. `None` unless all indexes hold all rows and begin with a plain column.
     pub(super) fn leading_columns(&self, table: &TableFacts) -> Option<Vec<String>> {
         let known = &self.indexed.get(&key(&table.name))?.indexes;
@@ -171,4 +187,22 @@ pub(super) fn leading(columns: &[SortedColumn]) -> Vec<(String, bool)> {
         _ => None,
     };
     columns.iter().map_while(name).collect()
+}
+
+/// The [`leading`] columns of an index for which its condition says IS NOT NULL.
+pub(super) fn without_nulls(
+    columns: &[SortedColumn],
+    condition: &Option<Box<Expr>>,
+) -> Vec<String> {
+    let mut tested = Vec::new();
+    walk::each(condition, Reach::Own, |term| {
+        if let Expr::Binary(left, Operator::IsNot, right) = term
+            && let Expr::Id(name) | Expr::Name(name) | Expr::Qualified(_, name) = &**left
+            && matches!(**right, Expr::Literal(Literal::Null))
+        {
+            tested.push(key(name.as_str()));
+        }
+    });
+    tested.retain(|name| leading(columns).iter().any(|(it, _)| it == name));
+    tested
 }

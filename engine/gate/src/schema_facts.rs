@@ -221,6 +221,8 @@ pub(super) struct IndexFacts {
     pub default: Option<(String, Expr)>,
     /// Its parts, if it is the hidden index of the keys of MySQL's columns.
     pub key_parts: Option<Vec<super::index_facts::Part>>,
+    /// The folded names of its columns for which its condition says IS NOT NULL.
+    pub without_nulls: Vec<String>,
 }
 
 /// The parts of a vector index, as SQL.

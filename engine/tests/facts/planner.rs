@@ -7,7 +7,7 @@ use tidegate_engine::statement_gate::{Limits, SchemaFacts, inspect, set_query_re
 
 use crate::bed::{Bed, rows, run_all};
 
-const SCHEMA: [&str; 10] = [
+const SCHEMA: [&str; 11] = [
     "CREATE TABLE ship(id INTEGER PRIMARY KEY, name TEXT COLLATE NOCASE, built TEXT NOT NULL, tons INT)",
     "CREATE TABLE cargo(id INTEGER PRIMARY KEY, ship INT NOT NULL, port INT, weight INT)",
     "CREATE TABLE berth(port INT, quay INT, ship INT, PRIMARY KEY (port, quay))",
@@ -15,6 +15,7 @@ const SCHEMA: [&str; 10] = [
     "CREATE INDEX ship_name ON ship(name)",
     "CREATE INDEX ship_built ON ship(built)",
     "CREATE INDEX cargo_ship ON cargo(ship)",
+    "CREATE INDEX berth_ship ON berth(ship) WHERE ship IS NOT NULL",
     "CREATE VIEW large AS SELECT id, name FROM ship WHERE tons > 1000",
     "CREATE VIEW loads AS SELECT ship, sum(weight) AS weight FROM cargo GROUP BY ship",
     "INSERT INTO cargo SELECT value, value, value, 1 FROM generate_series(1, 2000)",
@@ -56,6 +57,47 @@ fn gains(sql: &str, step: &str) {
     assert!(faster.contains(step), "{faster}");
 }
 
+/// Each statement gives the same rows when it is rewritten. Returns its instructions as written and as rewritten.
+fn costs(statements: &[String]) -> Vec<(u64, u64)> {
+    let bed = Bed::new();
+    let mut connection = bed.plain();
+    run_all(&mut connection, &SCHEMA);
+    run_all(
+        &mut connection,
+        &[
+            "INSERT INTO berth SELECT id % 2, id, nullif(id, 9) FROM cargo",
+            "UPDATE cargo SET port = NULL WHERE id IN (3, 4)",
+            "CREATE INDEX cargo_port ON cargo(port)",
+        ],
+    );
+    let cost = |sql: &String| {
+        let faster = rewritten(&mut connection, sql);
+        let [written, faster] = [sql, &faster].map(|sql| {
+            let mut found: Vec<String> = rows(&mut connection, sql)
+                .iter()
+                .map(|row| format!("{row:?}"))
+                .collect();
+            found.sort();
+            (found, connection.instructions_of(sql).unwrap())
+        });
+        assert_eq!(written.0, faster.0, "{sql}");
+        (written.1, faster.1)
+    };
+    statements.iter().map(cost).collect()
+}
+
+/// With each ending, the statement reads a large part of a table unless it is rewritten.
+#[track_caller]
+fn looks_up(start: &str, endings: &[&str]) {
+    let statements: Vec<String> = endings.iter().map(|end| format!("{start} {end}")).collect();
+    for (sql, (written, faster)) in statements.iter().zip(costs(&statements)) {
+        assert!(
+            written > 2000 && faster < 1000,
+            "{written}, {faster}: {sql}"
+        );
+    }
+}
+
 #[test]
 fn a_value_that_is_not_in_a_subquery_is_compared_with_all_its_rows() {
     let instructions =
@@ -82,6 +124,10 @@ fn a_list_of_row_values_uses_no_index() {
     gains(
         "SELECT ship FROM berth WHERE (port, quay) IN (VALUES (1, 2), (3, 4))",
         "(port=?",
+    );
+    gains(
+        "SELECT * FROM cargo WHERE (ship, port) IN (VALUES (1, 2), (3, 4))",
+        "(ship=?",
     );
 }
 
@@ -218,4 +264,81 @@ fn the_range_of_a_glob_holds_all_its_matches() {
             "{pattern}: {faster:?}"
         );
     }
+}
+
+#[test]
+fn a_column_in_brackets_uses_no_index() {
+    looks_up(
+        "SELECT c.id FROM cargo c",
+        &[
+            "WHERE (id) = ('5')",
+            "WHERE (c.ship) IN (SELECT port FROM cargo WHERE id < 6)",
+            "LEFT JOIN cargo d ON (d.ship) = (c.id) WHERE c.id = 5",
+        ],
+    );
+}
+
+#[test]
+fn a_comparison_does_not_select_an_index_without_nulls() {
+    looks_up(
+        "SELECT * FROM berth WHERE",
+        &["ship = 7", "ship IN (8, 9, NULL)"],
+    );
+    gains("DELETE FROM berth WHERE ship = ?", "berth_ship (ship=?)");
+}
+
+#[test]
+fn a_subquery_is_read_whole_to_test_one_value() {
+    looks_up(
+        "SELECT * FROM cargo WHERE id = '3' AND id",
+        &[
+            "IN (SELECT ship FROM cargo)",
+            "NOT IN (SELECT ship FROM cargo)",
+            "NOT IN (SELECT port FROM cargo)",
+        ],
+    );
+}
+
+#[test]
+fn a_list_is_not_searched_in_the_second_column_of_a_key() {
+    looks_up(
+        "SELECT * FROM berth WHERE",
+        &[
+            "port = 1 AND quay IN (5, '7', 5, 6, NULL)",
+            "port = 1 AND quay IN (SELECT ship FROM cargo WHERE id < 6)",
+            "port = 1 AND quay = 5 OR port = 1 AND quay = 7",
+            "(port, quay) IN ((1, 5), (0, 6), (0, 7))",
+            "(port, quay) IN (SELECT weight, port FROM cargo WHERE id < 6)",
+        ],
+    );
+    for key in ["port = ? AND quay IN (?, ?)", "(port, quay) = (?, ?)"] {
+        gains(
+            &format!("DELETE FROM berth WHERE {key}"),
+            "(port=? AND quay=?)",
+        );
+    }
+}
+
+#[test]
+fn a_page_by_a_column_with_nulls_sorts_all_rows() {
+    looks_up(
+        "SELECT * FROM cargo",
+        &[
+            "ORDER BY port NULLS LAST LIMIT 3",
+            "ORDER BY port DESC NULLS FIRST LIMIT 3",
+            "ORDER BY port, ship LIMIT 3",
+            "ORDER BY port DESC, ship LIMIT 2 OFFSET 1",
+            "WHERE port IS NOT NULL ORDER BY port DESC, ship LIMIT 3",
+        ],
+    );
+    costs(&["SELECT * FROM cargo ORDER BY port DESC, ship LIMIT 3 OFFSET 1996".into()]);
+}
+
+#[test]
+fn no_condition_goes_into_the_partitions_of_a_window() {
+    let start = "SELECT * FROM (SELECT ship, count(*) OVER (PARTITION BY ship) AS n";
+    looks_up(start, &["FROM cargo) WHERE ship = 7"]);
+    costs(&[format!(
+        "{start}, count(*) OVER (PARTITION BY weight) AS m FROM cargo) WHERE ship = 7"
+    )]);
 }

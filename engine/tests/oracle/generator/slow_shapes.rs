@@ -15,12 +15,16 @@ impl Generator {
                     "CREATE INDEX by_{table}_{name} ON \"{table}\" ({name})"
                 ));
             }
+            let (name, table) = (self.rng.pick(&table.columns).name, &table.name);
+            indexes.push(format!(
+                "CREATE INDEX some_{table} ON \"{table}\" ({name}) WHERE {name} IS NOT NULL"
+            ));
         }
         indexes
     }
 
     pub(super) fn slow_shape(&mut self) -> String {
-        match self.rng.below(100) {
+        match self.rng.below(125) {
             0..20 => self.membership(),
             20..46 => self.over_subquery(),
             46..50 => self.listed_row_ids(),
@@ -30,6 +34,8 @@ impl Generator {
             72..84 => self.first_rows(),
             84..88 => self.prefix(),
             88..95 => self.ranged_join(),
+            95..115 => self.lookup(),
+            115..120 => self.partition(),
             _ => self.above_average(),
         }
     }
@@ -122,6 +128,38 @@ impl Generator {
             ),
             _ => format!("SELECT * FROM {table} WHERE {test}"),
         }
+    }
+
+    /// The first two columns are the primary key of some tables.
+    fn lookup(&mut self) -> String {
+        let ((table, fields), (inner, theirs)) = (self.any_table(), self.any_table());
+        let (a, b) = match (fields.as_slice(), self.rng.chance(70)) {
+            ([a, b, ..], true) => (a.clone(), b.clone()),
+            _ => (self.rng.pick(&fields), self.rng.pick(&fields)),
+        };
+        let [p, q, r, s] = [a.kind, b.kind, a.kind, b.kind].map(|kind| self.comparand(kind));
+        let [x, y] = [a.kind, b.kind].map(|kind| self.field(&theirs, &[kind]).text);
+        let (a, b, not) = (a.text, b.text, self.rng.pick(&["", "NOT "]));
+        let test = match self.rng.below(7) {
+            0 => format!("({a}) = ({p}) OR ({b}) IN ({q}, {s})"),
+            1 => format!("{a} = {p} AND {b} IN ({q}, {s}, 1, '2', NULL)"),
+            2 => format!("{a} = {p} AND {b} = {q} OR {a} = {r} AND {b} = {s}"),
+            3 => format!("({a}, {b}) IN (({p}, {q}), ({r}, {s}))"),
+            4 => format!("({a}, {b}) IN (SELECT {x}, {y} FROM {inner})"),
+            5 => format!("{a} = {p} AND ({b}) IN (SELECT {y} FROM {inner})"),
+            _ => format!("{a} = {p} AND {a} {not}IN (SELECT {x} FROM {inner})"),
+        };
+        format!("SELECT * FROM {table} WHERE {test}")
+    }
+
+    fn partition(&mut self) -> String {
+        let (table, fields) = self.any_table();
+        let (a, b) = (self.rng.pick(&fields), self.rng.pick(&fields).text);
+        let (value, a) = (self.comparand(a.kind), a.text);
+        let by = self.rng.pick(&[a.clone(), format!("{b}, {a}"), b]);
+        format!(
+            "SELECT * FROM (SELECT {a} AS k, count(*) OVER (PARTITION BY {by}) AS n FROM {table}) WHERE k >= {value}"
+        )
     }
 
     fn listed_row_ids(&mut self) -> String {

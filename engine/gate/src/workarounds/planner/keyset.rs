@@ -16,10 +16,7 @@ use crate::workarounds::scope::Scope;
 /// Alternatives of an OR that are looked at.
 const ALTERNATIVES_MAX: usize = 6;
 
-pub(super) fn apply(core: &mut OneSelect, scope: &Scope<'_>) -> Result<bool> {
-    let OneSelect::Select { where_clause, .. } = core else {
-        return Ok(false);
-    };
+pub(super) fn apply(where_clause: &mut Option<Box<Expr>>, scope: &Scope<'_>) -> Result<bool> {
     let mut terms: Vec<Expr> = conjuncts(where_clause).into_iter().cloned().collect();
     let mut bounds = Vec::new();
     for term in &mut terms {

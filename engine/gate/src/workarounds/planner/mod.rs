@@ -6,9 +6,13 @@
 //! |---|---|---|
 //! | [`membership`] | reads a whole list for each value that is not IN it | a list that begins with NULL |
 //! | [`flatten`] | reads a view or subquery whole | its tables in the place of its name |
-//! | [`pushdown`] | the same, with groups, DISTINCT or UNION ALL | the conditions inside it too |
+//! | [`pushdown`] | the same, with groups, windows, DISTINCT or UNION ALL | the conditions inside it too |
 //! | [`unions`] | sorts all rows of a UNION ALL for one page | ORDER BY and LIMIT in each arm too |
 //! | [`extremes`] | scans for `max(id) + 1` | a subquery for each `max` and `min` |
+//! | [`brackets`] | scans for `(a) = ?` | `a = ?` |
+//! | [`partial_indexes`] | does not infer `a IS NOT NULL` from `a = ?` | that condition too |
+//! | [`known_members`] | reads a whole subquery to test one value | the subquery for that value |
+//! | [`key_lists`] | searches by a list only in the first column of a key | a join of the list to the key |
 //! | [`keyset`] | scans for `(a, b) < (?, ?)` | a bound on `a` too |
 //! | [`pages`] | sorts all rows unless an index gives the whole order | a bound on the first term |
 //! | [`prefixes`] | scans for `LIKE 'a%'` and `GLOB 'a*'` | a range too |
@@ -22,14 +26,18 @@
 //!
 //! A rule can go when its test in `engine/tests/facts/planner.rs` fails.
 
+mod brackets;
 mod extremes;
 mod flatten;
 mod joins;
 mod key_indexes;
+mod key_lists;
 mod keyset;
+mod known_members;
 mod membership;
 mod names_used;
 mod pages;
+mod partial_indexes;
 mod prefixes;
 mod pushdown;
 mod row_ids;
@@ -81,6 +89,10 @@ pub(crate) fn rewritten(
     let statement = rewrite::statement_of(command);
     let parameters = parameters_of(statement);
     let changed = before(statement, bytes, facts).ok()?;
+    // A rule may have given a write its first subquery.
+    if changed && walk::any(&*statement, Reach::Subqueries, walk::is_subquery) {
+        rewrite::fold_target(statement);
+    }
     if changed || is_suspect {
         super::fix(statement, facts, crate::place::Place::Statement).ok()?;
     }
@@ -142,7 +154,7 @@ impl<'f> Pass<'f> {
     }
 
     fn statement(mut self, statement: &mut Stmt) -> Result<bool> {
-        let (with, target, from, filter) = match statement {
+        let (with, target, from, filter, is_free) = match statement {
             Stmt::Select(select) => return walk::select(select, &mut self).map(|()| self.changed),
             Stmt::Insert {
                 with,
@@ -157,14 +169,22 @@ impl<'f> Pass<'f> {
                 tbl_name,
                 from,
                 where_clause,
+                indexed,
                 ..
-            }) => (with, tbl_name, from.as_ref(), where_clause),
+            }) => (
+                with,
+                tbl_name,
+                from.as_ref(),
+                where_clause,
+                indexed.is_none(),
+            ),
             Stmt::Delete {
                 with,
                 tbl_name,
                 where_clause,
+                indexed,
                 ..
-            } => (with, tbl_name, None, where_clause),
+            } => (with, tbl_name, None, where_clause, indexed.is_none()),
             _ => return Ok(false),
         };
         walk::with(with, &mut self)?;
@@ -175,15 +195,31 @@ impl<'f> Pass<'f> {
         );
         self.scope.push(sources);
         walk::optional(filter, &mut self)?;
+        if self.phase == Phase::Before && is_free && from.is_none() {
+            self.search(filter, true)?;
+        }
         self.filter(filter.as_deref_mut())?;
         Ok(self.changed)
+    }
+
+    /// Lets indexes serve a WHERE clause. `by_row_ids`: it is that of one table, which may be read by row ids.
+    fn search(&mut self, filter: &mut Option<Box<Expr>>, by_row_ids: bool) -> Result<()> {
+        let scope = &mut self.scope;
+        self.changed |= partial_indexes::apply(filter, scope)?;
+        self.changed |= known_members::apply(filter, scope)?;
+        self.changed |= by_row_ids && key_lists::apply(filter, scope)?;
+        self.changed |= keyset::apply(filter, scope)?;
+        Ok(())
     }
 
     /// A condition whose subqueries are rewritten.
     fn filter(&mut self, condition: Option<&mut Expr>) -> Result<()> {
         if let Some(condition) = condition {
             self.changed |= match self.phase {
-                Phase::Before => membership::as_conditions(condition, true, &mut self.scope)?,
+                Phase::Before => {
+                    brackets::apply(condition, &self.scope)
+                        | membership::as_conditions(condition, true, &mut self.scope)?
+                }
                 Phase::After => membership::add_null(condition, true, &mut self.scope)?,
             };
         }
@@ -240,9 +276,17 @@ impl<'f> InScope<'f> for Pass<'f> {
 
     fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
         if self.budget > 0 {
+            self.changed |= row_ids::apply(core, &self.scope);
+            if let OneSelect::Select {
+                from: Some(from),
+                where_clause,
+                ..
+            } = core
+            {
+                let by_row_ids = key_lists::may_read(from, order_by, &self.scope);
+                self.search(where_clause, by_row_ids)?;
+            }
             let (scope, limit) = (&mut self.scope, self.limits.last().and_then(Option::as_ref));
-            self.changed |= row_ids::apply(core, scope);
-            self.changed |= keyset::apply(core, scope)?;
             self.changed |= prefixes::apply(core, order_by, scope)?;
             self.changed |= pages::apply(core, order_by, limit, scope)?;
             self.changed |= joins::start_at_range(core, limit.is_some(), scope);

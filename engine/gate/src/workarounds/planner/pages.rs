@@ -2,12 +2,13 @@
 //!
 //! The first `n` rows by `a, b` have their `a` among the first `n` by `a` alone. A subquery finds that bound, by an index
 //! if there is one, and only the rows within it are sorted. The same holds for the first groups by `a`.
+//! No range holds NULL, so where `a` can be NULL the rows are listed by their row ids.
 
 use turso_parser::ast::*;
 
 use super::names_used::{self, Meaning};
 use super::terms::{
-    Own, calls_volatile, conjuncts, contains, is_subquery, prepend_text, reads_indexed,
+    Own, calls_volatile, conjuncts, contains, is_subquery, prepend_text, reads_indexed, row_id_of,
     rows_needed, summarizes, values,
 };
 use crate::error::Result;
@@ -62,9 +63,15 @@ fn bound(
         from.joins.is_empty() && matches!(*from.select, SelectTable::Table(_, _, None))
     })?;
     let terms = || values(columns).chain(order_by.iter().map(|term| &*term.expr));
+    let excludes_nulls = |term: &Expr| {
+        matches!(term, Expr::Binary(left, Operator::IsNot, right)
+            if matches!(**right, Expr::Literal(Literal::Null)) && Own::of(left, scope).as_ref() == Some(&column))
+    };
+    let has_nulls = !scope.facts.is_not_null(table, &column.name)
+        && !conjuncts(where_clause).into_iter().any(excludes_nulls);
     // The condition runs twice, and another index may serve it better.
     let is_costly = |term: &&Expr| {
-        reads_indexed(term, scope)
+        reads_indexed(term, scope) && !excludes_nulls(term)
             || contains(term, |part| is_subquery(part) || calls_volatile(part))
     };
     let is_unlimited = matches!(*limit.expr, Expr::Unary(UnaryOperator::Negative, _));
@@ -91,7 +98,9 @@ fn bound(
             let is_one_way = order_by
                 .iter()
                 .all(|term| descends(term) == descends(first));
+            let moves_nulls = has_nulls && nulls_lead(first) == descends(first);
             let is_given = is_one_way
+                && !moves_nulls
                 && all.is_some_and(|all| {
                     let names: Vec<&str> = all.iter().map(|column| column.name.as_str()).collect();
                     scope.facts.is_ordered_by(table, &names)
@@ -100,6 +109,13 @@ fn bound(
         }
         _ => return None,
     };
+    let rows = rows_needed(limit)?;
+    if has_nulls && column.is_indexed(scope) {
+        // With a condition, or for each row of an outer query, the list could cost more than the sort.
+        let is_whole = where_clause.is_none() && group_by.is_none() && scope.depth() == 1;
+        let (_, row_id) = row_id_of(scope).filter(|_| is_whole)?;
+        return Some(with_nulls(&name, &row_id, from, first, &rows));
+    }
     let (extreme, within, beyond) = if descends(first) {
         ("min", ">=", "<")
     } else {
@@ -113,21 +129,56 @@ fn bound(
         .as_ref()
         .map(|filter| format!(" WHERE {filter}"))
         .unwrap_or_default();
-    let rows = rows_needed(limit)?;
     let last = format!(
         "(SELECT {extreme}(\"~\") FROM (SELECT {name} AS \"~\" FROM {from}{filter}{group} ORDER BY {order} LIMIT {rows}))"
     );
     if column.is_indexed(scope) {
-        return scope
-            .facts
-            .is_not_null(table, &column.name)
-            .then(|| format!("{name} {within} {last}"));
+        return Some(format!("{name} {within} {last}"));
     }
     let is_wide = columns.len() >= WIDE_ROW
         || values(columns).count() < columns.len()
         || values(columns).any(|value| contains(value, is_subquery));
     // Rows with NULL stay, wherever they sort.
     (is_wide && where_clause.is_none()).then(|| format!("({name} {beyond} {last}) IS NOT TRUE"))
+}
+
+/// A condition for the rows within the first values, and for those with NULL if they lead or the values are too few.
+fn with_nulls(
+    name: &str,
+    row_id: &str,
+    from: &FromClause,
+    first: &SortedColumn,
+    rows: &str,
+) -> String {
+    let (extreme, within, order) = match descends(first) {
+        true => ("min", ">=", "DESC"),
+        false => ("max", "<=", "ASC"),
+    };
+    let page = |order: &str| {
+        format!(
+            "(SELECT {name} AS \"~\" FROM {from} WHERE {name} IS NOT NULL ORDER BY 1 {order} LIMIT {rows}) AS \"~first\""
+        )
+    };
+    let nulls = match nulls_lead(first) {
+        true => format!("{from} WHERE"),
+        false => format!(
+            "(SELECT count(*) AS \"~count\" FROM {}) AS \"~page\" CROSS JOIN {from} WHERE \"~count\" <> ({rows}) + 0 AND",
+            page("DESC")
+        ),
+    };
+    format!(
+        "{row_id} IN (SELECT {row_id} FROM {from} WHERE {name} {within} (SELECT {extreme}(\"~\") FROM {}) \
+         UNION ALL SELECT {row_id} FROM {nulls} {name} IS NULL)",
+        page(order)
+    )
+}
+
+fn nulls_lead(term: &SortedColumn) -> bool {
+    match term.nulls {
+        Some(NullsOrder::First) => true,
+        Some(NullsOrder::Last) => false,
+        None => !descends(term),
+    }
 }
 
 fn descends(term: &SortedColumn) -> bool {

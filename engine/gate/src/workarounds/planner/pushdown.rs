@@ -2,20 +2,21 @@
 //!
 //! Only comparisons of a column with constants are repeated. They are false for NULL, so they remove nothing but rows
 //! that WHERE would remove after any kind of join. With GROUP BY or DISTINCT the column must be one whose equal values
-//! are identical, so that whole groups pass or fail.
+//! are identical, so that whole groups pass or fail. The same holds for windows, which must all be partitioned by it.
 
 use turso_parser::ast::*;
 
 use super::flatten::has_twins;
 use super::terms::{
     Own, calls_volatile, comparison, conjuncts, contains, is_constant, is_plain_join, prepend,
-    select_behind, summarizes, value_at, values,
+    select_behind, value_at, values,
 };
 use crate::error::Result;
 use crate::types::{Affinity, Collation, ColumnType};
-use crate::walk;
+use crate::walk::{self, Reach};
+use crate::workarounds::aggregates::calls_aggregate;
 use crate::workarounds::columns::Column;
-use crate::workarounds::latest::{is_window, keep_name, name_stars};
+use crate::workarounds::latest::{keep_name, name_stars};
 use crate::workarounds::scope::Scope;
 
 /// A condition, with the column that it tests.
@@ -107,9 +108,7 @@ fn push(
 ) -> Result<bool> {
     let is_union_all =
         (select.body.compounds.iter()).all(|arm| arm.operator == CompoundOperator::UnionAll);
-    let is_repeatable = !contains(&Expr::Exists(select.clone().into()), |part| {
-        calls_volatile(part) || is_window(part)
-    });
+    let is_repeatable = !contains(&Expr::Exists(select.clone().into()), calls_volatile);
     let is_ordered = !select.order_by.is_empty();
     if select.with.is_some()
         || select.limit.is_some()
@@ -184,7 +183,8 @@ fn push_into(
             return None;
         }
     }
-    let is_grouped = group_by.is_some() || values(results).any(summarizes);
+    let is_grouped = group_by.is_some()
+        || values(results).any(|value| walk::any(value, Reach::Own, calls_aggregate));
     let groups: Vec<Own> = group_by
         .iter()
         .flat_map(|group| &group.exprs)
@@ -207,6 +207,8 @@ fn push_into(
         };
         if (is_grouped || distinctness.is_some()) && !is_exact(inner.kind)
             || is_grouped && !groups.contains(&inner)
+            || values(results)
+                .any(|value| walk::any(value, Reach::Own, |part| looks_across(part, &inner, scope)))
         {
             continue;
         }
@@ -223,6 +225,23 @@ fn push_into(
         changed = true;
     }
     Some(changed)
+}
+
+/// True for a window function that may see rows with different values of the column.
+fn looks_across(expr: &Expr, column: &Own, scope: &Scope<'_>) -> bool {
+    let (Expr::FunctionCall { filter_over, .. } | Expr::FunctionCallStar { filter_over, .. }) =
+        expr
+    else {
+        return false;
+    };
+    match filter_over.over_clause.as_deref() {
+        None => false,
+        Some(Over::Window(window)) if is_exact(column.kind) => {
+            let mut terms = window.partition_by.iter();
+            !terms.any(|term| Own::of(term, scope).as_ref() == Some(column))
+        }
+        Some(_) => true,
+    }
 }
 
 fn is_exact(kind: ColumnType) -> bool {

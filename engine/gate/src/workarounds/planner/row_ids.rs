@@ -5,7 +5,7 @@
 
 use turso_parser::ast::*;
 
-use super::terms::{Own, bracketed, comparison, conjuncts, is_constant};
+use super::terms::{self, Own, bracketed, conjuncts, is_constant};
 use crate::workarounds::scope::Scope;
 
 pub(super) fn apply(core: &mut OneSelect, scope: &Scope<'_>) -> bool {
@@ -50,9 +50,8 @@ fn lists_row_ids(term: &Expr, scope: &Scope<'_>) -> bool {
 
 /// The column that a term compares with a constant, unless that is the row id.
 fn equality(term: &Expr, scope: &Scope<'_>) -> Option<Own> {
-    let (column, operator, value) = comparison(term, scope)?;
-    (operator == Operator::Equals && is_constant(value) && !is_row_id(&column, scope))
-        .then_some(column)
+    let (column, _) = terms::equality(term, scope)?;
+    (!is_row_id(&column, scope)).then_some(column)
 }
 
 fn hide_equalities(condition: &mut Expr, scope: &Scope<'_>) {

@@ -5,6 +5,7 @@ use turso_parser::ast::*;
 use super::membership::LONG_LIST;
 use super::terms::unbracketed;
 use crate::index_facts::keyed_column;
+use crate::schema_facts::SchemaFacts;
 use crate::workarounds::forms::{is_extreme, pair};
 
 /// Whether a sign was seen.
@@ -27,7 +28,11 @@ impl Signs {
                 not: false,
                 ..
             } => true,
-            Expr::InList { rhs, .. } => rhs.len() >= LONG_LIST,
+            Expr::InList { lhs, rhs, .. } => rhs.len() >= LONG_LIST || pair(lhs).is_some(),
+            Expr::Parenthesized(_) => matches!(
+                unbracketed(expr),
+                Expr::Id(_) | Expr::Qualified(..) | Expr::DoublyQualified(..)
+            ),
             Expr::Binary(left, Operator::And, right) => is_list(left) || is_list(right),
             Expr::Binary(left, operator, right)
                 if *operator != Operator::Equals
@@ -58,8 +63,11 @@ impl Signs {
         self.seen |= std::mem::replace(&mut self.has_select, true) || is_page || has_joins;
     }
 
-    pub fn view(&mut self) {
-        self.seen = true;
+    pub fn table(&mut self, name: &str, facts: &SchemaFacts) {
+        self.seen |= facts.is_view(name)
+            || facts
+                .indexes_of(name)
+                .any(|it| !it.without_nulls.is_empty());
     }
 }
 

@@ -1,15 +1,17 @@
 //! Parts of conditions and of SELECTs that several rules look for.
 
+use tidegate_sql::affinity::Affinity as Stored;
 use turso_parser::ast::*;
 
 use crate::error::Result;
 use crate::names;
+use crate::schema_facts::key;
 use crate::types::ColumnType;
 pub(super) use crate::walk::is_subquery;
 use crate::walk::{self, Reach};
 use crate::workarounds::aggregates::calls_aggregate;
 use crate::workarounds::expr_of;
-use crate::workarounds::forms::{alias_of, volatility};
+use crate::workarounds::forms::{alias_of, pair, volatility};
 use crate::workarounds::latest::is_window;
 use crate::workarounds::scope::Scope;
 
@@ -51,6 +53,15 @@ impl Own {
         table.is_some_and(|table| scope.facts.is_ordered_by(table, &[&self.name]))
     }
 
+    /// True for a column of a table, unless it is REAL: IN can round a large integer for such a column, and `=` does not.
+    pub fn is_stored_exactly(&self, scope: &Scope<'_>) -> bool {
+        let table = self.table.as_deref().and_then(|it| scope.facts.table(it));
+        table.is_some_and(|table| {
+            let declared = table.declared_types.get(&key(&self.name));
+            declared.is_none_or(|it| Stored::of(&it.name) != Stored::Real)
+        })
+    }
+
     /// With the name of its source.
     pub fn text(&self, scope: &Scope<'_>) -> String {
         let source = &scope.sources()[self.source].name;
@@ -89,6 +100,22 @@ pub(crate) fn conjuncts(condition: &Option<Box<Expr>>) -> Vec<&Expr> {
         .as_deref()
         .map(|all| operands(all, Operator::And))
         .unwrap_or_default()
+}
+
+/// The terms of [`conjuncts`], in the same order.
+pub(super) fn conjuncts_mut(condition: &mut Expr) -> Vec<&mut Expr> {
+    if pair(condition).is_some() {
+        return vec![condition];
+    }
+    match condition {
+        Expr::Binary(left, Operator::And, right) => {
+            let mut terms = conjuncts_mut(left);
+            terms.extend(conjuncts_mut(right));
+            terms
+        }
+        Expr::Parenthesized(inner) => inner.iter_mut().flat_map(|it| conjuncts_mut(it)).collect(),
+        other => vec![other],
+    }
 }
 
 pub(super) fn bracketed(expr: Expr) -> Expr {
@@ -173,6 +200,31 @@ pub(super) fn comparison<'e>(
         Some(column) => Some((column, *operator, right)),
         None => Some((Own::of(right, scope)?, turned, left)),
     }
+}
+
+/// The column and the constant of an equality.
+pub(super) fn equality<'e>(term: &'e Expr, scope: &Scope<'_>) -> Option<(Own, &'e Expr)> {
+    let (column, operator, value) = comparison(term, scope)?;
+    (operator == Operator::Equals && is_constant(value)).then_some((column, value))
+}
+
+/// The columns that a condition sets equal to constants, with the texts of those.
+pub(super) fn equalities(filter: &Option<Box<Expr>>, scope: &Scope<'_>) -> Vec<(Own, String)> {
+    conjuncts(filter)
+        .into_iter()
+        .filter_map(|term| equality(term, scope))
+        .map(|(column, value)| (column, value.to_string()))
+        .collect()
+}
+
+/// The only table of the innermost FROM clause and the text of its row id, unless a column hides that.
+pub(super) fn row_id_of(scope: &Scope<'_>) -> Option<(String, String)> {
+    let [source] = scope.sources() else {
+        return None;
+    };
+    let (table, columns) = (source.table.clone()?, source.columns.as_deref()?);
+    let is_hidden = columns.iter().any(|it| names::is_rowid_alias(&it.name));
+    (!is_hidden).then(|| (table, format!("{}._rowid_", names::quote(&source.name))))
 }
 
 /// True when a condition reads an indexed column, so that the engine may have a better plan than a rule.
