@@ -169,8 +169,8 @@ impl Session {
     ) -> Result<ResultSet> {
         let started = Instant::now();
         self.result_memory = Reservation::default();
-        if let Some(streamed) = self.streamed.take_if(|_| sql != streaming::NEXT) {
-            streamed.abandon();
+        if sql != streaming::NEXT {
+            self.abandon_rows();
         }
         let (asked, outcome) = match self.freshness {
             Freshness::Any => self.dispatch(sql, params, want_rows).await,

@@ -20,14 +20,16 @@ pub(super) struct Streamed {
     guard: CancelOnDrop,
 }
 
-impl Streamed {
-    /// The thread stops at its next piece. An interrupt might end the transaction as well.
-    pub(super) fn abandon(self) {
-        drop(self.guard.disarm());
-    }
-}
-
 impl Session {
+    /// Gives up the rest of a streamed result, if there is one. Its transaction stays open.
+    #[doc(hidden)]
+    pub fn abandon_rows(&mut self) {
+        // The thread stops at its next piece. An interrupt might end the transaction as well.
+        if let Some(streamed) = self.streamed.take() {
+            drop(streamed.guard.disarm());
+        }
+    }
+
     /// Begins a read, and returns its first piece.
     pub(super) async fn first_piece(&mut self, sql: &str, params: Params) -> Result<ResultSet> {
         let whole_max = self.shared().options.result_bytes_max as u64;

@@ -43,9 +43,8 @@ const CHECKPOINT_RETRIES_MAX: u32 = 3;
 pub(crate) fn spawn(shared: &Arc<Shared>, slot: usize) -> Result<JoinHandle<()>> {
     let mut reader = Reader::open(shared, slot)?;
     let thread = thread::Builder::new().name(format!("reader-{slot}"));
-    Ok(thread
-        .stack_size(STACK_BYTES)
-        .spawn(move || reader.work())?)
+    let spawned = thread.stack_size(STACK_BYTES).spawn(move || reader.work());
+    spawned.map_err(|error| Error::Overloaded(format!("cannot start a thread for reads: {error}")))
 }
 
 /// How far the read on this thread has come.

@@ -62,12 +62,12 @@ pub fn look_up_blocking(text: &str) -> io::Result<SocketAddr> {
         return Err(io::Error::other("expected host:port"));
     };
     // A thread of its own: the caller may be part of a runtime.
-    let looking = std::thread::spawn(move || {
+    let looking = std::thread::Builder::new().spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
         runtime.block_on(look_up(&host, port))
-    });
+    })?;
     let found = looking
         .join()
         .map_err(|_| io::Error::other("the look-up failed"))??;

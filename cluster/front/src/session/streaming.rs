@@ -83,6 +83,9 @@ impl Session {
     pub fn abandon_rows(&mut self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
         Box::pin(async move {
             if let Some(mut streamed) = self.streamed.take() {
+                if let Ok(local) = self.local.open() {
+                    local.abandon_rows();
+                }
                 self.leave(&streamed).await;
                 self.end(streamed.running.take(), Ok(Outcome::Abandoned));
             }
