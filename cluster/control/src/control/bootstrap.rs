@@ -242,7 +242,8 @@ impl Control {
             let (links, own) = (self.parts.links.clone(), self.name.clone());
             asking.spawn(async move {
                 let question = Question::Meet { name: own };
-                (name, links.ask(&url, &question, ANSWER_MAX).await)
+                // No round trip has been measured yet, and a new connection with TLS takes several.
+                (name, links.ask(&url, &question, ANSWER_MAX * 2).await)
             });
         }
         let answers = asking.join_all().await;
