@@ -116,7 +116,7 @@ def beats(node: Node) -> int:
 
 
 def operate(site: Site, primary: Node, rows: int) -> None:
-    url, archive, restored = primary.url, site.scratch / "archive", site.scratch / "restored"
+    url = primary.url
     for name, *arguments in [
         ("Check", "converge", url),
         ("Scrub", "scrub", url),
@@ -124,18 +124,30 @@ def operate(site: Site, primary: Node, rows: int) -> None:
         ("Backfill", "backfill", url, "-c", "UPDATE account SET seen = seen + 1"),
         ("DELETE of a fifth", "backfill", url, "-c", f"DELETE FROM account WHERE id <= {rows // 5}"),
         ("Compaction", "compact", url),
-        ("Backup", "backup", "--url", url, "--to", str(archive)),
-        ("Restore", "restore", str(archive), "--data-dir", str(restored)),
     ]:
         with site.step(name):
             site.tidegate(*arguments)
-    for output in (archive, restored):
-        shutil.rmtree(output, ignore_errors=True)
     with site.step("`mysqldump`"):
         address = ("--host=127.0.0.1", f"--port={primary.mysql_port}")
         site.run("mariadb-dump", "--no-defaults", *address, "--single-transaction", "tidegate")
     with site.step("Switchover"):
         site.tidegate("switchover", url)
+
+
+def archive_and_restore(site: Site, primary: Node) -> None:
+    """An archive begins with a base backup. It comes last, so that no other step is charged for its uploads."""
+    archive = site.scratch / "archive"
+    primary.stop()
+    primary.command += [f"--backup-to={archive}", f"--backup-uploader={primary.name}"]
+    primary.start()
+    primary.wait_ready()
+    with site.step("Base backup"):
+        end = time.monotonic() + STEP_SECONDS_MAX
+        while not any(archive.rglob("base.json")):
+            assert time.monotonic() < end, primary.log()[-2000:]
+            time.sleep(0.5)
+    with site.step("Restore"):
+        site.tidegate("restore", archive, "--data-dir", site.scratch / "restored")
 
 
 def main(program: str, megabytes: str = "500") -> None:
@@ -166,6 +178,7 @@ def main(program: str, megabytes: str = "500") -> None:
                 node.stop()
                 node.start()
         operate(site, primary, rows)
+        archive_and_restore(site, replica)
         site.ended.set()
         assert site.acknowledged <= beats(replica), "an acknowledged row is lost"
         site.tidegate("converge", replica.url)
