@@ -320,6 +320,35 @@ fn a_list_is_not_searched_in_the_second_column_of_a_key() {
 }
 
 #[test]
+fn a_list_of_keys_stays_where_row_ids_would_change_the_outcome_or_cost_more() {
+    let bed = Bed::new();
+    let mut connection = bed.plain();
+    run_all(&mut connection, &SCHEMA);
+    let create = rewritten(
+        &mut connection,
+        "CREATE TABLE dock(port INT, quay INT, PRIMARY KEY (port, quay)) WITHOUT ROWID",
+    );
+    run_all(&mut connection, &[create.as_str()]);
+    for (start, end, is_joined) in [
+        ("SELECT * FROM berth", "ORDER BY ship LIMIT 1", true),
+        ("SELECT * FROM berth", "LIMIT 1", false),
+        ("SELECT * FROM berth", "AND rowid = 5", false),
+        ("UPDATE berth SET ship = 1", "", true),
+        (
+            "UPDATE berth SET ship = (SELECT max(ship) + 1 FROM berth b WHERE b.port = berth.port)",
+            "",
+            false,
+        ),
+        ("UPDATE dock SET quay = quay - 1", "", false),
+        ("DELETE FROM dock", "RETURNING quay", false),
+    ] {
+        let sql = format!("{start} WHERE port = 1 AND quay IN (2, 3, 4) {end}");
+        let sql = rewritten(&mut connection, &sql);
+        assert_eq!(sql.contains("~keyed"), is_joined, "{sql}");
+    }
+}
+
+#[test]
 fn a_page_by_a_column_with_nulls_sorts_all_rows() {
     looks_up(
         "SELECT * FROM cargo",

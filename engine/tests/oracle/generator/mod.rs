@@ -124,10 +124,17 @@ impl Case {
             let sql = generator.slow_shape();
             generator.question(sql)
         };
+        let reads = (0..SLOW_READS).map(read).collect();
+        let write = |_| {
+            generator.begin_statement();
+            let sql = generator.slow_write();
+            generator.question(sql)
+        };
         Self {
             tables,
             objects,
-            reads: (0..SLOW_READS).map(read).collect(),
+            reads,
+            writes: (0..WRITES).map(write).collect(),
             ..Self::default()
         }
     }

@@ -130,17 +130,35 @@ impl Generator {
         }
     }
 
-    /// The first two columns are the primary key of some tables.
     fn lookup(&mut self) -> String {
-        let ((table, fields), (inner, theirs)) = (self.any_table(), self.any_table());
-        let (a, b) = match (fields.as_slice(), self.rng.chance(70)) {
+        let (table, fields) = self.any_table();
+        format!("SELECT * FROM {table} WHERE {}", self.lookup_test(&fields))
+    }
+
+    pub(super) fn slow_write(&mut self) -> String {
+        // The target keeps its name, because its alias would need AS.
+        self.style.own_names = true;
+        let (table, fields) = self.any_table();
+        let (test, column) = (self.lookup_test(&fields), self.quoted(&fields[0].name));
+        match self.rng.chance(50) {
+            true => {
+                format!("UPDATE {table} SET {column} = {column} WHERE {test} RETURNING {column}")
+            }
+            false => format!("DELETE FROM {table} WHERE {test}"),
+        }
+    }
+
+    /// The first two columns are the primary key of some tables.
+    fn lookup_test(&mut self, fields: &[Field]) -> String {
+        let (inner, theirs) = self.any_table();
+        let (a, b) = match (fields, self.rng.chance(70)) {
             ([a, b, ..], true) => (a.clone(), b.clone()),
-            _ => (self.rng.pick(&fields), self.rng.pick(&fields)),
+            _ => (self.rng.pick(fields), self.rng.pick(fields)),
         };
         let [p, q, r, s] = [a.kind, b.kind, a.kind, b.kind].map(|kind| self.comparand(kind));
         let [x, y] = [a.kind, b.kind].map(|kind| self.field(&theirs, &[kind]).text);
         let (a, b, not) = (a.text, b.text, self.rng.pick(&["", "NOT "]));
-        let test = match self.rng.below(7) {
+        match self.rng.below(7) {
             0 => format!("({a}) = ({p}) OR ({b}) IN ({q}, {s})"),
             1 => format!("{a} = {p} AND {b} IN ({q}, {s}, 1, '2', NULL)"),
             2 => format!("{a} = {p} AND {b} = {q} OR {a} = {r} AND {b} = {s}"),
@@ -148,8 +166,7 @@ impl Generator {
             4 => format!("({a}, {b}) IN (SELECT {x}, {y} FROM {inner})"),
             5 => format!("{a} = {p} AND ({b}) IN (SELECT {y} FROM {inner})"),
             _ => format!("{a} = {p} AND {a} {not}IN (SELECT {x} FROM {inner})"),
-        };
-        format!("SELECT * FROM {table} WHERE {test}")
+        }
     }
 
     fn partition(&mut self) -> String {

@@ -7,8 +7,8 @@
 use turso_parser::ast::*;
 
 use super::terms::{
-    Own, bracketed, comparison, conjuncts, conjuncts_mut, equalities, equality, is_constant,
-    operands, row_id_of, unbracketed, values,
+    Own, bracketed, comparison, conjuncts, conjuncts_mut, contains, equalities, equality,
+    is_constant, is_subquery, operands, row_id_of, unbracketed, values,
 };
 use crate::error::Result;
 use crate::names;
@@ -25,13 +25,38 @@ struct List {
     query: String,
 }
 
-/// True when a SELECT may be read by row ids. Without ORDER BY, a WITHOUT ROWID table keeps the order of its key.
-pub(super) fn may_read(from: &FromClause, order_by: &[SortedColumn], scope: &Scope<'_>) -> bool {
+/// True when a SELECT may be read by row ids. Without ORDER BY, their order would decide which rows a LIMIT keeps.
+pub(super) fn may_read(
+    from: &FromClause,
+    order_by: &[SortedColumn],
+    limit: Option<&Limit>,
+    scope: &Scope<'_>,
+) -> bool {
     let SelectTable::Table(name, _, None) = &*from.select else {
         return false;
     };
+    !order_by.is_empty() || limit.is_none() && has_row_ids(name, scope)
+}
+
+/// True when a write may go by row ids. A subquery in SET can see which rows were written first.
+pub(super) fn may_write(statement: &Stmt, scope: &Scope<'_>) -> bool {
+    match statement {
+        Stmt::Update(update) => {
+            has_row_ids(&update.tbl_name, scope)
+                && !update
+                    .sets
+                    .iter()
+                    .any(|set| contains(&set.expr, is_subquery))
+        }
+        Stmt::Delete { tbl_name, .. } => has_row_ids(tbl_name, scope),
+        _ => false,
+    }
+}
+
+/// A WITHOUT ROWID table keeps the order of its key.
+fn has_row_ids(name: &QualifiedName, scope: &Scope<'_>) -> bool {
     let table = scope.facts.table(name.name.as_str());
-    table.is_some_and(|it| !it.is_without_rowid || !order_by.is_empty())
+    table.is_some_and(|it| !it.is_without_rowid)
 }
 
 /// `filter` is that of one table without INDEXED BY.
@@ -50,7 +75,9 @@ pub(super) fn apply(filter: &mut Option<Box<Expr>>, scope: &mut Scope<'_>) -> Re
     let known = equalities(filter, scope);
     let is_known = |name: &String| known.iter().any(|(it, _)| names::same(&it.name, name));
     // The engine finds a single row without help.
-    if keys.iter().any(|key| key.iter().all(is_known)) {
+    if keys.iter().any(|key| key.iter().all(is_known))
+        || known.iter().any(|(it, _)| names::is_rowid_alias(&it.name))
+    {
         return Ok(false);
     }
     let found = conjuncts(filter)

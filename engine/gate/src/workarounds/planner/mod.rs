@@ -154,6 +154,7 @@ impl<'f> Pass<'f> {
     }
 
     fn statement(mut self, statement: &mut Stmt) -> Result<bool> {
+        let by_row_ids = key_lists::may_write(statement, &self.scope);
         let (with, target, from, filter, is_free) = match statement {
             Stmt::Select(select) => return walk::select(select, &mut self).map(|()| self.changed),
             Stmt::Insert {
@@ -196,7 +197,7 @@ impl<'f> Pass<'f> {
         self.scope.push(sources);
         walk::optional(filter, &mut self)?;
         if self.phase == Phase::Before && is_free && from.is_none() {
-            self.search(filter, true)?;
+            self.search(filter, by_row_ids)?;
         }
         self.filter(filter.as_deref_mut())?;
         Ok(self.changed)
@@ -283,7 +284,8 @@ impl<'f> InScope<'f> for Pass<'f> {
                 ..
             } = core
             {
-                let by_row_ids = key_lists::may_read(from, order_by, &self.scope);
+                let limit = self.limits.last().and_then(Option::as_ref);
+                let by_row_ids = key_lists::may_read(from, order_by, limit, &self.scope);
                 self.search(where_clause, by_row_ids)?;
             }
             let (scope, limit) = (&mut self.scope, self.limits.last().and_then(Option::as_ref));
