@@ -19,8 +19,8 @@ impl Reports {
         if let Some(line) = own(name.as_ref()) {
             return Some(line);
         }
-        let (peers, mut calls) = (self.host.peers(), Vec::new());
         let nodes = self.nodes_to_ask(name.is_some());
+        let (peers, mut calls) = (self.host.peers(), Vec::new());
         for (url, cluster) in &nodes {
             let question = Question::Progress(name.clone());
             calls.push(peers.call_in::<Option<String>>(cluster.clone(), url, question, ASKING_MAX));
