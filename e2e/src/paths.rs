@@ -21,3 +21,8 @@ pub fn files(dir: &Path) -> Result<Vec<PathBuf>> {
     }
     Ok(found)
 }
+
+/// Tells whether a file exists and has this text among its bytes.
+pub fn contains(file: &Path, text: &str) -> bool {
+    std::fs::read(file).is_ok_and(|bytes| String::from_utf8_lossy(&bytes).contains(text))
+}

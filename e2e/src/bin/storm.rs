@@ -64,7 +64,7 @@ struct DrillArguments {
     /// The first seed.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Begins further seeds for so long. With --damages or --crashes, it begins none after that.
+    /// Begins further seeds for so long. With --damages, --crashes or --outages, it begins none after that.
     #[arg(long, default_value_t = 0)]
     minutes: u64,
     /// Keeps the steps of each seed, and the logs and the archive of failed ones, in this directory.
@@ -85,6 +85,9 @@ struct DrillArguments {
     /// Does the same with kills and power cuts.
     #[arg(long, value_name = "N", conflicts_with_all = ["shards", "from"])]
     crashes: Option<u64>,
+    /// Does the same with power cuts of all members together, which have --overlap-syncs.
+    #[arg(long, value_name = "N", conflicts_with_all = ["shards", "from", "damages", "crashes"])]
+    outages: Option<u64>,
     /// Plays so many seeds at once.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     jobs: u64,
@@ -115,7 +118,10 @@ impl Progress {
     /// Gives the next seed, and its number of faults in a dense mode.
     fn assign(&mut self, arguments: &DrillArguments, elapsed: Duration) -> Option<(u64, u64)> {
         let is_late = elapsed.as_secs() >= arguments.minutes * 60;
-        let faults = arguments.damages.or(arguments.crashes);
+        let faults = arguments
+            .damages
+            .or(arguments.crashes)
+            .or(arguments.outages);
         let share = (faults.unwrap_or(0) - self.assigned).min(FAULTS_PER_SEED);
         let is_done = match faults {
             Some(_) => share == 0 || (is_late && arguments.minutes > 0),
@@ -167,6 +173,7 @@ fn play_seeds(
         again.push(format!("--tally={}", file.path().display()));
         again.extend(arguments.damages.map(|_| format!("--damages={share}")));
         again.extend(arguments.crashes.map(|_| format!("--crashes={share}")));
+        again.extend(arguments.outages.map(|_| format!("--outages={share}")));
         let again = Vec::from_iter(again.iter().map(String::as_str));
         match lab::enter_with(&again, |_| bail!("the drill cannot begin inside a lab")) {
             Ok(Entered::Done) => {}
@@ -189,7 +196,9 @@ fn play(arguments: &DrillArguments, dir: &Path, file: &Path) -> Result<()> {
         has_databases: arguments.databases,
         has_shards: arguments.shards,
         from: arguments.from.clone(),
-        dense: damages.or(arguments.crashes.map(Dense::Crashes)),
+        dense: damages
+            .or(arguments.crashes.map(Dense::Crashes))
+            .or(arguments.outages.map(Dense::Outages)),
         keep_in: arguments.keep_in.clone(),
     };
     let mut tally = Tally::default();

@@ -17,6 +17,11 @@ impl Tracer {
         Self::inject(pid, Some(file), calls, effect)
     }
 
+    /// Holds each sync of one file before it begins.
+    pub(crate) fn hold_syncs(pid: u32, file: &Path) -> Option<Self> {
+        Self::attach(pid, file, "fsync,fdatasync", "delay_enter=600s")
+    }
+
     /// Delays the syncs of all files.
     pub(crate) fn delay_syncs(pid: u32, delay: Duration) -> Option<Self> {
         let effect = format!("delay_enter={}ms", delay.as_millis());

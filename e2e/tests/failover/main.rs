@@ -4,6 +4,7 @@ mod damage;
 mod forward;
 mod maintenance;
 mod managed;
+mod overlap;
 mod overload;
 mod reach;
 mod recovery;

@@ -11,6 +11,7 @@ mod database;
 mod invariants;
 mod many;
 mod network;
+mod overlap;
 mod primary;
 mod replica;
 mod shards;

@@ -43,11 +43,12 @@ impl Drill {
             self.insist_calmly(&["db", "create", LASTING, "--url", &url], &["exists"])
                 .await?;
         }
-        let (Dense::Damages(count) | Dense::Crashes(count)) = dense;
+        let (Dense::Damages(count) | Dense::Crashes(count) | Dense::Outages(count)) = dense;
         while self.tally.injected < count {
             self.rng = Rng::new(seeds.next_u64());
             match dense {
                 Dense::Damages(_) => self.damage().await?,
+                Dense::Outages(_) => self.outage().await?,
                 Dense::Crashes(_) => self.crash(count - self.tally.injected).await?,
             }
             if !self.checker.is_content() {
@@ -142,7 +143,7 @@ impl Drill {
         Ok(if is_cut { "power cut" } else { "kill" })
     }
 
-    async fn recover_canary(&mut self, database: Database, due: i64) -> Result<()> {
+    pub(super) async fn recover_canary(&mut self, database: Database, due: i64) -> Result<()> {
         let kept = self.agreed_canary(database).await?;
         if kept < due {
             let what = format!("the canary has {kept} of {due} acknowledged updates");
@@ -157,7 +158,11 @@ impl Drill {
 }
 
 /// Gives the number of updates that were acknowledged.
-async fn keep_updating(nodes: Targets, database: Database, stop: oneshot::Receiver<()>) -> i64 {
+pub(super) async fn keep_updating(
+    nodes: Targets,
+    database: Database,
+    stop: oneshot::Receiver<()>,
+) -> i64 {
     let clients = Vec::from_iter(nodes.borrow().values().map(|it| database.select(it)));
     let mut count = 0;
     let updating = async {

@@ -11,7 +11,7 @@
 //! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
-//! | `faults`, `slowness` | what strikes, and how it ends |
+//! | `faults`, `slowness`, `outages` | what strikes, and how it ends |
 //! | `streams`, `backfills` | long jobs that the faults interrupt |
 //! | `damage`, `canaries` | damaged files, and the rows that show whether the damage has spread |
 //! | `dense`, `tally` | many damages or crashes in a row, and their outcomes |
@@ -29,6 +29,7 @@ mod faults;
 mod inspection;
 mod keyed;
 mod load;
+mod outages;
 mod plan;
 mod procedures;
 mod pusher;
@@ -288,10 +289,17 @@ impl Drill {
         self.carry_out(procedure).await?;
         self.site.turn_to(0);
         self.disturbed = self.now();
-        match settles {
-            true => self.settle().await,
-            false => Ok(()),
+        if !settles {
+            return Ok(());
         }
+        self.settle().await?;
+        // These draws are the episode's last, so they change none of its other choices.
+        if self.site.shape.loses_power() && self.site.outdated().is_empty() && self.rng.percent(30)
+        {
+            self.outage().await?;
+            self.settle().await?;
+        }
+        Ok(())
     }
 
     /// The jobs get a head start, so that the next fault or procedure meets them half-way.

@@ -29,6 +29,8 @@ pub enum Dense {
     Damages(u64),
     /// Nodes are killed, or lose power.
     Crashes(u64),
+    /// All members lose power together.
+    Outages(u64),
 }
 
 /// A release, named after a command that it added. The drill leaves out what came later.
@@ -44,6 +46,12 @@ pub(super) enum Offer {
     Scrub,
     /// This release also added streamed results, and elections on slow disks and links.
     Backfill,
+}
+
+/// Tells whether a daemon has `--overlap-syncs`.
+pub(super) fn can_overlap(program: &Path) -> Result<bool> {
+    let help = Command::new(program).args(["serve", "--help"]).output()?;
+    Ok(String::from_utf8_lossy(&help.stdout).contains("--overlap-syncs"))
 }
 
 impl Offer {

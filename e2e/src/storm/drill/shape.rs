@@ -4,7 +4,7 @@ use std::fmt;
 
 use anyhow::{Result, ensure};
 
-use super::plan::{Dense, Offer, Plan};
+use super::plan::{Dense, Offer, Plan, can_overlap};
 use super::streams;
 use crate::node::binary;
 use crate::rng::Rng;
@@ -33,6 +33,8 @@ pub(super) struct Shape {
     pub is_secure: bool,
     /// Disks damage files.
     pub has_damage: bool,
+    /// Nodes of the release under test have `--overlap-syncs`.
+    pub overlaps: bool,
     pub dense: Option<Dense>,
     /// What the release offers with which the nodes begin.
     pub offer: Offer,
@@ -50,7 +52,19 @@ impl Shape {
             None if plan.has_shards => Self::of_shards(rng),
             None => Self::choose(rng, plan.has_databases),
         };
-        Ok(shape.with_options(plan.seed, offer))
+        let is_needed = matches!(plan.dense, Some(Dense::Outages(_)));
+        // A generator of its own leaves the seed's other choices as they are.
+        let is_chosen = is_needed || Rng::new(plan.seed.rotate_left(32)).percent(50);
+        let is_full = std::env::var("TIDEGATE_SYNCHRONOUS")
+            .ok()
+            .is_none_or(|it| it == "full");
+        let overlaps =
+            is_chosen && is_full && shape.is_managed() && shape.ack > 0 && can_overlap(&binary()?)?;
+        ensure!(overlaps || !is_needed, "outages need --overlap-syncs");
+        Ok(Self {
+            overlaps,
+            ..shape.with_options(plan.seed, offer)
+        })
     }
 
     fn choose(rng: &mut Rng, has_databases: bool) -> Self {
@@ -74,6 +88,7 @@ impl Shape {
             syncs: false,
             is_secure: false,
             has_damage: false,
+            overlaps: false,
             dense: None,
             offer: Offer::Serve,
         }
@@ -93,13 +108,13 @@ impl Shape {
     fn of_dense(rng: &mut Rng, dense: Dense, has_databases: bool) -> Self {
         let any = Self::choose(rng, has_databases);
         let nodes = match dense {
-            Dense::Damages(_) => 3,
+            Dense::Damages(_) | Dense::Outages(_) => 3,
             Dense::Crashes(_) => any.nodes.min(3),
         };
         Self {
             nodes,
             ack: u64::from(nodes > 1),
-            has_witness: false,
+            has_witness: any.has_witness && matches!(dense, Dense::Outages(_)),
             has_archive: rng.percent(40),
             is_store_slow: false,
             dense: Some(dense),
@@ -171,6 +186,14 @@ impl Shape {
         self.is_managed() && !self.has_witness && self.ack > 0
     }
 
+    /// The disks need a cache that a power cut can lose.
+    pub fn loses_power(self) -> bool {
+        match self.dense {
+            Some(dense) => !matches!(dense, Dense::Damages(_)),
+            None => self.overlaps && !self.has_shards,
+        }
+    }
+
     pub fn is_managed(self) -> bool {
         self.nodes > 2
     }
@@ -192,6 +215,9 @@ impl fmt::Display for Shape {
         }
         if self.has_priorities {
             write!(f, ", priorities")?;
+        }
+        if self.overlaps {
+            write!(f, ", overlapping syncs")?;
         }
         if self.is_secure {
             write!(f, ", TLS and tokens")?;

@@ -9,7 +9,7 @@ use anyhow::Result;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use super::plan::{Dense, Offer};
+use super::plan::Offer;
 use super::security::Security;
 use super::shape::Shape;
 use super::slowness::Brake;
@@ -167,7 +167,9 @@ impl Site {
         if self.shape.is_managed() {
             options.role = if is_witness { "witness" } else { "data" }.to_owned();
         }
-        let cached = matches!(self.shape.dense, Some(Dense::Crashes(_)))
+        let cached = self
+            .shape
+            .loses_power()
             .then(|| Disk::mount_with_cache(&data_dir, DISK_MIB));
         let disk = match cached {
             Some(Ok(disk)) => disk,
@@ -268,6 +270,9 @@ impl Site {
             format!("--ack={}", shape.ack),
             "--log-format=text".to_owned(),
         ];
+        if shape.overlaps && self.machines[name].options.program.is_none() {
+            settings.push("--overlap-syncs".to_owned());
+        }
         if shape.lease() > 0 {
             settings.push(format!("--lease={}s", shape.lease()));
         }
