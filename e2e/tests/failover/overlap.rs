@@ -15,6 +15,7 @@ use tidegate_e2e::{Node, NodeOptions, Outcome};
 use tokio::task::JoinHandle;
 
 const MARK: &str = "the-row-of-the-held-commit";
+const COPY: &str = "/admin/v1/copy";
 const LOG: &str = "tidegate.db-wal";
 const HOLD: &str = "delay_enter=600s";
 const PAUSE: Duration = Duration::from_millis(20);
@@ -133,7 +134,7 @@ async fn offers(node: &Node) -> Result<u64> {
 /// The node may refuse or stay silent, but must not show the row.
 async fn require_hidden(node: &Node) -> Result<()> {
     let client = node.client().with_patience(Duration::from_secs(1));
-    let shown = tokio::join!(client.execute("SELECT v FROM t", &[]), client.get("/dump"));
+    let shown = tokio::join!(client.execute("SELECT v FROM t", &[]), client.get(COPY));
     ensure!(!format!("{shown:?}").contains(MARK), "{shown:?}");
     Ok(())
 }
@@ -151,15 +152,7 @@ async fn a_commit_is_shown_to_nobody_until_the_primary_has_synced() -> Result<()
     drop(tracer);
     write.await?.rows()?;
     wait_count(&mut cluster.replica, 1).await?;
-    ensure!(
-        cluster
-            .replica
-            .client()
-            .get("/dump")
-            .await?
-            .1
-            .contains(MARK)
-    );
+    ensure!(cluster.replica.client().get(COPY).await?.1.contains(MARK));
     cluster.finish().await
 }
 
