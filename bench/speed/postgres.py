@@ -6,12 +6,15 @@ import shutil
 import statistics
 import subprocess
 import tempfile
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
 from harness.ports import HOST, reserve_port
 from harness.waiting import wait_for
 
+# PostgreSQL refuses to run as root.
+USER = "postgres" if os.geteuid() == 0 else None
 BODY = "0123456789abcdef" * 7
 COLUMNS = "name text NOT NULL, score float8 NOT NULL, body text NOT NULL"
 TABLES = f"""
@@ -37,38 +40,46 @@ SCRIPTS = {
 
 
 class Postgres:
-    """Both servers run until the stack closes."""
+    """Both servers run until the stack closes.
 
-    def __init__(self, stack: ExitStack) -> None:
+    `wrapper` gives the words that precede a server's command, and `route` the port at which the standby finds the primary.
+    """
+
+    def __init__(
+        self,
+        stack: ExitStack,
+        wrapper: Callable[[str], Sequence[str]] = lambda _: (),
+        route: Callable[[int], int] = lambda port: port,
+    ) -> None:
         installed = sorted(Path("/usr/lib/postgresql").glob("*/bin"))
         if not installed:
             raise RuntimeError("Debian's package postgresql is not installed")
         self.programs = installed[-1]
         self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        # PostgreSQL refuses to run as root.
-        self.user = "postgres" if os.geteuid() == 0 else None
-        if self.user:
-            shutil.chown(self.directory, self.user)
+        self.wrapper = wrapper
+        if USER:
+            shutil.chown(self.directory, USER)
         self.runs = itertools.count(1)
         self.call("initdb", "--auth=trust", "primary")
         self.primary = self.start(stack, "primary")
         self.ask(TABLES)
-        self.call("pg_basebackup", "-h", HOST, f"--port={self.primary}", "--checkpoint=fast", "-R", "-D", "standby")
+        self.call("pg_basebackup", "-h", HOST, f"--port={route(self.primary)}", "--checkpoint=fast", "-R", "-D", "standby")
         self.standby = self.start(stack, "standby")
         self.ask("ALTER SYSTEM SET synchronous_standby_names = '*'")
         self.ask("SELECT pg_reload_conf()")
         wait_for("a synchronous standby", lambda: self.ask("SELECT sync_state FROM pg_stat_replication") == "sync")
 
-    def call(self, program: str, *arguments: str) -> str:
-        command = [str(self.programs / program), *arguments]
-        ran = subprocess.run(command, cwd=self.directory, user=self.user, capture_output=True, text=True, check=False)
+    def call(self, program: str, *arguments: str, prefix: Sequence[str] = ()) -> str:
+        command = [*prefix, str(self.programs / program), *arguments]
+        ran = subprocess.run(command, cwd=self.directory, user=USER, capture_output=True, text=True, check=False)
         if ran.returncode != 0:
             raise RuntimeError(f"{program} failed:\n{ran.stdout}{ran.stderr}")
         return ran.stdout.strip()
 
     def start(self, stack: ExitStack, name: str) -> int:
         port = reserve_port(stack)
-        self.call("pg_ctl", "-D", name, "-l", f"{name}.log", "-o", f"-h {HOST} -p {port} -k {self.directory}", "start")
+        options = f"-h {HOST} -p {port} -k {self.directory}"
+        self.call("pg_ctl", "-D", name, "-l", f"{name}.log", "-o", options, "start", prefix=self.wrapper(name))
         stack.callback(self.call, "pg_ctl", "-D", name, "--mode=immediate", "stop")
         return port
 

@@ -1,0 +1,1 @@
+"""Tidegate beside PostgreSQL on slow disks and links."""
