@@ -6,6 +6,7 @@
 //! 2006.
 
 mod showing;
+mod whole;
 
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -414,9 +415,17 @@ impl Connection {
                     .into());
             }
             self.session.route(&statement, &[], None).await?;
-            let answer = self
-                .answer(text[start..at].trim_ascii(), &statement, &[])
-                .await??;
+            let own = text[start..at].trim_ascii();
+            if start == 0
+                && has_more
+                && let Some(whole) = Box::pin(self.plan_whole(&statement, text, at)).await
+            {
+                if Box::pin(self.run_whole(own, &statement, whole)).await? {
+                    return Ok(());
+                }
+                continue;
+            }
+            let answer = self.answer(own, &statement, &[]).await??;
             let has_more = has_more && !self.is_over();
             self.show(answer, Form::Text, has_more).await?;
             if !has_more {

@@ -77,7 +77,7 @@ impl Session {
     }
 
     /// The statement's own, or else the shorter of the session's. MySQL's holds for SELECT only, MariaDB's for all.
-    fn time_limit(&self, statement: &Statement) -> Option<Duration> {
+    pub(super) fn time_limit(&self, statement: &Statement) -> Option<Duration> {
         if let Some(own) = statement.time_limit {
             return (!own.is_zero()).then_some(own);
         }

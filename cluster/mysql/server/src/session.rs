@@ -335,11 +335,16 @@ impl Session {
             Box::pin(self.lose()).await;
         }
         let answer = self.assign(statement, answer)?;
-        match &answer {
+        self.note_row_count(&answer);
+        Ok(answer)
+    }
+
+    /// Sets what `ROW_COUNT()` returns after this answer.
+    pub(super) fn note_row_count(&mut self, answer: &Answer) {
+        match answer {
             Answer::Done { changes, .. } => self.row_count = changes.cast_signed(),
             Answer::Rows { .. } => self.row_count = -1,
         }
-        Ok(answer)
     }
 
     /// What stands for each `?` of the shape.

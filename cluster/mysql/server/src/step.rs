@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use tidegate_engine::{ResultSet, Value, mysql_report};
 use tidegate_mysql_dialect::{Answers, Column, MysqlError, Outline, Place, Role, Step, wire};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::warnings::Warnings;
 use tidegate_mysql_schema::Write;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::value::{column, kind_of, settle};
@@ -61,12 +62,7 @@ impl Session {
             Ok(result) => result,
         };
         if !is_auxiliary(step) {
-            let report = mysql_report::read(&result);
-            outcome.raised.early.append(early);
-            outcome.raised.by_engine.append(report.warnings);
-            outcome
-                .written
-                .add_counts(&step.answers, &result, report.counts);
+            add_report(&step.answers, &result, early, outcome);
         }
         self.take_result(step, result, given, outcome).await
     }
@@ -77,10 +73,7 @@ impl Session {
         step: &'s Step,
         outline: &Outline,
     ) -> Result<Cow<'s, str>, MysqlError> {
-        let sql = match can_warn(step) {
-            true => Cow::from(mysql_report::with_request(&step.sql, outline.is_strict)),
-            false => Cow::from(&step.sql),
-        };
+        let sql = reporting(step, outline);
         let may_switch = writes(step) && !step.is_ddl && step.place == Place::Inside;
         match self.pending_foreign_keys() {
             Some(on) if may_switch && self.has_engine_transaction() => {
@@ -161,7 +154,7 @@ impl Session {
     }
 
     /// Takes from a step's result what the client sees, or what later steps need.
-    fn note(
+    pub(super) fn note(
         &mut self,
         answers: &Answers,
         mut result: ResultSet,
@@ -202,13 +195,41 @@ impl Session {
     }
 }
 
+/// Returns the text of a step, with the request for a report if it can warn.
+pub(super) fn reporting<'s>(step: &'s Step, outline: &Outline) -> Cow<'s, str> {
+    match can_warn(step) {
+        true => Cow::from(mysql_report::with_request(&step.sql, outline.is_strict)),
+        false => Cow::from(&step.sql),
+    }
+}
+
+/// Adds the warnings and counts of a step. Its parameters have raised `early`.
+pub(super) fn add_report(
+    answers: &Answers,
+    result: &ResultSet,
+    early: Warnings,
+    outcome: &mut Outcome,
+) {
+    let report = mysql_report::read(result);
+    outcome.raised.early.append(early);
+    outcome.raised.by_engine.append(report.warnings);
+    outcome.written.add_counts(answers, result, report.counts);
+}
+
+/// Returns the type and the limit of a column whose values can be out of range.
+pub(super) fn range_of(column: &Column) -> Option<(&'static str, f64)> {
+    match column.kind.wire {
+        wire::LONGLONG => Some(("BIGINT", i64::MAX as f64)),
+        wire::DOUBLE if column.original_name.is_empty() => Some(("DOUBLE", f64::INFINITY)),
+        _ => None,
+    }
+}
+
 /// Where a result is out of range, the engine goes on with a double or with infinity, and MySQL fails.
 pub(super) fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError> {
     for (at, column) in columns.iter().enumerate() {
-        let (kind, beyond) = match column.kind.wire {
-            wire::LONGLONG => ("BIGINT", i64::MAX as f64),
-            wire::DOUBLE if column.original_name.is_empty() => ("DOUBLE", f64::INFINITY),
-            _ => continue,
+        let Some((kind, beyond)) = range_of(column) else {
+            continue;
         };
         let is_beyond = |row: &Vec<Value>| matches!(row.get(at), Some(Value::Real(real)) if real.abs() >= beyond);
         if rows.iter().any(is_beyond) {

@@ -21,6 +21,16 @@ impl Connection {
     ) -> Result<(), Broken> {
         let more = if has_more { status::MORE_RESULTS } else { 0 };
         let status = self.session.status() | more;
+        self.show_with(answer, form, status).await
+    }
+
+    /// Sends the answer with these status flags.
+    pub(super) async fn show_with(
+        &mut self,
+        answer: Answer,
+        form: Form,
+        status: u16,
+    ) -> Result<(), Broken> {
         let (columns, mut rows) = match answer {
             Answer::Done { changes, last_id } => {
                 drop(self.session.take_result_memory());
