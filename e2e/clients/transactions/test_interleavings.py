@@ -3,9 +3,16 @@
 import os
 import unittest
 
-from interleavings.grammar import generate
+from harness.servers import pair
+from interleavings.databases import Sqlite, Tidegate
+from interleavings.grammar import generate, generate_batches
+from interleavings.history import History
+from interleavings.promises import broken_promises
 from interleavings.script import Mode
-from interleavings.trials import Trials
+from interleavings.serial import has_no_serial_order
+from interleavings.shrinking import transcript
+from interleavings.stepping import play_alone
+from interleavings.trials import NODE, Trials
 
 FIRST = int(os.environ.get("TIDEGATE_SEED", "0"))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("TIDEGATE_INTERLEAVINGS", "15")))
@@ -23,6 +30,16 @@ class Interleavings(unittest.TestCase):
             if trial.failure:
                 self.fail(f"\n{self.trials.report(trial, seed)}")
         self.assertGreater(self.trials.counts["statements that waited"], 0)
+
+    def test_whole_batches_through_a_replica(self) -> None:
+        _, replica = self.enterContext(pair(*NODE))
+        for mode in Mode:
+            oracle = self.trials.innodb if mode.is_mysql else Sqlite()
+            for seed in SEEDS[::5]:
+                history = History(generate_batches(mode, seed))
+                play_alone(Tidegate(replica), history)
+                failure = next(broken_promises(history), None) or has_no_serial_order(history, oracle)
+                self.assertIsNone(failure, f"{mode.value}, seed {seed}\n{transcript(history)}")
 
     def test_serial_hrana(self):
         self.check(Mode.HRANA_SERIAL)

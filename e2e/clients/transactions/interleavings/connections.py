@@ -43,15 +43,15 @@ class Connection:
 
 
 class MySqlConnection(Connection):
-    def __init__(self, port: int, found_rows: bool = False) -> None:
+    def __init__(self, port: int, found_rows: bool = False, user: str = "app", password: str = "secret") -> None:
         self.connection = pymysql.connect(
             host=HOST,
             port=port,
-            user="app",
-            password="secret",
+            user=user,
+            password=password,
             database="tidegate",
             autocommit=True,
-            client_flag=CLIENT.FOUND_ROWS if found_rows else 0,
+            client_flag=CLIENT.MULTI_STATEMENTS | (CLIENT.FOUND_ROWS if found_rows else 0),
             connect_timeout=DEADLINE_SECONDS,
             read_timeout=DEADLINE_SECONDS,
             ssl_disabled=True,
@@ -64,8 +64,24 @@ class MySqlConnection(Connection):
             for part in sql.split("; "):
                 self.cursor.execute(part)
         except pymysql.MySQLError as error:
-            code = error.args[0]
-            return Answer(error=CONSTRAINT if code in MYSQL_CONSTRAINTS else code, message=str(error.args[-1]))
+            return mysql_error(error)
+        return self.answer()
+
+    def ask_batch(self, statements: list[str]) -> list[Answer]:
+        answers: list[Answer] = []
+        try:
+            self.cursor.execute("; ".join(statements))
+            for sql in statements:
+                for _ in range(sql.count("; ")):
+                    self.cursor.nextset()
+                answers.append(self.answer())
+                self.cursor.nextset()
+        except pymysql.MySQLError as error:
+            answers.append(mysql_error(error))
+            self.must("ROLLBACK")
+        return answers
+
+    def answer(self) -> Answer:
         if self.cursor.description:
             return Answer(list(self.cursor.fetchall()))
         self.is_open = bool(vars(self.connection)["server_status"] & SERVER_STATUS.SERVER_STATUS_IN_TRANS)
@@ -76,11 +92,16 @@ class MySqlConnection(Connection):
             self.connection.close()
 
 
+def mysql_error(error: pymysql.MySQLError) -> Answer:
+    code = error.args[0]
+    return Answer(error=CONSTRAINT if code in MYSQL_CONSTRAINTS else code, message=str(error.args[-1]))
+
+
 class HranaConnection(Connection):
     """One stream."""
 
-    def __init__(self, port: int) -> None:
-        self.client = Client(port)
+    def __init__(self, port: int, token: str = "") -> None:
+        self.client = Client(port, token=token)
         self.baton: str | None = None
 
     def send(self, *requests: Request) -> list[Any]:

@@ -78,7 +78,7 @@ class Grammar:
         self.words = random.choice([["a", "b"], ["a", "b"], ["a", "A", "b", "B"], ["a", "b", "e", "É"], ["o", "Ó"]])
         self.begins = [begin for begin in WRITING[mode][1:] if self.happens(0.25)] + WRITING[mode][:1]
         self.savepoints = random.choice([0, 0, 0.5])
-        self.batches = 0 if mode.is_mysql else random.choice([0, 0, 0.4])
+        self.batches = random.choice([0, 0, 0.4])
         self.last_reads = random.choice([0, 0.7])
         self.longest = random.choice([2, 3, 5])
         self.readers = random.choice([0, 0, 0.1, 0.4])
@@ -161,6 +161,14 @@ class Grammar:
                     paused[session] = len(steps) + random.randint(3, 12)
                     break
         return Script(self.mode, catalog(self.mode, random), tuple(steps), self.mode.is_mysql and self.happens(0.5))
+
+
+def generate_batches(mode: Mode, seed: int) -> Script:
+    """Returns a script in which one session sends only whole transactions."""
+    grammar = Grammar(mode, seed)
+    grammar.batches, grammar.singles, grammar.passers = 1, 0, ""
+    script = grammar.script()
+    return replace(script, steps=tuple(step._replace(session="A") for step in script.steps))
 
 
 def generate(mode: Mode, seed: int) -> Script:

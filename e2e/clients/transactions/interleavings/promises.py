@@ -37,7 +37,7 @@ def wrong_outcome(event: Event, transaction: Transaction, history: History) -> s
 
 def needless_conflict(event: Event, transaction: Transaction, history: History) -> str | None:
     mode = history.script.mode
-    if event.is_batched:
+    if event.is_batched and not mode.is_mysql:
         is_upgrade = transaction.begin == "BEGIN" and not transaction.is_read_only
         return "conflict in a whole deferred batch" if is_upgrade else "conflict in a whole batch"
     is_snapshot = transaction.begin not in ("BEGIN IMMEDIATE", "BEGIN CONCURRENT") or not mode.is_concurrent
@@ -68,6 +68,9 @@ def shared_locks(holder: Transaction, other: Transaction) -> Iterator[Failure]:
         return
     for event in other.body:
         if not event.granted or event.answered >= holder.ended:
+            continue
+        if event.is_batched and event.sent != event.answered:
+            # The round in which the statement ran is unknown.
             continue
         for earlier in holder.in_effect(event.answered):
             pairs = ((held, key) for held in earlier.granted for key in event.granted)

@@ -77,7 +77,7 @@ class Table(NamedTuple):
 
 
 class Step(NamedTuple):
-    """One request. Several statements are a Hrana batch that holds a whole transaction."""
+    """One request. Several statements are a Hrana batch or a MySQL query that holds a whole transaction."""
 
     session: str
     # Shared by the steps of one transaction. A statement that commits by itself has its own.

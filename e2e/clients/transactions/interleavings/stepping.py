@@ -97,6 +97,16 @@ class Stepper:
                 self.steps.insert(0, Step(session, transaction, (ROLLBACK,)))
 
 
+def play_alone(database: Database, history: History) -> None:
+    """Fills an empty history through one session, which sees its own writes also on a replica."""
+    stepper = Stepper(database, history)
+    with database.loaded(history.script) as connection:
+        for number, step in enumerate(history.script.steps):
+            stepper.connections[step.session], stepper.round = connection, number
+            stepper.record(Pending(step, number), request(connection, step))
+        history.final = final_rows(connection, history.script)
+
+
 def play(database: Database, history: History) -> None:
     """Fills an empty history."""
     with database.loaded(history.script) as connection:

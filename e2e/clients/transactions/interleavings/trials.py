@@ -78,7 +78,11 @@ class Trials:
         caveat = None
         try:
             try:
-                if script.mode is Mode.MYSQL_CONCURRENT and (different := differs_from_innodb(history, self.innodb)):
+                is_followed = script.mode is Mode.MYSQL_CONCURRENT
+                if is_followed and any(event.is_batched for event in history.events):
+                    # A batch does not tell in which round each of its statements ran.
+                    caveat = "seeds with batches, which are not followed on MariaDB"
+                elif is_followed and (different := differs_from_innodb(history, self.innodb)):
                     return Trial(history, different)
             except Parted:
                 caveat = "seeds followed on MariaDB only up to a wait that the node need not have"
