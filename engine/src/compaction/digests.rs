@@ -24,7 +24,8 @@ pub(super) struct Digest {
 /// The known leaves of one file.
 #[derive(Default)]
 pub(super) struct Digests {
-    leaves: FxHashMap<u32, Digest>,
+    /// By page number. A digest without cells is not known.
+    leaves: Vec<Digest>,
     /// Of those that have any.
     overflow: FxHashMap<u32, Vec<u32>>,
 }
@@ -56,7 +57,9 @@ impl Digests {
         };
         let stale = self.overflow.extract_if(is_stale).map(|(leaf, _)| leaf);
         for leaf in stale.chain(written.iter().copied()) {
-            self.leaves.remove(&leaf);
+            if let Some(known) = self.leaves.get_mut(leaf as usize) {
+                *known = Digest::default();
+            }
         }
     }
 
@@ -82,7 +85,7 @@ impl Digests {
         at: usize,
     ) -> Result<Digest> {
         let number = outline.leaves[at];
-        if let Some(known) = self.leaves.get(&number) {
+        if let Some(known) = self.leaves.get(number as usize).filter(|it| it.cells > 0) {
             return Ok(*known);
         }
         let page = outline.leaf(source, at)?;
@@ -91,7 +94,13 @@ impl Digests {
             let cell = Cell::of(&page, index, source.usable_bytes())?;
             digest.append(Digest::of_cell(source, cell, &mut overflow)?);
         }
-        self.leaves.insert(number, digest);
+        if self.leaves.len() <= number as usize {
+            self.leaves.resize(
+                source.page_count().max(number as usize) + 1,
+                Digest::default(),
+            );
+        }
+        self.leaves[number as usize] = digest;
         if !overflow.is_empty() {
             self.overflow.insert(number, overflow);
         }

@@ -3,7 +3,7 @@
 //! Cells are moved as bytes and never decoded, so no collation, type or table definition matters. A **segment** is a run
 //! of neighbouring leaves, packed into as few leaves as hold their cells. It stays valid for as long as those leaves are
 //! still neighbours and none of their pages is written. Each pass packs the leaves that no valid segment covers, and
-//! builds the interior pages again.
+//! builds the interior pages of each changed tree again.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -26,6 +26,10 @@ pub(super) struct Tree {
     segments: FxHashMap<u32, Segment>,
     /// The copy's pages that belong to no segment.
     upper: Vec<u32>,
+    /// The live pages that belong to no segment.
+    read: Vec<u32>,
+    /// Its root in the copy, while none of its live pages has been written.
+    root: Option<u32>,
 }
 
 struct Segment {
@@ -35,16 +39,52 @@ struct Segment {
     /// Of the index entries between those leaves.
     dividers_hash: u64,
     /// Its leaves in the copy. The last one has no divider.
-    nodes: Vec<Node>,
+    nodes: Level,
     /// The copy's overflow pages.
     overflow: Vec<u32>,
 }
 
-/// A page of the copy, and the cell that divides it from the next one.
-#[derive(Clone)]
-struct Node {
-    page: u32,
-    divider: Vec<u8>,
+/// Neighbouring pages of the copy as the cells of the level above: each has a page's number, and then what divides that
+/// page from the next one.
+#[derive(Default)]
+struct Level {
+    bytes: Vec<u8>,
+    starts: Vec<usize>,
+}
+
+impl Level {
+    fn len(&self) -> usize {
+        self.starts.len()
+    }
+
+    fn push(&mut self, page: u32, divider: &[u8]) {
+        self.starts.push(self.bytes.len());
+        self.bytes.extend_from_slice(&page.to_be_bytes());
+        self.bytes.extend_from_slice(divider);
+    }
+
+    fn append(&mut self, other: &Self) {
+        self.starts
+            .extend(other.starts.iter().map(|at| self.bytes.len() + at));
+        self.bytes.extend_from_slice(&other.bytes);
+    }
+
+    fn cell(&self, at: usize) -> &[u8] {
+        &self.bytes[self.starts[at]..self.starts.get(at + 1).copied().unwrap_or(self.bytes.len())]
+    }
+
+    fn page(&self, at: usize) -> u32 {
+        u32::from_be_bytes(
+            *self
+                .cell(at)
+                .first_chunk()
+                .expect("it begins with the page"),
+        )
+    }
+
+    fn pages(&self) -> Vec<u32> {
+        (0..self.len()).map(|at| self.page(at)).collect()
+    }
 }
 
 /// Writes one tree.
@@ -55,18 +95,23 @@ struct Packer<'a, S> {
 }
 
 impl Tree {
-    /// Frees the segments with a page that was written, and the interior pages.
+    /// Frees the segments with a page that was written, and the interior pages if there is any such page.
     pub fn invalidate(&mut self, written: &BTreeSet<u32>, target: &mut Target) {
-        target.release(&std::mem::take(&mut self.upper));
         let is_stale =
             |_: &u32, segment: &mut Segment| segment.read.iter().any(|page| written.contains(page));
         for (_, segment) in self.segments.extract_if(is_stale) {
             segment.release(target);
+            self.root = None;
+        }
+        if self.root.is_none() || self.read.iter().any(|page| written.contains(page)) {
+            target.release(&std::mem::take(&mut self.upper));
+            self.root = None;
         }
     }
 
     /// Frees all that [`Self::invalidate`] has left.
     pub fn release(self, target: &mut Target) {
+        target.release(&self.upper);
         for segment in self.segments.into_values() {
             segment.release(target);
         }
@@ -80,6 +125,9 @@ impl Tree {
         root: u32,
         span: usize,
     ) -> Result<u32> {
+        if let Some(unchanged) = self.root {
+            return Ok(unchanged);
+        }
         let outline = &Outline::read(source, root)?;
         let plan = self.plan(outline, span)?;
         std::mem::take(self).release(target);
@@ -88,20 +136,23 @@ impl Tree {
             target,
             outline,
         };
-        let mut level = Vec::new();
+        self.read.clone_from(&outline.upper);
+        let mut level = Level::default();
         for (leaves, kept) in plan {
             let segment = kept.map_or_else(|| packer.segment(leaves.clone()), Ok)?;
-            level.extend_from_slice(&segment.nodes);
-            if let (Some(cell), Some(last)) = (outline.divider(leaves.end - 1)?, level.last_mut()) {
-                last.divider = packer.copy(cell, &mut Vec::new(), &mut self.upper)?;
+            level.append(&segment.nodes);
+            if let Some(cell) = outline.divider(leaves.end - 1)? {
+                level
+                    .bytes
+                    .extend(packer.copy(cell, &mut self.read, &mut self.upper)?);
             }
             self.segments.insert(segment.read[0], segment);
         }
         while level.len() > 1 {
             level = packer.interior(&level)?;
-            self.upper.extend(level.iter().map(|node| node.page));
+            self.upper.extend(level.pages());
         }
-        Ok(level[0].page)
+        Ok(*self.root.insert(level.page(0)))
     }
 
     /// Divides the leaves into segments, and takes out those that exist already.
@@ -137,9 +188,7 @@ impl Segment {
 
     fn release(self, target: &mut Target) {
         target.release(&self.overflow);
-        for node in self.nodes {
-            target.release(&[node.page]);
-        }
+        target.release(&self.nodes.pages());
     }
 }
 
@@ -150,7 +199,7 @@ impl<S: Source> Packer<'_, S> {
             read: outline.leaves[leaves.clone()].to_vec(),
             leaves: leaves.len(),
             dividers_hash: dividers_hash(outline, leaves.clone())?,
-            nodes: Vec::new(),
+            nodes: Level::default(),
             overflow: Vec::new(),
         };
         let pages = leaves.clone().map(|at| outline.leaf(self.source, at));
@@ -167,34 +216,33 @@ impl<S: Source> Packer<'_, S> {
         let copy = |cell: &Cell<'_>| self.copy(*cell, &mut segment.read, &mut segment.overflow);
         let copies = cells.iter().map(copy).collect::<Result<Vec<_>>>()?;
         let kind = if outline.is_index { LEAF_INDEX } else { LEAF };
-        for group in groups(&copies, usable - 8, outline.is_index) {
+        for group in groups(copies.iter().map(Vec::len), usable - 8, outline.is_index) {
             let divider = match copies.get(group.end) {
                 None => Vec::new(),
                 Some(entry) if outline.is_index => entry.clone(),
                 Some(_) => cells[group.end - 1].rowid()?.to_vec(),
             };
             let page = self.write(kind, &copies[group], None)?;
-            segment.nodes.push(Node { page, divider });
+            segment.nodes.push(page, &divider);
         }
         Ok(segment)
     }
 
     /// The level above this one.
-    fn interior(&mut self, level: &[Node]) -> Result<Vec<Node>> {
-        let cell = |node: &Node| [&node.page.to_be_bytes(), node.divider.as_slice()].concat();
-        let cells: Vec<Vec<u8>> = level[..level.len() - 1].iter().map(cell).collect();
+    fn interior(&mut self, level: &Level) -> Result<Level> {
+        let sizes = (0..level.len() - 1).map(|at| level.cell(at).len());
         let kind = if self.outline.is_index {
             INNER_INDEX
         } else {
             INNER
         };
-        let mut above = Vec::new();
-        for group in groups(&cells, self.target.usable_bytes() - 12, true) {
-            let last = &level[group.end];
-            above.push(Node {
-                page: self.write(kind, &cells[group], Some(last.page))?,
-                divider: last.divider.clone(),
-            });
+        let mut above = Level::default();
+        for group in groups(sizes, self.target.usable_bytes() - 12, true) {
+            let (last, cells) = (group.end, Vec::from_iter(group.map(|at| level.cell(at))));
+            above.push(
+                self.write(kind, &cells, Some(level.page(last)))?,
+                &level.cell(last)[4..],
+            );
         }
         Ok(above)
     }
@@ -228,11 +276,11 @@ impl<S: Source> Packer<'_, S> {
     }
 
     /// Writes a page with these cells, and for an interior page its last child.
-    fn write(&mut self, kind: u8, cells: &[Vec<u8>], last: Option<u32>) -> Result<u32> {
+    fn write(&mut self, kind: u8, cells: &[impl AsRef<[u8]>], last: Option<u32>) -> Result<u32> {
         let mut page = self.target.blank();
         let pointers = if last.is_some() { 12 } else { 8 };
         let mut at = self.target.usable_bytes();
-        for (index, cell) in cells.iter().enumerate() {
+        for (index, cell) in cells.iter().map(AsRef::as_ref).enumerate() {
             at -= cell.len().max(CELL_BYTES_MIN);
             page[at..at + cell.len()].copy_from_slice(cell);
             put_u16(&mut page, pointers + 2 * index, at);
@@ -250,21 +298,26 @@ impl<S: Source> Packer<'_, S> {
 }
 
 /// Which cells share a page. With `promotes`, the cell between two groups belongs to the level above.
-fn groups(cells: &[Vec<u8>], page_bytes: usize, promotes: bool) -> Vec<Range<usize>> {
+fn groups(
+    sizes: impl ExactSizeIterator<Item = usize>,
+    page_bytes: usize,
+    promotes: bool,
+) -> Vec<Range<usize>> {
     let (mut groups, mut start, mut used) = (Vec::new(), 0, 0);
-    for (at, cell) in cells.iter().enumerate() {
-        let bytes = cell.len().max(CELL_BYTES_MIN) + 2;
+    let count = sizes.len();
+    for (at, size) in sizes.enumerate() {
+        let bytes = size.max(CELL_BYTES_MIN) + 2;
         used += bytes;
         if used <= page_bytes {
             continue;
         }
         // No page is empty. One with keys holds at least four, so it can spare one.
-        let end = at - usize::from(promotes && at + 1 == cells.len());
+        let end = at - usize::from(promotes && at + 1 == count);
         groups.push(start..end);
         start = end + usize::from(promotes);
         used = if start > at { 0 } else { bytes };
     }
-    groups.push(start..cells.len());
+    groups.push(start..count);
     groups
 }
 

@@ -132,6 +132,8 @@ impl<'p> Cell<'p> {
 pub(super) struct Outline {
     pub is_index: bool,
     pub leaves: Vec<u32>,
+    /// The numbers of the interior pages.
+    pub upper: Vec<u32>,
     /// Between each two leaves: an interior page, by its place in `interior`, and a cell of it.
     dividers: Vec<(u32, u16)>,
     interior: Vec<Page>,
@@ -145,6 +147,7 @@ impl Outline {
         let mut outline = Self {
             is_index: page.is_index(),
             leaves: Vec::new(),
+            upper: Vec::new(),
             dividers: Vec::new(),
             interior: Vec::new(),
             usable: source.usable_bytes(),
@@ -194,6 +197,7 @@ impl Outline {
         }
         let (children, place) = (page.children()?, self.interior.len() as u32);
         self.interior.push(page);
+        self.upper.push(number);
         for (index, child) in children.iter().enumerate() {
             self.descend(source, *child, height - 1)?;
             if index + 1 < children.len() {
