@@ -3,9 +3,11 @@
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::node::signal;
+
+const DETACH_MAX: Duration = Duration::from_secs(1);
 
 /// The injection lasts until this is dropped.
 pub struct Tracer(Child);
@@ -46,6 +48,12 @@ impl Tracer {
 impl Drop for Tracer {
     fn drop(&mut self) {
         signal(self.0.id(), "TERM").ok();
+        // It cannot detach from a process that was killed in a delayed call, and would wait for ever.
+        let end = Instant::now() + DETACH_MAX;
+        while matches!(self.0.try_wait(), Ok(None)) && Instant::now() < end {
+            std::thread::sleep(Duration::from_millis(2));
+        }
+        self.0.kill().ok();
         self.0.wait().ok();
     }
 }
