@@ -18,6 +18,7 @@ mod added_columns;
 mod altered;
 pub(crate) mod cache_loan;
 pub(crate) mod colliding;
+pub(crate) mod commit_sync;
 mod corrected;
 mod covering;
 mod cursor;
@@ -98,7 +99,7 @@ pub(crate) use nested::Nested;
 pub use reads::{Reads, table_exists};
 use remembered::Remembered;
 use schema_versions::SchemaVersions;
-pub(crate) use spared::{at_disk, sparing};
+pub(crate) use spared::{at_disk, hand_over_sockets, sparing};
 pub(crate) use statements::Counted;
 #[cfg(test)]
 pub(crate) use statements::ROWS_READ;

@@ -181,6 +181,10 @@ impl Engine {
 
     /// Starts the writer, once the newest epoch record is this node's.
     fn accept_writes(&self, mut connection: Connection) -> Result<()> {
+        if crate::overlap::has_failed() {
+            self.shared
+                .fail("a commit that was offered to the replicas has failed".to_owned());
+        }
         let filled = defaults::fill(&mut connection)?;
         if filled > 0 {
             tracing::info!(rows = filled, "wrote the defaults that short rows lacked");
@@ -195,6 +199,7 @@ impl Engine {
         let (writer, thread) = writer::spawn(&self.shared)?;
         self.lock_threads().push(thread);
         self.writer.get_or_init(|| writer);
+        self.end_doubt();
         self.shared.set_role(Role::Primary);
         Ok(())
     }

@@ -23,6 +23,7 @@
 //! | `damage`, `sums` | page checksums, the scrub, and the record of damage |
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
 //! | `mirror` | the schema and the generations of a mirror for embedded replicas |
+//! | `overlap` | commits that a replica syncs while its primary does |
 //! | `bulk` | schema statements that write more than fits into memory |
 //! | `compaction` | returning the space of deleted data while the node serves |
 //! | `store`, `gate`, `disk`, `reserve` | a data directory, its files, the space kept for a full disk, and the one factory of connections |
@@ -64,6 +65,8 @@ pub mod mirror;
 pub mod mysql_report;
 mod opaque;
 pub mod options;
+#[doc(hidden)]
+pub mod overlap;
 pub mod preflight;
 pub mod progress;
 pub mod reals;

@@ -181,8 +181,8 @@ pub struct TransactionStats {
     pub locks: u64,
     /// Bytes that journals and locks take now.
     pub memory_bytes: u64,
-    /// Counts of `suspend`, `resume`, `group_commit`, `conflict`, `deadlock`, `lock_wait`, `lock_timeout` and
-    /// `table_lock_expired`.
+    /// Counts of `suspend`, `resume`, `group_commit`, `conflict`, `deadlock`, `lock_wait`, `lock_timeout`,
+    /// `table_lock_expired`, `whole` and `overlap`.
     pub events: BTreeMap<&'static str, u64>,
     /// Transactions that had to keep the write lock, by reason.
     pub pinned: BTreeMap<&'static str, u64>,

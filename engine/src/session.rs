@@ -12,6 +12,7 @@ mod fresh;
 mod locks;
 mod pieces;
 mod steps;
+mod whole;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -50,6 +51,7 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
 use crate::threads::transaction_link::OpenTransaction;
+use crate::threads::whole::Whole;
 use locks::SessionLocks;
 
 /// See the module's head.
@@ -585,7 +587,9 @@ impl Session {
         let mut waits = None;
         let outcome = loop {
             let (cancel, once) = (statement.cancel.clone(), once.clone().map(Box::new));
-            let outcome = self.send_write(statement, facts.clone(), sql, once).await?;
+            let outcome = self
+                .send_write(statement, facts.clone(), sql, once, None)
+                .await?;
             let Some((claim, params)) = cancel.take_blocked(&outcome) else {
                 if outcome.as_ref().is_err_and(|e| e.code() == keys::VIOLATION) {
                     // A deferred key fails after the statement has run.
@@ -613,12 +617,13 @@ impl Session {
         facts: Arc<Facts>,
         sql: &str,
         once: Option<Box<Once>>,
+        whole: Option<Arc<Whole>>,
     ) -> Result<Result<Reply>> {
         let guard = CancelOnDrop::new(statement.cancel.clone());
         let (respond, answer) = oneshot::channel();
-        let bytes = statement.size_bytes();
         let job = WriteJob {
             statement,
+            whole,
             owner: self.locks.owner,
             once,
             foreign_keys: self.foreign_keys,
@@ -631,6 +636,7 @@ impl Session {
         };
         if let Some(job) = self.engine.write_here(job) {
             guard.note(Phase::WaitingForLock);
+            let bytes = job.size_bytes();
             self.shared().push_write(WriterJob::Write(job), bytes)?;
         }
         let outcome = guard.answer(answer).await?.ok_or_else(unanswered)?;

@@ -8,6 +8,7 @@
 //!   tidegate.db-wal   its write-ahead log
 //!   tidegate.db.reserve  disk space for when the volume is full, see `reserve`
 //!   high-water        highest durable position, see `high_water`
+//!   unconfirmed       the last commit may be one that the primary lacks, see `overlap`
 //!   incoming-sums/    page checksums, see `sums`
 //!   tidegate.db-damaged, tidegate.db-edited, damaged/  what was found wrong, and the files that are kept
 //!   control/          in a managed cluster, what this member has promised; the crate `cluster` keeps it

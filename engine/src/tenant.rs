@@ -39,6 +39,7 @@ pub struct Tenant {
     busy_until: Mutex<Instant>,
     /// Bytes that its results hold.
     pub(crate) results: Arc<AtomicUsize>,
+    pub(crate) may_overlap: bool,
 }
 
 impl Tenant {
@@ -51,6 +52,17 @@ impl Tenant {
             size_limit: AtomicU64::new(u64::MAX),
             results: Arc::default(),
             busy_until: Mutex::new(Instant::now()),
+            may_overlap: true,
+        }
+    }
+
+    /// Decides whether its commits may be [offered](crate::overlap).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_overlap(self, may_overlap: bool) -> Self {
+        Self {
+            may_overlap,
+            ..self
         }
     }
 

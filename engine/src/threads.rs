@@ -16,6 +16,7 @@ mod evictions;
 pub(crate) mod facts;
 #[cfg(test)]
 mod facts_tests;
+mod gathering;
 mod generated;
 mod group;
 pub(crate) mod handing;
@@ -55,6 +56,7 @@ pub(crate) mod transaction_pool;
 mod transaction_thread;
 pub(crate) mod transactions;
 pub(crate) mod view_tables;
+pub(crate) mod whole;
 mod write;
 pub(crate) mod writer;
 

@@ -38,6 +38,9 @@ pub(crate) const DATABASES_METADATA: &str = "tidegate-databases";
 /// Metadata of the response to Follow, for a named database: the epoch of the primary.
 pub(crate) const EPOCH_METADATA: &str = "tidegate-epoch";
 
+/// Metadata of a Follow request: this replica takes [offers](tidegate_engine::overlap).
+pub(crate) const OVERLAP_METADATA: &str = "tidegate-overlap";
+
 /// A peer address with this path, and an id behind it, is that of a named database. Earlier releases serve nothing there.
 pub const DATABASES_PATH: &str = "/databases/";
 

@@ -36,15 +36,18 @@ use crate::settings::Settings;
 use crate::source::account::Account;
 use crate::source::feeding::Feeding;
 use crate::source::followers::{Attached, Command};
+use crate::source::offering::Offering;
 use crate::source::ring::{Dated, Ring};
 use crate::wire::{self, FromFollower, Greeting};
 
 mod account;
 pub mod acknowledging;
+mod beating;
 pub mod caller;
 pub mod feeding;
 pub mod followers;
 pub mod greeting;
+mod offering;
 pub(crate) mod peer;
 pub mod progress;
 pub mod rejoining;
@@ -81,10 +84,12 @@ pub struct Source<'a> {
     account: Arc<Account>,
     ring: Arc<Mutex<Ring>>,
     known: FinalsKnown,
+    offering: Option<Offering>,
 }
 
 enum Event {
     Head,
+    Offer,
     Room,
     Heard(Result<FromFollower>),
     Command(Command),
@@ -118,6 +123,7 @@ impl<'a> Source<'a> {
             inbound,
             outbound,
             known: FinalsKnown::default(),
+            offering: None,
         }
     }
 
@@ -141,6 +147,7 @@ impl<'a> Source<'a> {
             let shipped = Instant::now();
             // Ends with the ranges that may be outstanding, as no answer is read meanwhile.
             while self.ship(connection)? {}
+            self.offer()?;
             self.look_ahead(connection);
             let event = self.wait();
             if matches!(event, Event::Head) {
@@ -179,7 +186,8 @@ impl<'a> Source<'a> {
         let now = Instant::now();
         let mut wake_at = now + self.settings.heartbeat_interval;
         let entries = self.account.lock();
-        if let Some(at) = entries.feeding.wake_at() {
+        let is_unconfirmed = self.offering.as_ref().is_some_and(|it| it.is_unconfirmed);
+        if let Some(at) = entries.feeding.wake_at().filter(|_| !is_unconfirmed) {
             wake_at = wake_at.min(at);
         }
         let has_room = entries.feeding.has_room();
@@ -193,10 +201,11 @@ impl<'a> Source<'a> {
                 heard = inbound.recv() => heard.map_or(Event::Closed, Event::Heard),
                 Some(command) = attached.commands.recv() => Event::Command(command),
                 () = self.account.room.notified() => Event::Room,
-                moved = head.changed(), if has_room => match moved {
+                moved = head.changed(), if has_room || is_unconfirmed => match moved {
                     Ok(()) => Event::Head,
                     Err(_) => Event::Closed,
                 },
+                Some(()) = Offering::next(&mut self.offering) => Event::Offer,
                 () = tokio::time::sleep(wake_at.saturating_duration_since(now)) => Event::Timer,
             }
         })
@@ -210,7 +219,7 @@ impl<'a> Source<'a> {
             Event::Command(Command::Repair) => {
                 self.send(wire::repair_order("requested at the source"))?;
             }
-            Event::Head | Event::Room | Event::Timer => {}
+            Event::Head | Event::Offer | Event::Room | Event::Timer => {}
         }
         Ok(ControlFlow::Continue(()))
     }
@@ -243,6 +252,9 @@ impl<'a> Source<'a> {
     /// Reads and sends what is due: a batch, a step of a pass, or both of one view.
     fn ship_one_view(&mut self, connection: &mut Connection) -> Result<bool> {
         let head = *self.head.borrow_and_update();
+        if !self.confirm(head.seq)? {
+            return Ok(false);
+        }
         let mut entries = self.account.lock();
         entries.note_head(head);
         let farewell = entries.feeding.farewell();
@@ -255,8 +267,11 @@ impl<'a> Source<'a> {
             return Ok(false);
         };
         let (batches, question) = self.read(connection, head, due.step)?;
-        for batch in batches {
-            self.send_batch(&batch)?;
+        for dated in batches {
+            self.send_batch(
+                &dated.batch,
+                dated.committed_ms.max(wire::NOT_COMMITTED + 1),
+            )?;
         }
         if self.sent() < head.seq {
             // The ring ended earlier.
@@ -338,17 +353,11 @@ impl<'a> Source<'a> {
         }
     }
 
-    fn send_batch(
-        &mut self,
-        Dated {
-            batch,
-            committed_ms,
-        }: &Dated,
-    ) -> Result<()> {
+    fn send_batch(&mut self, batch: &Batch, committed_ms: u64) -> Result<()> {
         let mut offset = 0;
         loop {
             let mut entries = self.account.lock();
-            let Some((place, bytes)) = entries.feeding.next_part(batch, offset, *committed_ms)?
+            let Some((place, bytes)) = entries.feeding.next_part(batch, offset, committed_ms)?
             else {
                 return Ok(());
             };

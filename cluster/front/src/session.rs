@@ -31,10 +31,14 @@ mod switches;
 mod temporary;
 mod tracking;
 mod transactions;
+mod whole;
 
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::{ends_with_takeover, is_of_takeover};
 pub use temporary::sweep_temporary;
+#[doc(hidden)]
+pub use tidegate_replica::wire::Step;
+pub(crate) use transactions::begins_with;
 
 use std::borrow::Cow;
 use std::pin::Pin;
@@ -53,7 +57,7 @@ use tidegate_engine::{Cause, Rights, Seq, Session as EngineSession};
 use tidegate_node::config::Transactions;
 use tidegate_replica::sessions::activity::describe;
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
-use tidegate_replica::wire::{Answer, Call, Failure, Step};
+use tidegate_replica::wire::{Answer, Call, Failure};
 
 use crate::error::WireError;
 use crate::position::Position;
@@ -282,11 +286,7 @@ impl Session {
         self.note(&texts.iter().map(String::as_str).collect::<Vec<_>>());
         let running = (self.begin(&texts[0]), Instant::now());
         let results = match self.forward(Call::Batch(steps), Stake::Nothing).await {
-            Ok(Answer::Results(results, failure)) => {
-                let failure = failure.map(|failure| Err(wire(failure)));
-                results.into_iter().map(Ok).chain(failure).collect()
-            }
-            Ok(_) => vec![Err(unexpected())],
+            Ok(answer) => outcomes_of(answer),
             Err(error) => vec![Err(error)],
         };
         self.end_ahead(running, &texts, &results);
@@ -561,6 +561,10 @@ impl Session {
         if inside && !remote.is_alive().await {
             return Err(lost());
         }
+        if matches!(call, Call::Batch(_)) && !inside && !remote.takes_batches() {
+            forwarder.keep(of, remote);
+            return Ok(Answer::Results(Vec::new(), None));
+        }
         if !remote.set_rights(self.rights) {
             return Err(not_ready(
                 "the primary runs an earlier version that does not support token roles: upgrade it",
@@ -618,7 +622,11 @@ impl Session {
             }
             false => self.forwarded = Forwarded::Open(Box::new((of, remote))),
         }
-        let has_run = !matches!(&answer.answer, Answer::Failed(f) if f.code == SCHEMA_CHANGED);
+        let has_run = match &answer.answer {
+            Answer::Failed(failure) => failure.code != SCHEMA_CHANGED,
+            Answer::Results(results, None) => !results.is_empty(),
+            _ => true,
+        };
         if let Some(position) = position.filter(|_| has_run && (stake != Stake::Nothing || freezes))
         {
             let applied = forwarder.wait_applied(position).await;
@@ -682,6 +690,15 @@ impl Session {
             ),
         }
     }
+}
+
+/// Returns what became of the steps of a batch.
+fn outcomes_of(answer: Answer) -> Vec<Result<ResultSet, WireError>> {
+    let Answer::Results(results, failure) = answer else {
+        return vec![Err(unexpected())];
+    };
+    let failure = failure.map(|failure| Err(wire(failure)));
+    results.into_iter().map(Ok).chain(failure).collect()
 }
 
 fn not_ready(why: impl std::fmt::Display) -> WireError {

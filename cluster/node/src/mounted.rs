@@ -98,11 +98,19 @@ impl EngineSlot {
         }
     }
 
-    /// This copy of a named database is unverified or lags, although the node may be ready. Reads belong on the primary.
+    /// Reads belong on the primary: this copy is [in doubt](Engine::is_in_doubt), or it is one of a named database that is
+    /// unverified or lags, although the node may be ready.
     pub fn is_behind(&self) -> bool {
-        self.on_demand
+        let is_in_doubt = self
+            .current
+            .borrow()
             .as_ref()
-            .is_some_and(|opener| opener.is_behind())
+            .is_some_and(|it| it.is_in_doubt());
+        is_in_doubt
+            || self
+                .on_demand
+                .as_ref()
+                .is_some_and(|opener| opener.is_behind())
     }
 
     /// The open engine. Do not keep it.

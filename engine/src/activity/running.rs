@@ -143,19 +143,34 @@ impl Running {
     /// The same for the first of several statements that were sent to the primary together. Each part has a text, the
     /// time that it took, and its outcome.
     pub fn end_parts<'a>(
-        mut self,
+        self,
         parts: impl IntoIterator<Item = (&'a str, Duration, Outcome)>,
         is_name: IsName<'_>,
     ) {
+        self.end_as(parts, is_name, true);
+    }
+
+    /// Does the same for statements that may have ended their transaction. Without any, nothing is counted.
+    #[doc(hidden)]
+    pub fn end_as<'a>(
+        mut self,
+        parts: impl IntoIterator<Item = (&'a str, Duration, Outcome)>,
+        is_name: IsName<'_>,
+        in_transaction: bool,
+    ) {
         let group = statistics::Group::of(&self.activity.lock());
         let mut parts = parts.into_iter().peekable();
+        if parts.peek().is_none() {
+            self.shape = None;
+            self.leave(None, Outcome::Abandoned, in_transaction, Instant::now());
+        }
         while let Some((sql, took, outcome)) = parts.next() {
             let shape = Shape::of(&group, (sql, Dialect::Sqlite), is_name);
             if parts.peek().is_some() {
                 self.count(shape, took, outcome);
             } else {
                 self.shape = Some(shape);
-                self.finish(outcome, true, Some(took));
+                self.finish(outcome, in_transaction, Some(took));
             }
         }
     }
@@ -167,8 +182,18 @@ impl Running {
         let now = Instant::now();
         let took = took.unwrap_or_else(|| now.saturating_duration_since(self.began));
         let entry = self.count(shape, took, outcome);
+        self.leave(Some(entry), outcome, in_transaction, now);
+    }
+
+    fn leave(
+        &self,
+        entry: Option<std::sync::Arc<statistics::Entry>>,
+        outcome: Outcome,
+        in_transaction: bool,
+        now: Instant,
+    ) {
         let mut state = self.activity.lock();
-        (state.is_running, state.since, state.shape) = (false, Some(now), Some(entry));
+        (state.is_running, state.since, state.shape) = (false, Some(now), entry);
         state.cancel = Weak::new();
         let statement = state.statement;
         state.stop.end(statement, outcome);

@@ -70,6 +70,8 @@ pub(super) struct DataFile {
     _first: File,
     /// Closing it would drop the lock on `current`, so it stays until that is replaced.
     own: Mutex<Option<OwnHandle>>,
+    /// The file has not changed since its last successful sync. One that was just opened may have.
+    is_synced: AtomicBool,
     hooks: Arc<Hooks>,
     reserve: Arc<Reserve>,
     guard: Arc<Guard>,
@@ -114,6 +116,7 @@ impl Hooks {
             current: RwLock::new(file.clone()),
             _first: file,
             own: Mutex::default(),
+            is_synced: false.into(),
             hooks: self.clone(),
             reserve,
             guard,
@@ -250,6 +253,7 @@ impl Blocked {
         let file = self.0.data_file()?;
         let mut current = file.current.write().unwrap_or_else(PoisonError::into_inner);
         let previous = std::mem::replace(&mut *current, next.0);
+        file.is_synced.store(false, Ordering::Release);
         drop((current, lock(&file.own).take()));
         Ok(Replaced(previous))
     }
@@ -310,6 +314,7 @@ impl DataFile {
         write: impl Fn(&File) -> Begun,
     ) -> Begun {
         let _change = self.guard.begin_change();
+        self.is_synced.store(false, Ordering::Release);
         self.guard.disown_stored().map_err(sync_error)?;
         let written = covering::covered(&self.reserve, pages, || self.with(&write));
         for page in pages {
@@ -321,6 +326,7 @@ impl DataFile {
 
     /// Runs a change that cuts off or punches out these parts, once their sums are gone from the disk.
     fn discard<T>(&self, parts: &[(u64, u64)], change: impl FnOnce() -> T) -> io::Result<T> {
+        self.is_synced.store(false, Ordering::Release);
         self.guard.touch(|| {
             for (at, bytes) in parts {
                 self.guard.forget(*at..at + bytes);
@@ -378,10 +384,13 @@ impl tc::File for DataFile {
     }
 
     fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> Begun {
-        drop(self.with(|file| file.sync(tc::Completion::new_sync(|_| {}), kind))?);
-        self.guard.owes_sync.store(false, Ordering::Release);
-        self.guard.reseal();
-        self.save_sums().map_err(sync_error)?;
+        if !self.is_synced.load(Ordering::Acquire) {
+            drop(self.with(|file| file.sync(tc::Completion::new_sync(|_| {}), kind))?);
+            self.guard.owes_sync.store(false, Ordering::Release);
+            self.guard.reseal();
+            self.save_sums().map_err(sync_error)?;
+            self.is_synced.store(true, Ordering::Release);
+        }
         c.complete(0);
         Ok(c)
     }

@@ -9,16 +9,21 @@
 //! the old log whole, and every page of it is in the database already, which was synced before: reading them again changes
 //! nothing.
 //!
-//! It is synced by `fdatasync`, which covers its bytes and its length. The engine's `fsync` also writes when it was changed
+//! A node that is idle [voids](Database::void_log) the old log, so that the next header needs no sync of its own. A sync
+//! is also left out if nothing was written since the last one.
+//!
+//! The log is synced by `fdatasync`, which covers its bytes and its length. The engine's `fsync` also writes when it was changed
 //! last, which no start reads.
 //!
 //! All other checkpoints cut the log, so that a database that was closed is one file. So do those on a disk that is
 //! nearly full.
 
 use std::collections::HashMap;
+use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::time::{Duration, Instant};
 
 use turso_core as tc;
 
@@ -27,10 +32,10 @@ use super::held_frames::HeldFrames;
 use super::translate::contain;
 use super::verified::{self, Part};
 use super::watched_file::WatchedFile;
-use super::{Connection, Database, cache_loan, covering, journal, recording, spared};
+use super::{Connection, Database, cache_loan, commit_sync, covering, journal, recording, spared};
 use crate::error::{Error, Result};
 use crate::reserve::Reserve;
-use crate::sqlite_file::log::HEADER_BYTES;
+use crate::sqlite_file::log::{FRAME_HEADER_BYTES, HEADER_BYTES, new_header};
 use crate::sums::guard::Guard;
 
 /// A longer log gives its place back.
@@ -48,6 +53,11 @@ pub(super) struct Log {
     is_ours: AtomicBool,
     /// The checkpoint that runs now leaves the file as it is.
     is_kept: AtomicBool,
+    file: parking_lot::Mutex<Weak<LogFile>>,
+    /// So many commits were withdrawn after their sync.
+    erased: AtomicU64,
+    /// The times of the last two syncs.
+    sync_times: parking_lot::Mutex<[Duration; 2]>,
     held: HeldFrames,
     hooks: Arc<Hooks>,
     pub(super) reserve: Arc<Reserve>,
@@ -126,6 +136,23 @@ impl Database {
         done
     }
 
+    /// Returns how long a sync of the log takes. A single slow one does not count.
+    pub(crate) fn sync_time(&self) -> Duration {
+        let [last, before] = *self.log.sync_times.lock();
+        last.min(before)
+    }
+
+    /// Counts the commits that a [hook](commit_sync::Hook::After) has refused, and that are durably gone.
+    pub(crate) fn erased_commits(&self) -> u64 {
+        self.log.erased.load(Ordering::Acquire)
+    }
+
+    /// Durably invalidates the frames that a checkpoint has left in an empty log. The caller holds the write lock.
+    pub(crate) fn void_log(&self) -> Result<()> {
+        let file = self.log.file.lock().upgrade();
+        file.map_or(Ok(()), |file| file.void())
+    }
+
     /// COMMIT, and a checkpoint unless a reader prevents it, by the only one who writes: see `held_frames`.
     pub(crate) fn commit_to_file(&self, connection: &mut Connection) -> Result<()> {
         self.log.held.begin();
@@ -183,13 +210,18 @@ impl tc::IO for Disk {
             true => self.2.clone(),
             false => Guard::without_sums(Path::new(database_of(path))),
         };
-        Ok(Arc::new(LogFile {
+        let file = Arc::new(LogFile {
             file,
             synced,
             watched,
             log,
             guard,
-        }))
+            is_synced: false.into(),
+            is_void: false.into(),
+            commit_at: 0.into(),
+        });
+        *file.log.file.lock() = Arc::downgrade(&file);
+        Ok(file)
     }
 
     fn remove_file(&self, path: &str) -> tc::Result<()> {
@@ -218,9 +250,69 @@ struct LogFile {
     watched: Arc<WatchedFile>,
     log: Arc<Log>,
     guard: Arc<Guard>,
+    /// Nothing that needs a sync has happened since the last successful one.
+    is_synced: AtomicBool,
+    /// The disk has a header that none of its frames fits.
+    is_void: AtomicBool,
+    /// The place of a commit frame that was written last and is not synced yet, or 0.
+    commit_at: AtomicU64,
 }
 
 impl LogFile {
+    fn void(&self) -> Result<()> {
+        let (is_empty, page_bytes) = (self.log.bytes() == 0, self.guard.page_bytes() as u32);
+        if is_empty
+            && !self.is_void.load(Ordering::Acquire)
+            && self.synced.metadata()?.len() > 0
+            && page_bytes > 0
+        {
+            let header = new_header(page_bytes)?;
+            contain(|| self.overwrite(0, header))?;
+            self.is_void.store(true, Ordering::Release);
+        }
+        Ok(())
+    }
+
+    /// Durably changes bytes that the engine does not count as a part of its log.
+    fn overwrite(&self, at: u64, bytes: Vec<u8>) -> tc::Result<()> {
+        self.is_synced.store(false, Ordering::Release);
+        let written = tc::Completion::new_write(|_| {});
+        drop(
+            self.file
+                .pwrite(at, Arc::new(tc::Buffer::new(bytes)), written)?,
+        );
+        self.sync_data().map_err(sync_error)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        if !self.is_synced.load(Ordering::Acquire) {
+            let began = Instant::now();
+            self.watched.syncing(|| self.synced.sync_data())?;
+            self.is_synced.store(true, Ordering::Release);
+            let mut times = self.log.sync_times.lock();
+            *times = [began.elapsed(), times[0]];
+        }
+        Ok(())
+    }
+
+    /// Without its last frame, a commit is to every recovery what a crash leaves of an unfinished one.
+    fn sync_commit(&self, at: u64) -> io::Result<()> {
+        if commit_sync::run(|| self.sync_data())? {
+            return Ok(());
+        }
+        self.guard.withdraw_commit();
+        (self.overwrite(at, vec![0; FRAME_HEADER_BYTES])).map_err(io::Error::other)?;
+        self.log.erased.fetch_add(1, Ordering::AcqRel);
+        Err(io::Error::other("the commit was withdrawn"))
+    }
+
+    /// Call it before each change of the file that needs a sync.
+    fn note_change(&self) {
+        self.is_synced.store(false, Ordering::Release);
+        self.is_void.store(false, Ordering::Release);
+        self.commit_at.store(0, Ordering::Release);
+    }
+
     /// A checkpoint restarts the log in memory, reads the first page, and only then syncs the database. If that read has
     /// failed, the sync is still owed when the next commit overwrites the log.
     fn restart(&self) -> tc::Result<()> {
@@ -241,6 +333,9 @@ impl LogFile {
         for buffer in buffers {
             if at > 0 {
                 self.guard.note_frame(at, buffer.as_slice());
+                if buffer.as_slice()[4..8] != [0; 4] {
+                    self.commit_at.store(at, Ordering::Release);
+                }
             }
             at += buffer.len() as u64;
         }
@@ -278,6 +373,9 @@ impl tc::File for LogFile {
         if pos == 0 {
             self.restart()?;
         }
+        if pos > 0 || !self.is_void.load(Ordering::Acquire) {
+            self.note_change();
+        }
         let write = || self.file.pwrite(pos, buffer.clone(), c.clone());
         let written = covering::covered_in_log(&self.log.reserve, buffers, write)?;
         self.note_written(pos, buffers);
@@ -291,6 +389,7 @@ impl tc::File for LogFile {
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
         self.log.hooks.note_frames(pos, &buffers);
+        self.note_change();
         cache_loan::note_frames();
         journal::note_frames(&buffers);
         let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
@@ -310,8 +409,12 @@ impl tc::File for LogFile {
 
     fn sync(&self, c: tc::Completion, _: tc::io::FileSyncType) -> tc::Result<tc::Completion> {
         self.log.held.write()?;
-        let sync = || self.watched.syncing(|| self.synced.sync_data());
-        let synced = self.guard.sync_log(sync);
+        let synced = self
+            .guard
+            .sync_log(|| match self.commit_at.swap(0, Ordering::AcqRel) {
+                0 => self.sync_data(),
+                at => self.sync_commit(at),
+            });
         synced.map_err(sync_error)?;
         c.complete(0);
         Ok(c)
@@ -327,10 +430,12 @@ impl tc::File for LogFile {
         if len <= HEADER_BYTES as u64 {
             self.restart()?;
         }
-        let is_kept = len == 0
-            && self.log.is_kept.load(Ordering::Acquire)
-            && self.file.size()? <= KEPT_BYTES_MAX;
-        let cut = match is_kept {
+        // A log that may stay does no harm if a crash brings it back.
+        let may_stay = len == 0 && self.log.is_kept.load(Ordering::Acquire);
+        if !may_stay {
+            self.note_change();
+        }
+        let cut = match may_stay && self.file.size()? <= KEPT_BYTES_MAX {
             true => {
                 c.complete(0);
                 c

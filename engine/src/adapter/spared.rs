@@ -54,6 +54,16 @@ pub(crate) fn at_disk<T>(spared: usize, work: impl FnOnce() -> T) -> T {
     }
 }
 
+/// Has another thread of the runtime watch the sockets, before this one waits for a sync.
+///
+/// The thread that has found a request is the one that was watching them, and the others sleep until there is a task to steal.
+/// A thread keeps its newest task to itself, so it takes two.
+pub(crate) fn hand_over_sockets(runtime: &Handle) {
+    for _ in 0..2 {
+        runtime.spawn(async {});
+    }
+}
+
 struct Counted(Arc<dyn tc::File>);
 
 type Begun = tc::Result<tc::Completion>;
@@ -102,6 +112,21 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+
+    #[test]
+    fn events_are_noticed_while_the_thread_that_found_the_last_one_waits() {
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        let runtime = runtime.worker_threads(2).enable_all().build().unwrap();
+        let (tell, told) = mpsc::channel();
+        let after = |ms| tokio::time::sleep(Duration::from_millis(ms));
+        runtime.spawn(async move { (after(200).await, tell.send(())) });
+        let waiting = runtime.spawn(async move {
+            after(100).await;
+            hand_over_sockets(&Handle::current());
+            told.recv_timeout(Duration::from_secs(20))
+        });
+        assert_eq!(runtime.block_on(waiting).unwrap(), Ok(()));
+    }
 
     #[test]
     fn a_runtime_goes_on_although_each_of_its_threads_began_a_read_that_hangs() {

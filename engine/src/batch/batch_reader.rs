@@ -22,6 +22,7 @@ use crate::batch::{Batch, BatchWriter, Header};
 use crate::change::{LogItem, Seq, Touched};
 use crate::error::{Error, Result};
 use crate::log;
+use crate::log::logged::Sealed;
 use crate::log::meta;
 use crate::log::tail;
 use crate::log::view::ReadView;
@@ -93,31 +94,88 @@ impl ReadView<'_> {
     ) -> Result<Batch> {
         let to = self.head();
         let (batch, next) = self.with(|connection| {
-            let schema = connection.schema_version()?;
-            let has_same_schema = known.read_at == Some((from, schema));
-            let (mut items, is_plain) =
-                log::read_on(connection, (from, to), has_same_schema, |it| {
-                    check_from(it, from, to)
-                })?;
-            tail::add_keys(&mut items, (from, to), more)?;
-            check_keys(&items, limits)?;
-            let header = Header {
-                from,
-                to,
-                committed_ms: limits.committed_ms,
-            };
-            let spool = Spool::new(spool_dir, limits.memory_max);
-            let mut writer = BatchWriter::begin(spool, header)?;
-            write_changes(connection, &mut writer, &items, limits)?;
-            let mut next = known.write_changed(connection, &mut writer, is_plain)?;
-            next.read_at = Some((to, schema));
-            let batch = writer.finish()?;
-            // Not rows alone make it long, and the receiver counts all.
-            check_bytes(batch.spool.len(), limits)?;
-            Ok((batch, next))
+            let mut changes = Changes::read(connection, (from, to), known)?;
+            tail::add_keys(&mut changes.items, (from, to), more)?;
+            changes.encode(connection, to, known, spool_dir, limits)
         })?;
         *known = next;
         Ok(batch)
+    }
+}
+
+/// Reads the batch of the open transaction as it will be after its COMMIT, with the final values that a receiver has then.
+/// Returns `None` if it holds a schema statement.
+pub(crate) fn read_uncommitted(
+    connection: &mut Connection,
+    sealed: Sealed,
+    known: &FinalsKnown,
+    spool_dir: &Path,
+    limits: &BatchLimits,
+) -> Result<Option<(Batch, FinalsKnown)>> {
+    let mut changes = Changes::read(connection, (sealed.before, sealed.head), known)?;
+    // COMMIT adds one record of the engine's own.
+    let to = sealed.head.next();
+    match &mut changes.items[..] {
+        [] => {}
+        [LogItem::Interval(interval)] => interval.to = to,
+        _ => return Ok(None),
+    }
+    changes
+        .encode(connection, to, known, spool_dir, limits)
+        .map(Some)
+}
+
+/// A stretch of the log.
+struct Changes {
+    from: Seq,
+    items: Vec<LogItem>,
+    schema: i64,
+    /// See [`log::read_on`].
+    is_plain: bool,
+}
+
+impl Changes {
+    fn read(
+        connection: &mut Connection,
+        (from, to): (Seq, Seq),
+        known: &FinalsKnown,
+    ) -> Result<Self> {
+        let schema = connection.schema_version()?;
+        let has_same_schema = known.read_at == Some((from, schema));
+        let (items, is_plain) = log::read_on(connection, (from, to), has_same_schema, |it| {
+            check_from(it, from, to)
+        })?;
+        Ok(Self {
+            from,
+            items,
+            schema,
+            is_plain,
+        })
+    }
+
+    fn encode(
+        &self,
+        connection: &mut Connection,
+        to: Seq,
+        known: &FinalsKnown,
+        spool_dir: &Path,
+        limits: &BatchLimits,
+    ) -> Result<(Batch, FinalsKnown)> {
+        check_keys(&self.items, limits)?;
+        let header = Header {
+            from: self.from,
+            to,
+            committed_ms: limits.committed_ms,
+        };
+        let spool = Spool::new(spool_dir, limits.memory_max);
+        let mut writer = BatchWriter::begin(spool, header)?;
+        write_changes(connection, &mut writer, &self.items, limits)?;
+        let mut next = known.write_changed(connection, &mut writer, self.is_plain)?;
+        next.read_at = Some((to, self.schema));
+        let batch = writer.finish()?;
+        // Not rows alone make it long, and the receiver counts all.
+        check_bytes(batch.spool.len(), limits)?;
+        Ok((batch, next))
     }
 }
 

@@ -15,7 +15,9 @@ use crate::budget::{Account, JOURNALS};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::locking::phantoms::{Phantoms, Suspects};
-use crate::locking::table::{Claim, LockTable, Mode, Name, Owner, Resource, Scope, Wake, YieldsTo};
+use crate::locking::table::{
+    Claim, LockTable, Mode, Name, Owner, Resource, Scope, TURN, Wake, YieldsTo,
+};
 use crate::locking::{DEADLOCK, Isolation, LockWait, TransactionStats};
 use crate::memory;
 use crate::names;
@@ -369,6 +371,32 @@ impl Locks {
             open.is_suspended && open.idle_since.is_some_and(|since| since.elapsed() >= idle)
         };
         self.lock().transactions.values().filter(is_dormant).count()
+    }
+
+    /// Counts the concurrent transactions that have written, wait for no lock, and have not been silent for so long.
+    pub(crate) fn busy_writers(&self, idle: Duration) -> usize {
+        let state = self.lock();
+        let is_busy = |(owner, open): &(&Owner, &Open)| {
+            open.isolation != Isolation::Serial
+                && open.has_written
+                && open.idle_since.is_none_or(|since| since.elapsed() < idle)
+                && !state.waiters.contains_key(owner)
+        };
+        state.transactions.iter().filter(is_busy).count()
+    }
+
+    /// Tells the writer whether another transaction is in the middle of its turn. One that has the turn and is not
+    /// suspended still waits for the write lock, and has not been told that it is alone.
+    pub(crate) fn is_turn_under_way(&self, owner: Owner) -> bool {
+        let state = self.lock();
+        let is_suspended = |holder| {
+            state
+                .transactions
+                .get(holder)
+                .is_some_and(|open: &Open| open.is_suspended)
+        };
+        let holders = state.table.holders(owner, &TURN);
+        holders.iter().any(|(holder, _)| is_suspended(holder))
     }
 
     /// A session is gone.

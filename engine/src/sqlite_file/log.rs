@@ -115,6 +115,18 @@ pub(crate) fn write(
     disk::sync_dir(path.parent().unwrap_or(Path::new(".")))
 }
 
+/// Returns a header with random salts, which no frame of an earlier log fits.
+pub(crate) fn new_header(page_bytes: u32) -> Result<Vec<u8>> {
+    let mut header = [MAGIC, VERSION, page_bytes, 0]
+        .map(u32::to_be_bytes)
+        .concat();
+    header.extend(disk::nonce()?.to_be_bytes());
+    let mut sum = Checksum::new(MAGIC);
+    sum.add(&header)?;
+    header.extend(sum.to_bytes());
+    Ok(header)
+}
+
 fn write_file(
     path: &Path,
     page_bytes: u32,
@@ -128,17 +140,8 @@ fn write_file(
         .mode(0o600)
         .open(path)?;
     let mut writer = BufWriter::new(file);
-    let mut salts = [0; 8];
-    getrandom::fill(&mut salts)
-        .map_err(|e| Error::Io(format!("cannot generate random bytes: {e}")))?;
-    let mut header = Vec::with_capacity(HEADER_BYTES);
-    for field in [MAGIC, VERSION, page_bytes, 0] {
-        header.extend_from_slice(&field.to_be_bytes());
-    }
-    header.extend_from_slice(&salts);
-    let mut sum = Checksum::new(MAGIC);
-    sum.add(&header)?;
-    header.extend_from_slice(&sum.to_bytes());
+    let (header, mut sum) = (new_header(page_bytes)?, Checksum::new(MAGIC));
+    sum.add(&header[..24])?;
     writer.write_all(&header)?;
     for (index, (number, page)) in pages.iter().enumerate() {
         let is_last = index + 1 == pages.len();
@@ -147,7 +150,7 @@ fn write_file(
         sum.add(&place)?;
         sum.add(page)?;
         writer.write_all(&place)?;
-        writer.write_all(&salts)?;
+        writer.write_all(&header[16..24])?;
         writer.write_all(&sum.to_bytes())?;
         writer.write_all(page)?;
     }

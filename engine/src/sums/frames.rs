@@ -14,7 +14,9 @@ pub(super) struct Frames {
     sums: Vec<(u32, u64)>,
     /// The last commit that was written.
     pub committed: LogMark,
-    /// That commit has not been synced yet.
+    /// The one before it.
+    previous: LogMark,
+    /// The last commit has not been synced yet.
     pub is_pending: bool,
     /// A frame is damaged, so a restart would lose every commit behind it.
     pub is_damaged: bool,
@@ -43,7 +45,7 @@ impl Frames {
         }
         self.sums[index as usize] = (number, sum_of(number.into(), page));
         if words[1] != [0; 4] {
-            self.is_pending = true;
+            (self.previous, self.is_pending) = (self.committed, true);
             self.committed = LogMark {
                 salts: u64::from_be_bytes(header.as_chunks().0[1]),
                 frames: index + 1,
@@ -52,6 +54,11 @@ impl Frames {
             // That commit has failed, and is being overwritten.
             (self.committed, self.is_pending) = (LogMark::default(), false);
         }
+    }
+
+    /// Forgets the last commit, which is erased from the log.
+    pub fn withdraw(&mut self) {
+        (self.committed, self.is_pending) = (self.previous, false);
     }
 
     /// The first known page that begins at `from` or later, within a read of so many bytes from `at`.

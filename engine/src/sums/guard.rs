@@ -303,6 +303,10 @@ impl Guard {
         self.frames.write().note(at, frame);
     }
 
+    pub(crate) fn withdraw_commit(&self) {
+        self.frames.write().withdraw();
+    }
+
     /// Syncs the write-ahead log, and notes how far it is durable. A log that ends earlier is damaged, not torn.
     pub(crate) fn sync_log(&self, sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         let committed = self.frames.read().committed;

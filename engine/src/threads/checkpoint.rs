@@ -6,6 +6,9 @@
 //! thread that owns the write lock does it between two jobs: the writer on a primary, the
 //! applying thread on a replica.
 //!
+//! As a rule, no reader waits for a sync. The gate closes once so that all snapshots are the newest, is open while the pages are copied
+//! and synced, and closes again for the reset of the log, which then has nothing left to sync.
+//!
 //! From `wal_checkpoint_bytes` on it is tried and given up after a short wait, to be tried again a
 //! little later. From `wal_bytes_max` on it is not given up so easily: client reads that stand in
 //! the way are interrupted (to begin again behind the checkpoint, a few times) and open read
@@ -13,6 +16,7 @@
 //! A snapshot or an integrity check reads the whole file; nobody waits or is interrupted while one
 //! runs, and the log grows that long. It also grows for a `lasting` snapshot, within the limits of those.
 
+use std::cell::Cell;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -32,6 +36,8 @@ const IDLE_DRAIN_MAX: Duration = Duration::from_millis(20);
 pub(crate) struct Checkpointer {
     connection: Option<Connection>,
     not_before: Option<Instant>,
+    /// Reads that began while the pages were copied have prevented the last reset, so the gate stays closed next time.
+    was_overtaken: bool,
 }
 
 impl Checkpointer {
@@ -39,6 +45,7 @@ impl Checkpointer {
         Self {
             connection: None,
             not_before: None,
+            was_overtaken: false,
         }
     }
 
@@ -67,7 +74,10 @@ impl Checkpointer {
     /// Checkpoints whatever there is, unless a reader reads.
     pub(crate) fn when_idle(&mut self, shared: &Shared) {
         if shared.wal_bytes() > 0 && !self.must_wait() && !shared.lasting.any() {
-            self.note(shared, |this| this.run(shared, IDLE_DRAIN_MAX, false, None));
+            self.note(shared, |this| {
+                let is_done = this.run(shared, IDLE_DRAIN_MAX, false, None)?;
+                shared.store.database().void_log().map(|()| is_done)
+            });
         }
     }
 
@@ -141,11 +151,15 @@ impl Checkpointer {
     ) -> Result<bool> {
         let gate = shared.store.gate();
         let started = Instant::now();
-        let drained = match insist {
-            true => gate.drain_stopping_clients(drain_max, || interrupt_reads(shared)),
+        let has_stopped_reads = Cell::new(false);
+        let drain = || match insist {
+            true => gate.drain_stopping_clients(drain_max, || {
+                has_stopped_reads.set(true);
+                interrupt_reads(shared);
+            }),
             false => gate.drain(drain_max),
         };
-        let Some(_drained) = drained else {
+        let Some(drained) = drain() else {
             return Ok(false);
         };
         let kept = self.connection.take();
@@ -157,12 +171,28 @@ impl Checkpointer {
                 return Ok(false);
             }
         };
-        let running = Running::begin(shared);
-        let outcome = match until {
-            Some(frame) => connection.checkpoint_until(frame),
-            None => shared.store.checkpoint(&mut connection),
+        // Reads that had to be stopped would begin again, and be stopped a second time.
+        let closed =
+            (std::mem::take(&mut self.was_overtaken) || has_stopped_reads.get()).then_some(drained);
+        let durable = shared.store.guard().header().durable;
+        let outcome = running(shared, || {
+            connection.checkpoint_until(until.unwrap_or(u64::MAX))
+        });
+        let outcome = match (outcome, until) {
+            (Ok(_), None) => match closed.or_else(drain) {
+                Some(_drained) => running(shared, || shared.store.checkpoint(&mut connection)),
+                None => {
+                    self.was_overtaken = true;
+                    // The log stays in use, and damage to it must still be told from a torn end.
+                    shared
+                        .store
+                        .guard()
+                        .update(|header| header.durable = durable);
+                    Ok(false)
+                }
+            },
+            (outcome, _) => outcome,
         };
-        drop(running);
         shared
             .counters
             .checkpoint_seconds
@@ -174,6 +204,11 @@ impl Checkpointer {
         }
         outcome
     }
+}
+
+fn running<T>(shared: &Shared, work: impl FnOnce() -> T) -> T {
+    let _running = Running::begin(shared);
+    work()
 }
 
 /// The size from which the log is checkpointed. On a disk that is nearly full, the next transaction needs its space.

@@ -14,6 +14,7 @@ use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::former_keys;
 use crate::log::logged::{self, Ledger, Sealed};
+use crate::overlap;
 use crate::reserve::Claim;
 use crate::threads::shared::Shared;
 use crate::threads::size_limit;
@@ -84,7 +85,7 @@ pub(crate) fn commit(
     let started = Instant::now();
     // Until the head has moved: a linearizable read waits for that.
     let _running = Running::begin(shared);
-    if let Err(error) = connection.execute("COMMIT", &[]) {
+    if let Err(error) = overlap::commit(connection, sealed, shared) {
         return Err(sort_failure(connection, error, sealed.before, shared));
     }
     shared

@@ -15,6 +15,7 @@
 //!   say whose fault it was: each runs alone. One that failed is indeterminate for all, and never
 //!   run again.
 //! - A statement that meets a lock leaves no trace (see `passing`): the group goes on.
+//! - A `whole` transaction that fails without a savepoint is such a death, and makes the group careful.
 //! - A panic retires the connection; its client gets the error, the others are run again.
 
 use std::sync::Arc;
@@ -35,6 +36,7 @@ use crate::threads::keys;
 use crate::threads::passing;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits};
+use crate::threads::whole::{self, DECLINED, Whole};
 use crate::threads::write;
 
 /// The savepoint around a statement of a careful group. Clients cannot name it.
@@ -120,6 +122,9 @@ impl Groups {
                     self.shared.counters.count(Family::GroupRerun, "error");
                 }
                 Ended::Killed(index, error) => {
+                    if jobs[index].whole.is_some() && jobs.len() > 1 {
+                        (careful, self.careful_left) = (true, CAREFUL_GROUPS);
+                    }
                     jobs.remove(index).respond.send(Err(error)).ok();
                     deaths += 1;
                     if !jobs.is_empty() {
@@ -282,6 +287,9 @@ impl Attempt<'_> {
             return Next::GoOn;
         }
         let _hold = cancel.hold_write_lock();
+        if let Some(whole) = &job.whole {
+            return self.run_whole(ledger, job, whole, alone);
+        }
         let limits = RunLimits {
             time_max: self.shared.options.write_time_max,
             result_bytes_max: self.shared.options.result_bytes_max,
@@ -322,8 +330,7 @@ impl Attempt<'_> {
             _ => {}
         }
         if self.careful && !alone {
-            let undone = kept || self.connection.execute(ROLLBACK_TO, &[]).is_ok();
-            if !undone || self.connection.execute(RELEASE, &[]).is_err() {
+            if !self.end_savepoint(kept) {
                 return Next::Killed(Error::Io("a savepoint could not be ended".into()));
             }
         } else if !kept && !self.failed_while_preparing(job) {
@@ -331,6 +338,50 @@ impl Attempt<'_> {
         }
         self.outcomes.push(outcome);
         Next::GoOn
+    }
+
+    fn run_whole(
+        &mut self,
+        ledger: &mut Ledger,
+        job: &WriteJob,
+        whole: &Whole,
+        alone: bool,
+    ) -> Next {
+        let mut run = whole::Run {
+            shared: self.shared,
+            connection: self.connection,
+            job,
+        };
+        let may_begin = run.may_begin(whole);
+        let has_savepoint = may_begin && self.careful && !alone;
+        if has_savepoint && run.connection.execute(SAVEPOINT, &[]).is_err() {
+            return Next::Unclear;
+        }
+        let outcome = if may_begin {
+            run.all(whole, ledger)
+        } else {
+            Err(DECLINED)
+        };
+        job.statement.cancel.note(Phase::Committing);
+        // Neither a kill nor a panic may be followed by a second run.
+        let is_final = self.connection.is_broken() || job.statement.cancel.is_cancelled();
+        let outcome = outcome.map_err(|error| if is_final { error } else { DECLINED });
+        let goes_on = match has_savepoint {
+            _ if self.connection.is_broken() || self.connection.is_autocommit() => false,
+            true => self.end_savepoint(outcome.is_ok()),
+            false => outcome.is_ok() || !may_begin,
+        };
+        if !goes_on {
+            return Next::Killed(outcome.err().unwrap_or(DECLINED));
+        }
+        self.outcomes.push(outcome);
+        Next::GoOn
+    }
+
+    /// Returns false if that has failed.
+    fn end_savepoint(&mut self, keeps: bool) -> bool {
+        (keeps || self.connection.execute(ROLLBACK_TO, &[]).is_ok())
+            && self.connection.execute(RELEASE, &[]).is_ok()
     }
 
     /// A write with a key leaves all of itself and its record, or nothing.
@@ -386,7 +437,10 @@ fn admit(shared: &Shared, jobs: Vec<WriteJob>) -> Vec<WriteJob> {
             continue;
         }
         if !Arc::ptr_eq(&job.facts, &facts) {
-            let inspected = facts.inspect(&job.original_sql, &shared.options.limits);
+            let inspected = match job.whole {
+                Some(_) => Err(DECLINED),
+                None => facts.inspect(&job.original_sql, &shared.options.limits),
+            };
             match inspected {
                 Ok(inspected) => job.statement.inspected = inspected,
                 Err(error) => {

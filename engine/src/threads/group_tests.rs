@@ -39,6 +39,7 @@ fn job(engine: &Engine, sql: &str) -> (WriteJob, oneshot::Receiver<Result<Reply>
         },
         owner: 0,
         once: None,
+        whole: None,
         foreign_keys: true,
         facts: engine.shared().facts.get(),
         original_sql: sql.to_owned(),

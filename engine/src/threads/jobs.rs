@@ -17,6 +17,7 @@ use crate::threads::facts::Facts;
 use crate::threads::idempotency::Once;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::transaction_link::Start;
+use crate::threads::whole::Whole;
 
 /// Work for the writer.
 pub(crate) enum WriterJob {
@@ -41,9 +42,11 @@ pub(crate) enum Asker {
     Client,
 }
 
-/// A statement outside a transaction.
+/// A statement outside a transaction, or a whole transaction.
 pub(crate) struct WriteJob {
     pub(crate) statement: Statement,
+    /// The transaction whose COMMIT that statement is.
+    pub(crate) whole: Option<Arc<Whole>>,
     /// Its session, whose own locks are not in its way.
     pub(crate) owner: Owner,
     /// Its client may send it again.
@@ -74,6 +77,17 @@ pub(crate) type Task = Box<dyn FnOnce(Result<&mut Connection>) + Send>;
 pub(crate) struct WriteLock {
     /// The writer waits until this end of the channel is gone.
     pub(crate) _back: mpsc::SyncSender<()>,
+}
+
+impl WriteJob {
+    /// Returns the bytes that it occupies while it waits.
+    pub(crate) fn size_bytes(&self) -> usize {
+        let others = self.whole.iter().flat_map(|whole| &whole.statements);
+        others
+            .chain([&self.statement])
+            .map(Statement::size_bytes)
+            .sum()
+    }
 }
 
 impl WriterJob {

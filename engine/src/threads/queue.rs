@@ -148,6 +148,36 @@ impl<T> Queue<T> {
         taken
     }
 
+    /// Takes the first wanted entry. Without one it waits for the next arrival, at most `limit`.
+    pub(crate) fn take_first(&self, limit: Duration, wanted: impl Fn(&T) -> bool) -> Option<T> {
+        let find = |state: &State<T>| state.entries.iter().position(|(entry, _)| wanted(entry));
+        let mut state = self.lock();
+        if !limit.is_zero() && find(&state).is_none() {
+            state.waiting += 1;
+            let waited = self.arrived.wait_timeout(state, limit);
+            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            state.waiting -= 1;
+        }
+        let at = find(&state)?;
+        let (entry, bytes) = state.entries.remove(at)?;
+        state.bytes.subtract(bytes);
+        Some(entry)
+    }
+
+    /// Returns an entry of [`Self::push_admitted`] to the front.
+    pub(crate) fn put_back(&self, entry: T) {
+        self.lock().entries.push_front((entry, 0));
+    }
+
+    /// Counts such entries.
+    pub(crate) fn count(&self, wanted: impl Fn(&T) -> bool) -> usize {
+        self.lock()
+            .entries
+            .iter()
+            .filter(|(entry, _)| wanted(entry))
+            .count()
+    }
+
     /// True when such an entry waits.
     pub(crate) fn has(&self, wanted: impl Fn(&T) -> bool) -> bool {
         self.lock().entries.iter().any(|(entry, _)| wanted(entry))

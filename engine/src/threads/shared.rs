@@ -15,6 +15,7 @@ use crate::error::{Error, Result};
 use crate::fence::Fence;
 use crate::locking::manager::Locks;
 use crate::options::Options;
+use crate::overlap::{self, Overlap};
 use crate::result::Head;
 use crate::schema_position::LastChange;
 use crate::stats::{Counters, Family};
@@ -74,6 +75,7 @@ pub(crate) struct Shared {
     pub(crate) transactions: Transactions,
     pub(crate) lasting: Lasting,
     pub(crate) locks: Locks,
+    pub(crate) overlap: Overlap,
     pub(crate) head: watch::Sender<Head>,
     pub(crate) floor: watch::Sender<Seq>,
     /// The floor of the node that this one follows, as far as it was told; zero before.
@@ -129,6 +131,7 @@ impl Shared {
             transactions: Transactions::new(options.transactions_max),
             lasting: Lasting::new(options.transactions_max),
             locks: Locks::new(is_named),
+            overlap: Overlap::of(store.dir()),
             head: watch::Sender::new(Head {
                 seq: head,
                 committed_ms: clock::now_ms(),
@@ -471,6 +474,7 @@ true => Ok(()),
             .unwrap_or_else(PoisonError::into_inner)
             .len()
             >= PANICS_MAX
+            && !overlap::has_failed()
     }
 
     /// One panic is a statement's own misfortune. Several in a short time are not, and what

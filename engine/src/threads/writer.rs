@@ -12,8 +12,8 @@
 //! - **tasks** are the node's own: trimming, the floor, slots, openings;
 //! - between two jobs the writer checkpoints the write-ahead log when it is due.
 //!
-//! A write that arrives while a group runs still joins it, until none is left and it commits. The writer never
-//! waits for company: that leaves the disk idle.
+//! A write that arrives while a group runs still joins it, until none is left and it commits. The writer waits
+//! for company only at the COMMIT of a concurrent transaction: see `gathering`.
 //!
 //! To wake that thread and then its client again takes as long as a small write itself. So while writes come one at a time,
 //! the caller runs its own, as the writer: see [`Writer::run_here`]. Since only one can be the writer, a disk that hangs
@@ -31,13 +31,15 @@ use std::time::{Duration, Instant};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::activity::describe_write_lock_holder;
-use crate::adapter::{Connection, at_disk};
+use crate::adapter::{Connection, at_disk, hand_over_sockets};
 use crate::error::{Error, Result};
 use crate::statement_gate::Kind;
 use crate::threads::checkpoint::{self, Checkpointer};
 use crate::threads::commit_group;
+use crate::threads::gathering;
 use crate::threads::group::Groups;
 use crate::threads::jobs::{Asker, LendJob, Task, WriteJob, WriteLock, WriterJob};
+use crate::threads::known::Known;
 use crate::threads::queue::Popped;
 use crate::threads::shared::{STACK_BYTES, Shared};
 use crate::threads::transaction_link::Start;
@@ -101,17 +103,21 @@ impl Writer {
             return Some(job);
         };
         let may_block = runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
-        let may_block = may_block && !job.statement.cancel.has_deadline();
+        let may_block = may_block && !job.statement.cancel.has_deadline() && job.whole.is_none();
         if !may_block || !job.statement.inspected.was_quick() || self.shared.writes.len() > 0 {
             return Some(job);
         }
         let Ok(mut turn) = self.turn.try_lock() else {
             return Some(job);
         };
-        if turn.is_closed || turn.lone_commits < LONE_COMMITS {
+        if turn.is_closed
+            || turn.lone_commits < LONE_COMMITS
+            || gathering::slow_sync(&self.shared).is_some()
+        {
             return Some(job);
         }
         let write = || self.contained(|_| turn.take(WriterJob::Write(job), false));
+        hand_over_sockets(&runtime);
         at_disk(runtime.metrics().num_workers() - 1, write);
         drop(turn);
         if self.shared.wal_bytes() >= checkpoint::due_bytes(&self.shared) {
@@ -127,7 +133,9 @@ impl Writer {
             let popped = self.shared.writes.pop(self.shared.options.checkpoint_idle);
             let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
             match popped {
-                Popped::Entry(job) => turn.take(job, true),
+                Popped::Entry(job) => {
+                    gathering::serve(&self.shared, job, |job| turn.take(job, true))
+                }
                 Popped::TimedOut => turn.checkpointer.when_idle(&self.shared),
                 Popped::Closed => return turn.close(),
             }
@@ -174,7 +182,7 @@ impl Turn {
         let mut commit_group = CommitGroup {
             foreign_keys: (is_open && may_join(&first)).then_some(first.foreign_keys),
             count: 1,
-            bytes: first.statement.size_bytes(),
+            bytes: first.size_bytes(),
         };
         let mut more = || commit_group.more(&self.shared);
         let jobs = std::iter::once(first).chain(more()).collect();
@@ -281,10 +289,14 @@ impl CommitGroup {
 /// all while a deferred foreign key exists, because one client's orphan would be excused by
 /// another's parent.
 fn may_join(job: &WriteJob) -> bool {
-    let inspected = &job.statement.inspected;
+    job.whole.is_some() || may_share(&job.statement.inspected, job.foreign_keys)
+}
+
+/// Tells the same of one write.
+pub(crate) fn may_share(inspected: &Known, foreign_keys: bool) -> bool {
     match &inspected.kind {
         Kind::Write(info) => {
-            let checked_late = job.foreign_keys && info.deferred_keys;
+            let checked_late = foreign_keys && info.deferred_keys;
             !inspected.touches_session_triggers && !checked_late
         }
         _ => false,

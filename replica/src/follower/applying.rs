@@ -5,7 +5,7 @@
 //! The first batch that cannot be applied is the last: nothing behind it is looked at, and
 //! nothing is ever skipped.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -69,6 +69,24 @@ pub struct Applied {
     pub took: Duration,
 }
 
+/// The end of the batch that is only offered, and the way of its confirmation. There is one such batch at a time.
+#[derive(Clone, Default)]
+struct Offered(Arc<Mutex<Option<(Seq, Confirmation)>>>);
+
+/// It fails when the stream has ended.
+type Confirmation = oneshot::Receiver<()>;
+
+impl Offered {
+    fn set(&self, offer: Option<(Seq, Confirmation)>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = offer;
+    }
+
+    fn take(&self, to: Seq) -> Option<Confirmation> {
+        let mut offer = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        offer.take_if(|it| it.0 == to).map(|it| it.1)
+    }
+}
+
 /// The running thread.
 pub struct Applying {
     /// Where work goes.
@@ -76,6 +94,7 @@ pub struct Applying {
     /// Where results come from.
     pub events: mpsc::Receiver<Event>,
     thread: JoinHandle<()>,
+    offered: Offered,
 }
 
 impl Applying {
@@ -93,7 +112,9 @@ impl Applying {
         let (work, queue) = mpsc::channel(work_queued_max);
         let (results, events) = mpsc::channel(EVENTS_MAX);
         let comparer = Comparer::start(engine.clone())?;
+        let offered = Offered::default();
         let worker = Worker {
+            offered: offered.clone(),
             engine,
             applier,
             comparer,
@@ -109,7 +130,15 @@ impl Applying {
             work,
             events,
             thread,
+            offered,
         })
+    }
+
+    /// The next batch, which ends here, is undone unless it is confirmed in this way.
+    pub(super) fn expect_offer(&self, to: Seq) -> oneshot::Sender<()> {
+        let (confirm, confirmation) = oneshot::channel();
+        self.offered.set(Some((to, confirmation)));
+        confirm
     }
 
     /// Position reached when all work queued so far is done. Results of that work are dropped.
@@ -151,6 +180,7 @@ struct Worker {
     applier: Applier,
     comparer: Comparer,
     replays: Replays,
+    offered: Offered,
     results: mpsc::Sender<Event>,
 }
 
@@ -179,6 +209,8 @@ impl Worker {
                 Work::Idle => self.engine.maintain(true),
                 Work::Compare(stream, comparison) => self.compare(stream, comparison),
                 Work::Barrier(reached) => {
+                    // A stream may have ended before it handed its offer over.
+                    self.offered.set(None);
                     reached.send(self.applier.position()).ok();
                 }
             }
@@ -216,14 +248,25 @@ impl Worker {
         self.engine.check_files()?;
         let begun = Instant::now();
         let spools = Vec::from_iter(run.iter().map(|received| &received.spool));
-        let all = self.applier.apply_run(&spools)?;
+        let all = match run.last().and_then(|last| self.offered.take(last.to)) {
+            Some(confirmation) => {
+                let is_confirmed = || confirmation.blocking_recv().is_ok();
+                self.applier
+                    .apply_offered(&self.engine, &spools, is_confirmed)?
+            }
+            None => self.applier.apply_run(&spools)?,
+        };
+        let Some(last) = all.last() else {
+            tracing::info!("undid a commit that the primary has not confirmed");
+            run.pop();
+            return Ok(());
+        };
         if let Some((applied, received)) = all.iter().zip(&*run).find(|(a, r)| a.to != r.to) {
             return Err(EngineError::Diverging(format!(
                 "a batch announced as ending at {} ends at {}",
                 received.to, applied.to
             )));
         }
-        let last = all.last().expect("the first batch at least");
         let head = Head {
             seq: last.to,
             committed_ms: last.committed_ms,

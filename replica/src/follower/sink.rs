@@ -16,9 +16,9 @@ use std::time::{Duration, Instant};
 
 use prost::bytes::Bytes;
 use tidegate_engine::batch::spool::Spool;
-use tidegate_engine::{Engine, Error as EngineError};
+use tidegate_engine::{Engine, Error as EngineError, Seq};
 use tidegate_proto::peer::v1 as pb;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::MissedTickBehavior;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
@@ -82,6 +82,9 @@ pub struct Sink<'a> {
     /// When a batch was applied last, until the time after it was used.
     busy: Option<Instant>,
     silence_max: Duration,
+    takes_offers: bool,
+    /// The last batch was an offer that ends here. It is undone if this is dropped.
+    unconfirmed: Option<(Seq, oneshot::Sender<()>)>,
 }
 
 /// Dials, introduces this node, and gives the stream if it was accepted.
@@ -95,12 +98,22 @@ pub async fn open<'a>(
     let url = follower.source_url().to_owned();
     let (out, outgoing) = mpsc::channel(OUTBOUND_MAX);
     let applied = hello.standing.seq;
+    // The target of a move is no member of the source's cluster.
+    let takes_offers = hello.member != 0 && engine.overlaps_syncs() && {
+        let engine = engine.clone();
+        blocking(move || engine.expect_offers()).await.is_ok()
+    };
     let opened = Instant::now();
     out.try_send(hello.encode()).expect("the queue is empty");
     let greeting = async {
         let mut client = dial::dial(&url, &settings).await?;
         let mut request = dial::request(ReceiverStream::new(outgoing));
         dial::name_databases(request.metadata_mut());
+        if takes_offers {
+            request
+                .metadata_mut()
+                .insert(dial::OVERLAP_METADATA, 1.into());
+        }
         let response = client.follow(request).await?;
         let has_databases = response.metadata().contains_key(dial::DATABASES_METADATA);
         let granted = response
@@ -141,6 +154,8 @@ pub async fn open<'a>(
         pending: None,
         busy: Some(Instant::now()),
         silence_max: interval * settings.silent_intervals_max,
+        takes_offers,
+        unconfirmed: None,
     };
     Ok((sink, accepted))
 }
@@ -227,6 +242,9 @@ impl Sink<'_> {
             self.follower.heard(self.heard);
         }
         match FromSource::decode(message).map_err(lost)? {
+            FromSource::Part(..) if self.unconfirmed.is_some() => {
+                Err(lost(Error::protocol("a batch follows an unconfirmed one")))
+            }
             FromSource::Part(head, data) => self.on_part(&head, &data),
             FromSource::Heartbeat(clock) => {
                 self.on_clock(clock);
@@ -255,10 +273,15 @@ impl Sink<'_> {
             Judged::Next => self.spool.as_mut().expect("a first part came before"),
         };
         spool.append(data).map_err(Ended::Failed)?;
-        if let Some(end) = head.end {
+        if let Some(mut end) = head.end {
             let spool = self.spool.take().expect("it was just appended to");
-            self.follower
-                .note_received(head.to, end.committed_ms, spool.len());
+            if self.takes_offers && end.committed_ms == wire::NOT_COMMITTED {
+                self.unconfirmed = Some((head.to, self.applying.expect_offer(head.to)));
+                end.committed_ms = self.follower.time_of_offer();
+            } else {
+                self.follower
+                    .note_received(head.to, end.committed_ms, spool.len());
+            }
             self.pending = Some(Work::Batch(Received {
                 spool,
                 to: head.to,
@@ -271,6 +294,10 @@ impl Sink<'_> {
     /// A message may have lain on its way, or here while this process stood still. Its age is
     /// that of the heartbeat which it answers.
     fn on_clock(&mut self, clock: SourceClock) {
+        if let Some((to, confirm)) = self.unconfirmed.take_if(|it| it.0 <= clock.head) {
+            confirm.send(()).ok();
+            self.follower.note_received(to, clock.head_committed_ms, 0);
+        }
         self.is_undated = clock.answers_ms.is_none();
         let at = clock.answers_ms.map_or(self.heard, |ms| {
             let answered = self.opened.checked_add(Duration::from_millis(ms));

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::log::meta;
-use tidegate_engine::{Engine, Error as EngineError, Seq};
+use tidegate_engine::{Engine, Error as EngineError, Seq, clock};
 use tokio::sync::mpsc;
 
 use super::{Follower, Request, blocking};
@@ -74,6 +74,7 @@ impl Follower {
         self.draft.connects += 1;
         self.draft.source = Some(accepted.node.clone());
         self.draft.epoch = accepted.history.epoch();
+        engine.end_doubt();
         engine.set_epoch(self.draft.epoch.get());
         self.draft.head = accepted.head.max(self.draft.applied);
         self.level.began(accepted.head);
@@ -102,6 +103,12 @@ impl Follower {
         self.draft.received = to;
         self.draft.bytes_waiting += bytes;
         self.note_head(to, committed_ms);
+    }
+
+    /// Returns about when the source commits a batch that it offers now.
+    pub(crate) fn time_of_offer(&self) -> u64 {
+        self.source_now_ms()
+            .unwrap_or_else(|| clock::unsigned(clock::now_ms()))
     }
 
     pub(crate) fn note_applied(&mut self, applied: Applied) {

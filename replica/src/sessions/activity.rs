@@ -9,6 +9,8 @@ use tidegate_engine::activity::{self, Activity, Client, Origin, Outcome, Protoco
 use tidegate_engine::{Params, Result, ResultSet, Rights, Session};
 use tidegate_proto::peer::v1 as pb;
 
+use crate::wire::Step;
+
 /// On a replica: marks the session's statement as forwarded, and describes it for the primary.
 pub fn describe(activity: &Activity) -> pb::SessionClient {
     let (client, forwarding) = (activity.client(), activity.note_forwarded());
@@ -95,6 +97,33 @@ impl Served {
         result
     }
 
+    /// See [`Session::execute_whole`].
+    pub(super) async fn execute_whole(
+        &self,
+        session: &mut Session,
+        steps: &[Step],
+    ) -> Vec<Result<ResultSet>> {
+        let running = steps
+            .get(1)
+            .and_then(|first| self.begin(session, &first.sql));
+        let outcomes = session.execute_whole(&Step::borrowed(steps)).await;
+        if let Some(running) = running {
+            let parts = steps
+                .iter()
+                .zip(&outcomes)
+                .map(|(step, outcome)| match outcome {
+                    Ok(result) => (
+                        step.sql.as_str(),
+                        result.elapsed,
+                        Outcome::of_result(result),
+                    ),
+                    Err(error) => (step.sql.as_str(), Duration::ZERO, failed(session, error)),
+                });
+            running.end_as(parts, &|name| session.has_name(name), false);
+        }
+        outcomes
+    }
+
     /// Runs a script.
     pub(super) async fn execute_script(&self, session: &mut Session, sql: &str) -> Result<()> {
         let running = self.begin(session, sql);
@@ -152,10 +181,14 @@ fn end(
     session: &Session,
     outcome: std::result::Result<Outcome, &tidegate_engine::Error>,
 ) {
-    let failed = |error: &tidegate_engine::Error| {
-        Outcome::of_failure(error.code(), session.cause_of(error.code()))
-    };
     if let Some(running) = running {
-        running.end(outcome.unwrap_or_else(failed), !session.is_autocommit());
+        running.end(
+            outcome.unwrap_or_else(|error| failed(session, error)),
+            !session.is_autocommit(),
+        );
     }
+}
+
+fn failed(session: &Session, error: &tidegate_engine::Error) -> Outcome {
+    Outcome::of_failure(error.code(), session.cause_of(error.code()))
 }

@@ -230,6 +230,19 @@ async fn serve(
             memory.merge(session.take_result_memory());
             result.map(|result| (result.position, Answer::Result(result)))
         }
+        Call::Batch(steps) if session.is_autocommit() => {
+            let mut outcomes = served.execute_whole(session, &steps).await;
+            memory.merge(session.take_result_memory());
+            let failure = outcomes
+                .pop_if(|last| last.is_err())
+                .and_then(|last| last.err());
+            let results = Vec::from_iter(outcomes.into_iter().flatten());
+            let position = results.last().and_then(|commit| commit.position);
+            Ok((
+                position,
+                Answer::Results(results, failure.map(Failure::from)),
+            ))
+        }
         Call::Batch(steps) => Ok((None, run_all(session, served, steps, memory).await)),
         Call::Script(sql) => served
             .execute_script(session, &sql)

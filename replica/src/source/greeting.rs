@@ -9,12 +9,11 @@ use std::sync::{Arc, OnceLock};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::meta::Level;
-use tidegate_engine::{Engine, Error as EngineError, STACK_BYTES, Seq, clock};
+use tidegate_engine::{Engine, Error as EngineError, STACK_BYTES, Seq};
 use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tokio::runtime::Handle;
-use tokio::sync::{mpsc, watch};
-use tokio::time::MissedTickBehavior;
+use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
@@ -23,13 +22,15 @@ use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, SourceFacts, Standing, admit};
 use crate::ids::ClusterId;
 use crate::source::account::Account;
+use crate::source::beating::Beating;
 use crate::source::caller::Caller;
 use crate::source::followers::Attached;
-use crate::source::peer::{Met, NodeFacts, Peer};
+use crate::source::offering::Offering;
+use crate::source::peer::{Met, Peer};
 use crate::source::slots::{self, NoSlot};
 use crate::source::{Inbound, Outbound, Source};
 use crate::standing;
-use crate::wire::{Accepted, FromFollower, Greeting, Hello, Refused, SourceClock};
+use crate::wire::{Accepted, FromFollower, Greeting, Hello, Refused};
 
 /// Messages of a follower that wait for the source's thread. When they are full the stream is
 /// not read: the follower feels it.
@@ -39,7 +40,7 @@ const INBOUND_MAX: usize = 64;
 #[derive(Default)]
 struct Hearing {
     /// The follower's clock as it was heard last.
-    stream_ms: AtomicU64,
+    stream_ms: Arc<AtomicU64>,
     /// Once the follower is accepted.
     account: OnceLock<Arc<Account>>,
 }
@@ -62,7 +63,12 @@ pub struct Incoming {
 
 impl Incoming {
     /// Reads the first message, starts the source's thread, and passes on what follows.
-    pub async fn run(mut self) {
+    pub async fn run(self) {
+        self.run_for(false).await;
+    }
+
+    /// Does the same for a follower that may have asked for offers.
+    pub(super) async fn run_for(mut self, takes_offers: bool) {
         let (hello, build) = match self.hello().await {
             Ok((hello, build)) => match self.caller.check(hello.node.as_str()) {
                 Ok(()) => (hello, build),
@@ -81,7 +87,7 @@ impl Incoming {
         let stop = self.stop.clone();
         self.watch_engine();
         let hearing = Arc::new(Hearing::default());
-        if let Err(error) = self.spawn(hello, build, inbound, hearing.clone()) {
+        if let Err(error) = self.spawn(hello, build, takes_offers, inbound, hearing.clone()) {
             tracing::error!(%error, "cannot start a thread for a replica");
             return;
         }
@@ -128,6 +134,7 @@ impl Incoming {
         &self,
         hello: Hello,
         build: slots::Build,
+        takes_offers: bool,
         inbound: Inbound,
         hearing: Arc<Hearing>,
     ) -> Result<()> {
@@ -138,6 +145,7 @@ impl Incoming {
             stop: self.stop.clone(),
             hearing,
             build,
+            takes_offers,
             runtime: Handle::current(),
         };
         std::thread::Builder::new()
@@ -189,6 +197,7 @@ struct Serving {
     hearing: Arc<Hearing>,
     /// What the follower's release supports.
     build: slots::Build,
+    takes_offers: bool,
     runtime: Handle,
 }
 
@@ -214,13 +223,13 @@ impl Serving {
             head: self.engine.head(),
             floor: self.engine.floor(),
             facts: self.peer.facts.clone(),
-            hearing: self.hearing.clone(),
+            stream_ms: self.hearing.stream_ms.clone(),
         };
         let interval = self.peer.settings.heartbeat_interval;
         self.runtime
-            .spawn(beating.run(interval, attached.cancel.clone()));
+            .spawn(beating.clone().run(interval, attached.cancel.clone()));
         tidegate_engine::routine!(node = %hello.node, %applied, "a replica's stream started");
-        let source = Source::new(
+        let mut source = Source::new(
             self.engine.clone(),
             self.peer.settings,
             self.runtime.clone(),
@@ -228,6 +237,9 @@ impl Serving {
             (inbound, self.outbound.clone()),
             applied,
         );
+        if self.takes_offers && self.engine.overlaps_syncs() {
+            source.offering = Some(Offering::new(self.engine.offers(), beating));
+        }
         if self.build.level > Level::First {
             source.account.lock().feeding.pipeline();
         }
@@ -251,6 +263,11 @@ impl Serving {
         {
             // Its word belongs to a later primary already.
             Admission::Refused(Refusal::Fenced)
+        } else if (ours.seq.next()..=self.engine.offered()).contains(&hello.standing.seq)
+            || self.engine.is_in_doubt()
+        {
+            // One of the two may hold a commit that is not durable on the primary.
+            Admission::Refused(Refusal::NotReady)
         } else {
             match admit(&ours, facts, &hello.standing) {
                 refused @ Admission::Refused(_) => refused,
@@ -389,52 +406,6 @@ impl Serving {
             text,
             epoch: ours.epoch(),
         })
-    }
-}
-
-/// What heartbeats are made of.
-struct Beating {
-    outbound: Outbound,
-    head: watch::Receiver<tidegate_engine::Head>,
-    floor: watch::Receiver<Seq>,
-    facts: watch::Receiver<NodeFacts>,
-    hearing: Arc<Hearing>,
-}
-
-impl Beating {
-    /// Says at each interval that this node is alive and how far its log is. It waits for its place
-    /// in the queue, and only then looks: what it says is new when it leaves.
-    async fn run(self, interval: std::time::Duration, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(interval);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                _ = ticks.tick() => {}
-            }
-            let place = tokio::select! {
-                () = stop.cancelled() => return,
-                place = self.outbound.reserve() => place,
-            };
-            let Ok(place) = place else {
-                return;
-            };
-            place.send(Ok(self.clock().encode()));
-        }
-    }
-
-    fn clock(&self) -> SourceClock {
-        // Before the head is read, so that the head is no older.
-        let answers_ms = Some(self.hearing.stream_ms.load(Ordering::Acquire));
-        let head = *self.head.borrow();
-        SourceClock {
-            head: head.seq,
-            floor: *self.floor.borrow(),
-            now_ms: clock::unsigned(clock::now_ms()),
-            head_committed_ms: clock::unsigned(head.committed_ms),
-            answers_ms,
-            in_doubt: self.facts.borrow().is_in_doubt,
-        }
     }
 }
 

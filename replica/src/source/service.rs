@@ -205,6 +205,7 @@ impl Replication for PeerService {
         }
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let stop = self.stop.child_token();
+        let takes_offers = request.metadata().contains_key(dial::OVERLAP_METADATA);
         let stream = greeting::Incoming {
             caller: Caller::of(&request),
             peer: self.peer.clone(),
@@ -216,7 +217,7 @@ impl Replication for PeerService {
         tokio::spawn(async move {
             let _earlier = earlier;
             tokio::select! {
-                () = stream.run() => {}
+                () = stream.run_for(takes_offers) => {}
                 // The follower learns of it with its next stream.
                 Ok(()) = enabled.changed() => stop.cancel(),
             }
@@ -454,7 +455,7 @@ fn describe_database(engine: &Engine, description: &mut Description) -> Result<(
     description.is_open = true;
     description.cluster = standing.cluster;
     description.history = standing.history;
-    description.head = standing.seq;
+    description.head = standing.seq.max(engine.offered());
     description.floor = source.floor;
     description.restored_from = meta::restored_from(connection)?;
     Ok(())

@@ -33,6 +33,9 @@ pub use stream::{
     repair_order,
 };
 
+/// The time of commit of a batch that is only [offered](tidegate_engine::overlap).
+pub(crate) const NOT_COMMITTED: u64 = 0;
+
 /// Bytes of text for people in one field; the rest is cut off.
 pub const TEXT_BYTES_MAX: usize = 4_096;
 /// Bytes of an opening's reason.

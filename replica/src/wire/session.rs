@@ -56,6 +56,17 @@ pub struct Step {
     pub wants_rows: bool,
 }
 
+impl Step {
+    /// Returns the steps as the engine takes them.
+    #[doc(hidden)]
+    pub fn borrowed(steps: &[Self]) -> Vec<(&str, &Params, bool)> {
+        steps
+            .iter()
+            .map(|it| (it.sql.as_str(), &it.params, it.wants_rows))
+            .collect()
+    }
+}
+
 /// A call with what the session knows, which is given outside a transaction only.
 #[derive(Debug, Clone)]
 pub struct SessionCall {

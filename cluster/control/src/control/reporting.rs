@@ -28,8 +28,9 @@ pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Resul
 impl Control {
     async fn tell(&self) {
         let Ok(members) = self.members().await else {
-            return;
+            return tidegate_engine::overlap::pause(true);
         };
+        tidegate_engine::overlap::pause(super::membership::is_paused(&members.records));
         let (agreed, is_removed) = (self.latest(), *self.removed.borrow());
         let leader = self.raft.metrics().borrow().current_leader;
         let leader = leader.filter(|leader| *leader != self.id || self.coordinates());

@@ -198,7 +198,10 @@ impl RoleKeeper {
                 own.standing.seq = engine.head().borrow().seq;
                 Ok(own)
             }
-            own => own,
+            own => own.map(|mut own| {
+                own.standing.seq = own.standing.seq.max(engine.offered());
+                own
+            }),
         }
     }
 }

@@ -25,7 +25,7 @@ use crate::authentication::note_refused;
 use crate::error::WireError;
 use crate::position::Position;
 use crate::results;
-use crate::session::Session;
+use crate::session::{Session, begins_with};
 
 /// Most texts stored on one stream (one connection of a WebSocket).
 const STORED_SQL_MAX: usize = 1_024;
@@ -398,22 +398,62 @@ impl Stream {
         let mut bytes = 0;
         let steps = all.take(AHEAD_STEPS_MAX).map_while(|statement| {
             let sql = self.stored.resolve(&statement.sql).ok()?;
-            if !self.session.goes_on_behind(sql) || self.is_exempt(sql) {
-                return None;
-            }
-            let named = statement.named_args.iter().map(|(_, value)| value);
-            let values = statement.args.iter().chain(named);
-            bytes += sql.len() + values.map(Value::size_bytes).sum::<usize>();
-            (bytes <= AHEAD_BYTES_MAX).then(|| Ahead {
-                sql: sql.to_string(),
-                params: Params {
-                    positional: statement.args.clone(),
-                    named: statement.named_args.clone(),
-                },
-                wants_rows: statement.want_rows,
-            })
+            self.session
+                .goes_on_behind(sql)
+                .then(|| self.copy_of(statement, &mut bytes))?
         });
         steps.collect()
+    }
+
+    /// Returns the steps that run if all succeed, up to the first COMMIT of a batch that begins a transaction.
+    fn whole_of(&self, steps: &[Step]) -> Option<Vec<Ahead>> {
+        let is = |step: &Step, words| {
+            self.stored
+                .resolve(&step.statement.sql)
+                .is_ok_and(|sql| begins_with(sql, words))
+        };
+        steps
+            .first()
+            .filter(|first| is(first, &["BEGIN"][..]) && !self.forgot_values)?;
+        let commit = steps.iter().position(|step| is(step, &["COMMIT", "END"]))?;
+        let (succeeded, mut bytes) = (vec![true; commit], 0);
+        let copies = steps[..=commit].iter().enumerate().map(|(at, step)| {
+            let runs = step
+                .condition
+                .as_ref()
+                .is_none_or(|it| it.holds(&succeeded, at == 0));
+            runs.then(|| self.copy_of(&step.statement, &mut bytes))?
+        });
+        copies.collect()
+    }
+
+    /// Tries such a transaction at once, and returns the outcomes of all its steps or of none.
+    async fn run_whole(&mut self, steps: &[Step]) -> Vec<Result<ResultSet, WireError>> {
+        let Some(whole) = self.whole_of(steps) else {
+            return Vec::new();
+        };
+        let count = whole.len();
+        match Box::pin(self.session.execute_whole_batch(whole)).await {
+            // Clients look for it at different steps, and none of them may run by itself.
+            failed if failed.len() == 1 => vec![failed[0].clone(); count],
+            outcomes => outcomes,
+        }
+    }
+
+    /// Copies a statement for a call that has so many bytes already, if it fits.
+    fn copy_of(&self, statement: &Statement, bytes: &mut usize) -> Option<Ahead> {
+        let sql = self.stored.resolve(&statement.sql).ok()?;
+        let named = statement.named_args.iter().map(|(_, value)| value);
+        let values = statement.args.iter().chain(named);
+        *bytes += sql.len() + values.map(Value::size_bytes).sum::<usize>();
+        (*bytes <= AHEAD_BYTES_MAX && !self.is_exempt(sql)).then(|| Ahead {
+            sql: sql.to_string(),
+            params: Params {
+                positional: statement.args.clone(),
+                named: statement.named_args.clone(),
+            },
+            wants_rows: statement.want_rows,
+        })
     }
 
     /// Runs a batch and writes `{"step_results":…,"step_errors":…}`.
@@ -425,8 +465,11 @@ impl Stream {
         let mut succeeded = Vec::with_capacity(batch.steps.len());
         let mut errors = Vec::new();
         let forbidden = self.forbidden(&batch.steps);
-        let mut steps: VecDeque<Step> = batch.steps.into();
         let mut ahead = VecDeque::new();
+        if forbidden.is_none() && reply.check_size().is_ok() {
+            ahead = self.run_whole(&batch.steps).await.into();
+        }
+        let mut steps: VecDeque<Step> = batch.steps.into();
         reply.out.extend_from_slice(br#"{"step_results":["#);
         while let Some(step) = steps.pop_front() {
             let index = succeeded.len();
@@ -443,9 +486,9 @@ impl Stream {
                 ahead = self.session.execute_ahead(run).await.into();
             }
             let outcome = match (runs, ahead.pop_front()) {
-                (true, Some(outcome)) => Some(self.note(outcome, reply)),
+                (_, Some(outcome)) => Some(self.note(outcome, reply)),
                 (true, None) => Some(self.execute(step.statement, reply).await),
-                (false, _) => None,
+                (false, None) => None,
             };
             succeeded.push(matches!(outcome, Some(Ok(_))));
             match &outcome {

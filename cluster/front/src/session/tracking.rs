@@ -57,7 +57,11 @@ impl Session {
                 self.outcome_of(error),
             ),
         });
-        running.end_parts(parts, &|name| self.local.has_name(name));
+        running.end_as(
+            parts,
+            &|name| self.local.has_name(name),
+            !self.is_autocommit(),
+        );
     }
 
     /// Behind a call to the primary.

@@ -156,13 +156,6 @@ impl Session {
     /// True when `first` begins a transaction that could end in a conflict, and that one of the statements `behind` it
     /// commits. It never waits for its client, so it may as well be serial.
     pub(crate) fn is_whole<'s>(&self, first: &str, behind: impl Iterator<Item = &'s str>) -> bool {
-        let begins_with = |sql: &str, words: &[&str]| {
-            let is_it = |word: &&str| {
-                let head = sql.trim_start().get(..word.len());
-                head.is_some_and(|head| head.eq_ignore_ascii_case(word))
-            };
-            words.iter().any(is_it)
-        };
         if !begins_with(first, &["BEGIN"]) || self.rights == Rights::Read {
             return false;
         }
@@ -201,6 +194,15 @@ impl Session {
             )
             && may_be_concurrent(sql)
     }
+}
+
+/// True if a text begins with one of these words, in either case.
+pub(crate) fn begins_with(sql: &str, words: &[&str]) -> bool {
+    let is_it = |word: &&str| {
+        let head = sql.trim_start().get(..word.len());
+        head.is_some_and(|head| head.eq_ignore_ascii_case(word))
+    };
+    words.iter().any(is_it)
 }
 
 /// True for a statement that must pass [`Session::text_for`].

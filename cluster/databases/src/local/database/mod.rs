@@ -82,7 +82,9 @@ impl Database {
     ) -> Arc<Self> {
         let (parts, node) = (host.parts(), &host.parts().frontend);
         let cluster = id.cluster_id(&node.status.borrow().cluster_id);
-        let tenant = Arc::new(Tenant::new(cluster, parts.config.node.data_dir.clone()));
+        let tenant = Tenant::new(cluster, parts.config.node.data_dir.clone());
+        // A node acts on its catalog before any handshake, so that must never hold an unconfirmed commit.
+        let tenant = Arc::new(tenant.with_overlap(id != Id::CATALOG));
         if let Some(row) = host.view().rows.get(&id) {
             tenant.set_name(row.name.as_str());
         }

@@ -51,6 +51,8 @@ pub struct Extra {
     pub sync_enabled: bool,
     /// The largest database that they get, in bytes.
     pub sync_max_size: u64,
+    /// Replicas sync a commit while the primary does.
+    pub overlap_syncs: bool,
     /// Pages have checksums.
     pub checksums: bool,
     /// The scheduled scrubs.
@@ -153,7 +155,19 @@ impl Extra {
                 "needs cluster.priorities, and must be at least 1s",
             );
         }
+        let overlap_syncs = read.flag("cluster.overlap_syncs");
+        if overlap_syncs
+            && !(is_managed
+                && quiet.count("cluster.ack") > 0
+                && quiet.text("sql.synchronous") == "full")
+        {
+            read.problem(
+                "cluster.overlap_syncs",
+                "needs cluster.mode = \"managed\", cluster.ack of 1 or more, and sql.synchronous = \"full\"",
+            );
+        }
         Self {
+            overlap_syncs,
             priorities,
             switch_back_after,
             compaction: compaction(read),

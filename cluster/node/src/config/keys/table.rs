@@ -129,6 +129,14 @@ pub const KEYS: &[Key] = &[
          least 1s. 0s: never.",
     ),
     node(
+        "cluster.overlap_syncs",
+        "overlap-syncs",
+        Kind::Flag,
+        "false",
+        "Replicas sync a small commit while the primary does, which saves each write the time of one sync. It takes effect \
+         between nodes that both have it, and needs managed mode, `ack` of 1 or more, and `sql.synchronous` of `full`.",
+    ),
+    node(
         "cluster.ack_timeout",
         "ack-timeout",
         Kind::Duration,
