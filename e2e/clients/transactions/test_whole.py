@@ -82,7 +82,7 @@ class HranaOnPrimary(unittest.TestCase):
         return ["BEGIN" if self.is_mysql else "BEGIN IMMEDIATE", *body, "COMMIT"]
 
     def events(self, mode: str) -> int:
-        with Client(shared_pair(mode)[0].client_port) as client:
+        with Client(shared_pair(mode)[0].health_port) as client:
             client.connection.request("GET", "/metrics")
             text = client.connection.getresponse().read().decode()
         return sum(map(int, re.findall(r'tidegate_transaction_events_total\{.*"whole".*\} (\d+)', text)))
