@@ -42,7 +42,7 @@ use crate::threads::describing;
 use crate::threads::facts::Facts;
 use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
-use crate::threads::jobs::{ReadJob, WriteJob, WriterJob};
+use crate::threads::jobs::{ReadJob, Whole, WriteJob, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::{Class, Known};
 use crate::threads::read_queue::Waiting;
@@ -51,7 +51,6 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
 use crate::threads::transaction_link::OpenTransaction;
-use crate::threads::whole::Whole;
 use locks::SessionLocks;
 
 /// See the module's head.

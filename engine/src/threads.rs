@@ -56,7 +56,7 @@ pub(crate) mod transaction_pool;
 mod transaction_thread;
 pub(crate) mod transactions;
 pub(crate) mod view_tables;
-pub(crate) mod whole;
+mod whole;
 mod write;
 pub(crate) mod writer;
 

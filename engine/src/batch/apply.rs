@@ -3,18 +3,17 @@
 //! What is done inside of it is in `steps`. Anything unexpected is [`Error::Diverging`]: the transaction is
 //! rolled back and the position stays. Nothing is ever skipped.
 
+mod offered;
 mod steps;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::adapter::commit_sync::{Hook, hooked};
 use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
 use crate::batch::cache_budget::{CacheBudget, Need};
 use crate::batch::spool::Spool;
 use crate::bulk::{self, Excess};
 use crate::change::Seq;
-use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::log::tail;
 use crate::log::view::read_head;
@@ -113,33 +112,6 @@ impl Applier {
         let applied = self.run(&batches[..small.max(1).min(batches.len())]);
         self.cache_budget.give_back(&mut self.connection);
         applied
-    }
-
-    /// Does the same for batches of which the last is an [offer](crate::overlap). `is_confirmed` is called when they are durable
-    /// and not yet visible. If it returns false, they are undone, and none is applied.
-    #[doc(hidden)]
-    pub fn apply_offered(
-        &mut self,
-        engine: &Engine,
-        batches: &[&Spool],
-        is_confirmed: impl FnOnce() -> bool + 'static,
-    ) -> Result<Vec<Applied>> {
-        let erased = self.database.erased_commits();
-        let (applied, has_synced) = hooked(Hook::After(Box::new(is_confirmed)), || {
-            self.apply_run(batches)
-        });
-        if self.database.erased_commits() != erased {
-            // The connection's cache and its state of the commit are not trusted after a failed sync.
-            self.connection = engine.store().applying()?;
-            return Ok(Vec::new());
-        }
-        if applied.is_ok() == has_synced {
-            return applied;
-        }
-        engine.shared().overlap.set_doubt(true);
-        applied.and(Err(Error::Fatal(
-            "an offered batch was committed without a sync".into(),
-        )))
     }
 
     /// Applies one batch like [`Self::apply`], in one transaction with as many others as fit: a page that

@@ -12,10 +12,10 @@ use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind, Verb, search};
 use crate::stats::Asked;
 use crate::threads::facts::Facts;
+use crate::threads::jobs::Whole;
 use crate::threads::known::Known;
 use crate::threads::rebuilds::Wish;
 use crate::threads::statement::{Reply, Statement};
-use crate::threads::whole::Whole;
 use crate::threads::writer;
 
 /// A transaction may have so many statements between its BEGIN and its COMMIT.

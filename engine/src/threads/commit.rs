@@ -85,7 +85,7 @@ pub(crate) fn commit(
     let started = Instant::now();
     // Until the head has moved: a linearizable read waits for that.
     let _running = Running::begin(shared);
-    if let Err(error) = overlap::commit(connection, sealed, shared) {
+    if let Err(error) = overlap::committing::commit(connection, sealed, shared) {
         return Err(sort_failure(connection, error, sealed.before, shared));
     }
     shared

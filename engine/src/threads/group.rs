@@ -31,12 +31,12 @@ use crate::statement_gate::Kind;
 use crate::stats::Family;
 use crate::threads::commit::CommitFailure;
 use crate::threads::handing::hand_out;
-use crate::threads::jobs::WriteJob;
+use crate::threads::jobs::{Whole, WriteJob};
 use crate::threads::keys;
 use crate::threads::passing;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits};
-use crate::threads::whole::{self, DECLINED, Whole};
+use crate::threads::whole::{self, DECLINED};
 use crate::threads::write;
 
 /// The savepoint around a statement of a careful group. Clients cannot name it.

@@ -6,20 +6,22 @@
 use std::sync::{Arc, mpsc};
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::adapter::{Connection, Description};
 use crate::error::{Error, Result};
 use crate::locking::table::Owner;
+use crate::memory::Reservation;
 use crate::result::ResultSet;
 use crate::threads::facts::Facts;
 use crate::threads::idempotency::Once;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::transaction_link::Start;
-use crate::threads::whole::Whole;
 
 /// Work for the writer.
+#[allow(clippy::large_enum_variant, reason = "nearly all jobs are writes")]
 pub(crate) enum WriterJob {
     /// A statement outside a transaction.
     Write(WriteJob),
@@ -62,6 +64,13 @@ pub(crate) struct WriteJob {
     pub(crate) respond: oneshot::Sender<Result<Reply>>,
     /// Where the answer is waited for: see `handing`.
     pub(crate) runtime: Option<Handle>,
+}
+
+/// The part of a transaction between its BEGIN and its COMMIT.
+pub(crate) struct Whole {
+    pub(crate) statements: Vec<Statement>,
+    /// The results of the last successful run, with their memory.
+    pub(crate) results: Mutex<(Vec<ResultSet>, Reservation)>,
 }
 
 /// A request for the write lock.

@@ -5,8 +5,6 @@
 
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
-
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::locking::table::{Claim, TURN, WRITING, YieldsTo};
@@ -15,7 +13,7 @@ use crate::memory::Reservation;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{self, Kind, SessionValues, Settings};
 use crate::threads::access::Access;
-use crate::threads::jobs::WriteJob;
+use crate::threads::jobs::{Whole, WriteJob};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::{ids, write};
@@ -29,14 +27,7 @@ const RESULT_BYTES_MAX: usize = 1 << 20;
 /// The answer of a declined job. If its `Cancel` names a lock, it may be sent again with that.
 pub(crate) const DECLINED: Error = Error::Busy;
 
-/// The part of a transaction between its BEGIN and its COMMIT.
-pub(crate) struct Whole {
-    pub(crate) statements: Vec<Statement>,
-    /// The results of the last successful run, with their memory.
-    pub(crate) results: Mutex<(Vec<ResultSet>, Reservation)>,
-}
-
-/// One run of it.
+/// One run of such a transaction.
 pub(super) struct Run<'a> {
     pub(super) shared: &'a Shared,
     pub(super) connection: &'a mut Connection,

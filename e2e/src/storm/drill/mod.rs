@@ -20,6 +20,7 @@
 //! | `inspection` | what is read for the checker |
 
 mod backfills;
+mod brake;
 mod canaries;
 mod consumer;
 mod damage;

@@ -5,10 +5,13 @@ use std::fmt;
 use anyhow::{Result, ensure};
 
 use super::plan::{Dense, Offer, Plan, can_overlap};
-use super::streams;
 use crate::node::binary;
 use crate::rng::Rng;
 use crate::sizes::number;
+
+/// A node that has lost its client unawares must not hold up a compaction for the default ten minutes.
+const STREAMING_FLAGS: &str =
+    "--result-bytes-max=1MiB --streaming-bytes-max=1GiB --streaming-idle=10s";
 
 /// What kind of cluster it is.
 #[derive(Debug, Clone, Copy)]
@@ -151,7 +154,7 @@ impl Shape {
             (self.has_priorities, "--priority=n5=3"),
             (self.has_priorities, "--switch-back-after=3s"),
             (self.syncs, "--sync-enabled"),
-            (self.has_long_jobs(), streams::FLAGS),
+            (self.has_long_jobs(), STREAMING_FLAGS),
             (self.compacts, "--compaction-free-percent=1"),
             (self.compacts, "--compaction-free-min=4KiB"),
             (self.is_managed(), "--mode=managed"),

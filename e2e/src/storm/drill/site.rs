@@ -9,10 +9,10 @@ use anyhow::Result;
 use serde_json::Value;
 use tokio::sync::watch;
 
+use super::brake::Brake;
 use super::plan::Offer;
 use super::security::Security;
 use super::shape::Shape;
-use super::slowness::Brake;
 use crate::client::Client;
 use crate::lab::{Disk, Family, Lab};
 use crate::node::{Node, NodeOptions, tidegate};

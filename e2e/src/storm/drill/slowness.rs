@@ -9,7 +9,7 @@ use anyhow::Result;
 use super::Drill;
 use super::faults::Kind;
 use super::plan::Offer;
-use crate::lab::{DelayLine, Starver, Tracer};
+use crate::lab::DelayLine;
 
 const KINDS: [Kind; 3] = [Kind::SlowDisk, Kind::Starved, Kind::SlowLink];
 /// The time of a sync, a stop or a round trip.
@@ -19,35 +19,6 @@ const ALONE: Duration = Duration::from_secs(2);
 /// The episode goes on without a primary after this time.
 const ELECTION_MAX: Duration = Duration::from_secs(20);
 const PERIOD: Duration = Duration::from_millis(250);
-
-/// What slows one machine. It also applies to a node that starts there later.
-#[derive(Default)]
-pub(super) struct Brake {
-    setting: Option<(Kind, Duration)>,
-    tracer: Option<Tracer>,
-    starver: Option<Starver>,
-}
-
-impl Brake {
-    /// Tells whether this process is slowed now.
-    pub fn apply(&mut self, pid: Option<u32>) -> bool {
-        match (pid, self.setting) {
-            (Some(pid), Some((Kind::SlowDisk, delay))) => {
-                self.tracer = Tracer::delay_syncs(pid, delay)
-            }
-            (Some(pid), Some((Kind::Starved, delay))) => {
-                self.starver = Some(Starver::start(pid, delay))
-            }
-            _ => {}
-        }
-        self.tracer.is_some() || self.starver.is_some()
-    }
-
-    /// Lets the present process go.
-    pub fn release(&mut self) {
-        (self.tracer, self.starver) = (None, None);
-    }
-}
 
 impl Drill {
     pub(super) fn is_slowed(&self) -> bool {
@@ -124,7 +95,8 @@ impl Drill {
         for node in nodes {
             let pid = self.site.pid(node);
             let brake = &mut self.site.machine(node).brake;
-            brake.setting = Some((kind, delay));
+            brake.sync = (kind == Kind::SlowDisk).then_some(delay);
+            brake.stop = (kind == Kind::Starved).then_some(delay);
             is_imposed |= brake.apply(pid);
         }
         is_imposed

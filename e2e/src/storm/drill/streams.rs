@@ -12,9 +12,6 @@ use super::{Drill, load};
 use crate::checker::guarantees::Rule;
 use crate::client::{Client, as_integer};
 
-/// A node that has lost its client unawares must not hold up a compaction for the default ten minutes.
-pub(super) const FLAGS: &str =
-    "--result-bytes-max=1MiB --streaming-bytes-max=1GiB --streaming-idle=10s";
 pub(super) const SETUP: [&str; 2] = [
     "CREATE TABLE IF NOT EXISTS streamed (id INTEGER PRIMARY KEY, turn INTEGER, pad TEXT)",
     "INSERT OR IGNORE INTO streamed SELECT value, 0, hex(zeroblob(125)) FROM generate_series(1, 64)",
