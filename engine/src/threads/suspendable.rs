@@ -239,8 +239,10 @@ impl<'a> Suspendable<'a> {
     /// Rolls back in the engine. All that the journal does not hold is undone.
     fn set_aside(&mut self) {
         self.journal.opened_by_savepoint = self.transaction.is_opened_by_savepoint();
-        self.end();
+        // The next holder of the write lock must already find it suspended.
         self.stay_suspended();
+        self.end();
+        self.journal.is_suspended = true;
         self.shared.locks.count("suspend");
     }
 
