@@ -89,8 +89,6 @@ impl Scrub {
 
     /// Waits until so many more bytes may be read. An error ends the scrub.
     fn pace(&self, shared: &Shared, bytes: u64) -> Result<()> {
-        // A read that wakes on this processor would otherwise wait for the rest of the scrub's time slice.
-        std::thread::yield_now();
         let mut due = self.due.lock();
         if let Some(rate) = self.bytes_per_second {
             let from = (*due).max(Instant::now() - PAUSE_MIN);
