@@ -7,6 +7,7 @@ use super::{HAS_FAILED, IS_PAUSED, Offer};
 use crate::adapter::Connection;
 use crate::adapter::commit_sync::{Hook, hooked};
 use crate::batch::batch_reader::{self, BatchLimits};
+use crate::change::Seq;
 use crate::clock;
 use crate::error::{Error, Result};
 use crate::log::logged::{self, Sealed};
@@ -17,9 +18,14 @@ use crate::threads::shared::Shared;
 const POSITIONS_MAX: u64 = 1024;
 const BYTES_MAX: u64 = 256 << 10;
 
-/// Runs the COMMIT of a sealed transaction, and offers it if it may.
-pub(crate) fn commit(connection: &mut Connection, sealed: Sealed, shared: &Shared) -> Result<()> {
-    let commit = |connection: &mut Connection| connection.execute("COMMIT", &[]).map(drop);
+/// Runs the COMMIT of a sealed transaction, and offers it if it may. Returns the new head if it was offered, and has
+/// published it then.
+pub(crate) fn commit(
+    connection: &mut Connection,
+    sealed: Sealed,
+    shared: &Shared,
+) -> Result<Option<Seq>> {
+    let commit = |connection: &mut Connection| connection.execute("COMMIT", &[]).map(|_| None);
     let offers = &shared.overlap.offers;
     if offers.is_closed() || IS_PAUSED.load(Ordering::Relaxed) {
         return commit(connection);
@@ -34,14 +40,14 @@ pub(crate) fn commit(connection: &mut Connection, sealed: Sealed, shared: &Share
         return committed;
     }
     shared.locks.count("overlap");
-    let why = match committed.and_then(|()| logged::head(connection)) {
+    let why = match committed.and_then(|_| logged::head(connection)) {
         Ok(head) if head == to => {
             shared.publish(head);
             // The schema is kept for the next batch only if it is read outside a transaction.
             if !connection.remembers_schema() {
                 Objects::of(connection).ok();
             }
-            return Ok(());
+            return Ok(Some(head));
         }
         Ok(head) => format!("it has ended at {head}"),
         Err(error) => error.to_string(),

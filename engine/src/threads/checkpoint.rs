@@ -8,6 +8,8 @@
 //!
 //! As a rule, no reader waits for a sync. The gate closes once so that all snapshots are the newest, is open while the pages are copied
 //! and synced, and closes again for the reset of the log, which then has nothing left to sync.
+//! The engine resets the log only while nobody reads, so a slow read that begins during the sync prevents the reset. The next
+//! checkpoint then keeps the gate closed throughout: otherwise it would have to wait for such reads, or stop them.
 //!
 //! From `wal_checkpoint_bytes` on it is tried and given up after a short wait, to be tried again a
 //! little later. From `wal_bytes_max` on it is not given up so easily: client reads that stand in
@@ -36,8 +38,6 @@ const IDLE_DRAIN_MAX: Duration = Duration::from_millis(20);
 pub(crate) struct Checkpointer {
     connection: Option<Connection>,
     not_before: Option<Instant>,
-    /// Reads that began while the pages were copied have prevented the last reset, so the gate stays closed next time.
-    was_overtaken: bool,
 }
 
 impl Checkpointer {
@@ -45,7 +45,6 @@ impl Checkpointer {
         Self {
             connection: None,
             not_before: None,
-            was_overtaken: false,
         }
     }
 
@@ -171,9 +170,10 @@ impl Checkpointer {
                 return Ok(false);
             }
         };
+        // A partial checkpoint resets nothing, so no read can overtake it.
+        let was_overtaken = until.is_none() && shared.was_overtaken.swap(false, Ordering::Relaxed);
         // Reads that had to be stopped would begin again, and be stopped a second time.
-        let closed =
-            (std::mem::take(&mut self.was_overtaken) || has_stopped_reads.get()).then_some(drained);
+        let closed = (was_overtaken || has_stopped_reads.get()).then_some(drained);
         let durable = shared.store.guard().header().durable;
         let outcome = running(shared, || {
             connection.checkpoint_until(until.unwrap_or(u64::MAX))
@@ -182,7 +182,7 @@ impl Checkpointer {
             (Ok(_), None) => match closed.or_else(drain) {
                 Some(_drained) => running(shared, || shared.store.checkpoint(&mut connection)),
                 None => {
-                    self.was_overtaken = true;
+                    shared.was_overtaken.store(true, Ordering::Relaxed);
                     // The log stays in use, and damage to it must still be told from a torn end.
                     shared
                         .store
@@ -228,4 +228,31 @@ pub(crate) fn due_bytes(shared: &Shared) -> u64 {
 fn interrupt_reads(shared: &Shared) {
     shared.stop_reads(Reason::Checkpoint);
     shared.transactions.evict_snapshots();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::Engine;
+    use crate::options::Options;
+
+    #[test]
+    fn an_overtaken_checkpoint_is_remembered_until_any_checkpointer_resets_the_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = Engine::open_for(Options::new(dir.path()), None).unwrap();
+        let shared = engine.shared();
+        let mut connection = shared.store.internal().unwrap();
+        connection.execute("CREATE TABLE t (v)", &[]).unwrap();
+        shared.was_overtaken.store(true, Ordering::Relaxed);
+        for until in [Some(1), None] {
+            // A read of the node's own may be inside the gate.
+            let is_done = Checkpointer::new().run(shared, Duration::from_secs(30), false, until);
+            assert!(is_done.unwrap());
+            assert_eq!(shared.wal_bytes() > 0, until.is_some());
+            assert_eq!(
+                shared.was_overtaken.load(Ordering::Relaxed),
+                until.is_some()
+            );
+        }
+    }
 }

@@ -85,13 +85,15 @@ pub(crate) fn commit(
     let started = Instant::now();
     // Until the head has moved: a linearizable read waits for that.
     let _running = Running::begin(shared);
-    if let Err(error) = overlap::committing::commit(connection, sealed, shared) {
-        return Err(sort_failure(connection, error, sealed.before, shared));
-    }
+    let published = overlap::committing::commit(connection, sealed, shared)
+        .map_err(|error| sort_failure(connection, error, sealed.before, shared))?;
     shared
         .counters
         .commit_seconds
         .observe_time(started.elapsed());
+    if let Some(head) = published {
+        return Ok(head);
+    }
     // The engine's own record of the commit moves the head once more, so it is read now.
     match logged::head(connection) {
         Ok(head) => {

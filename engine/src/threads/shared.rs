@@ -1,6 +1,6 @@
 //! What the threads of one engine share.
 
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -74,6 +74,8 @@ pub(crate) struct Shared {
     pub(crate) reading: Vec<Mutex<Option<Arc<Cancel>>>>,
     pub(crate) transactions: Transactions,
     pub(crate) lasting: Lasting,
+    /// Reads that began while a checkpoint copied pages have prevented the last reset of the log.
+    pub(crate) was_overtaken: AtomicBool,
     pub(crate) locks: Locks,
     pub(crate) overlap: Overlap,
     pub(crate) head: watch::Sender<Head>,
@@ -130,6 +132,7 @@ impl Shared {
             reading: (0..readers).map(|_| Mutex::new(None)).collect(),
             transactions: Transactions::new(options.transactions_max),
             lasting: Lasting::new(options.transactions_max),
+            was_overtaken: AtomicBool::new(false),
             locks: Locks::new(is_named),
             overlap: Overlap::of(store.dir()),
             head: watch::Sender::new(Head {
