@@ -23,6 +23,8 @@ pub struct Running {
     shape: Option<Shape>,
     /// In the place of the node's threshold.
     slow_from: Option<Duration>,
+    /// This is counted instead of the time since `began`.
+    elapsed: Option<Duration>,
 }
 
 /// How a statement ended.
@@ -124,6 +126,7 @@ impl Activity {
             activity: self.clone(),
             began,
             slow_from: None,
+            elapsed: None,
             shape: Some(Shape::of(&group, (sql, dialect), is_name)),
         }
     }
@@ -135,9 +138,15 @@ impl Running {
         self.slow_from = Some(threshold);
     }
 
+    /// Sets the time that is counted for a statement which ran as part of a larger job.
+    #[doc(hidden)]
+    pub fn set_elapsed(&mut self, elapsed: Duration) {
+        self.elapsed = Some(elapsed);
+    }
+
     /// The statement has ended; a transaction is open behind it, or not.
     pub fn end(mut self, outcome: Outcome, in_transaction: bool) {
-        self.finish(outcome, in_transaction, None);
+        self.finish(outcome, in_transaction);
     }
 
     /// The same for the first of several statements that were sent to the primary together. Each part has a text, the
@@ -170,17 +179,20 @@ impl Running {
                 self.count(shape, took, outcome);
             } else {
                 self.shape = Some(shape);
-                self.finish(outcome, in_transaction, Some(took));
+                self.set_elapsed(took);
+                self.finish(outcome, in_transaction);
             }
         }
     }
 
-    fn finish(&mut self, outcome: Outcome, in_transaction: bool, took: Option<Duration>) {
+    fn finish(&mut self, outcome: Outcome, in_transaction: bool) {
         let Some(shape) = self.shape.take() else {
             return;
         };
         let now = Instant::now();
-        let took = took.unwrap_or_else(|| now.saturating_duration_since(self.began));
+        let took = self
+            .elapsed
+            .unwrap_or_else(|| now.saturating_duration_since(self.began));
         let entry = self.count(shape, took, outcome);
         self.leave(Some(entry), outcome, in_transaction, now);
     }
@@ -221,6 +233,6 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.finish(Outcome::Abandoned, false, None);
+        self.finish(Outcome::Abandoned, false);
     }
 }

@@ -4,6 +4,7 @@
 //! earlier result, and if its own result cannot make it fail. In any other query the statements run one by one.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::{Params, ResultSet, Rights, Value};
@@ -114,12 +115,14 @@ impl Connection {
             steps,
             read_at,
         } = whole;
-        let running = self.session.begin_statement(text, begin);
+        let mut running = self.session.begin_statement(text, begin);
+        let began = Instant::now();
         let mut results = tokio::select! {
             biased;
             results = self.session.execute_whole(steps, read_at) => results.into_iter(),
             () = gone(&mut self.wire, None) => return Err(Broken::Gone),
         };
+        let mut times = times_of(results.as_slice(), began.elapsed()).into_iter();
         let Some(begun) = results.next() else {
             let answer = tokio::select! {
                 biased;
@@ -133,6 +136,7 @@ impl Connection {
         };
         let _memory = self.session.take_result_memory();
         let inside = self.session.status() | status::IN_TRANSACTION | status::MORE_RESULTS;
+        running.set_elapsed(times.next().unwrap_or_default());
         let answer = begun.map(|_| Answer::NOTHING);
         self.session.end_statement(running, &answer);
         self.show_with(answer?, Form::Text, inside).await?;
@@ -141,7 +145,8 @@ impl Connection {
         let mut plans = plans.into_iter();
         for (scanned, result) in statements.iter().zip(results) {
             let (session, statement) = (&mut self.session, &scanned.statement);
-            let running = session.begin_statement(scanned.text, statement);
+            let mut running = session.begin_statement(scanned.text, statement);
+            running.set_elapsed(times.next().unwrap_or_default());
             let (answer, status) = match plans.next() {
                 Some(planned) => (
                     result.and_then(|it| session.answer_ahead(statement, planned, it)),
@@ -335,6 +340,18 @@ fn is_independent(step: &Step) -> bool {
             || step.must_be_empty
             || step.ignores_errors
             || is_locking(step))
+}
+
+/// Gives each statement the time that it ran. The last gets the rest, which includes the waits for the writer and the sync.
+fn times_of(results: &[Result<ResultSet, MysqlError>], total: Duration) -> Vec<Duration> {
+    let mut times: Vec<Duration> = results
+        .iter()
+        .map(|result| result.as_ref().map_or(Duration::ZERO, |it| it.elapsed))
+        .collect();
+    if let Some((last, others)) = times.split_last_mut() {
+        *last = total.saturating_sub(others.iter().sum());
+    }
+    times
 }
 
 fn bare(sql: &str) -> EngineStep {
