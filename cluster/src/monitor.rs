@@ -171,7 +171,7 @@ impl Ongoing {
 
 async fn test_read(engine: Arc<Engine>) -> Probe {
     let started = Instant::now();
-    let mut session = engine.session();
+    let mut session = engine.internal_session();
     let answer = session.execute("SELECT 1", Params::default(), true).await;
     let probe = Probe::now(outcome(answer.map(drop), started));
     // For the status and the `disk` check. After a failure they have the earlier figures.

@@ -28,7 +28,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 /// Most memory the node may ever have taken.
 const MEMORY_KIB_MAX: u64 = 1_024 * 1_024;
 /// What a data directory may hold.
-const KNOWN_FILES: [&str; 7] = [
+const KNOWN_FILES: [&str; 8] = [
     "LOCK",
     "high-water",
     "incoming-sums",
@@ -36,6 +36,7 @@ const KNOWN_FILES: [&str; 7] = [
     "tidegate.db",
     "tidegate.db-wal",
     "tidegate.db.reserve",
+    "unconfirmed",
 ];
 
 /// What makes a connection a WebSocket.

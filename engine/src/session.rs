@@ -58,6 +58,8 @@ pub struct Session {
     engine: Arc<Engine>,
     foreign_keys: bool,
     begin_immediate: bool,
+    /// The session may read a copy that is in doubt.
+    is_internal: bool,
     values: SessionValues,
     /// The error of the last statement stands for no refusal.
     is_error_final: bool,
@@ -97,6 +99,15 @@ impl Engine {
         Session::new(self.clone())
     }
 
+    /// Opens a session that also reads a copy [in doubt](Self::is_in_doubt). It is for probes and for the schema, whose
+    /// changes are never offered.
+    #[doc(hidden)]
+    pub fn internal_session(self: &Arc<Self>) -> Session {
+        let mut session = self.session();
+        session.is_internal = true;
+        session
+    }
+
     /// True when a table or a column has this name.
     pub fn has_name(&self, name: &str) -> bool {
         self.shared().facts.get().has_name(name)
@@ -108,6 +119,7 @@ impl Session {
         Self {
             foreign_keys: engine.shared().options.foreign_keys,
             begin_immediate: false,
+            is_internal: false,
             engine,
             values: SessionValues::default(),
             is_error_final: false,
@@ -406,6 +418,14 @@ impl Session {
             Ok(inspected) => inspected,
             Err(error) => return (Asked::Read, Err(error)),
         };
+        if matches!(
+            inspected.kind,
+            Kind::Read | Kind::Begin(_) | Kind::Savepoint(_)
+        ) && !self.is_internal
+            && let Err(error) = self.engine.require_confirmed()
+        {
+            return (Asked::Read, Err(error));
+        }
         self.ending = Ending::of(&inspected.kind);
         match &inspected.kind {
             Kind::Empty => (Asked::Read, Ok(ResultSet::default())),

@@ -230,7 +230,9 @@ impl Archiver {
     /// The archive is being looked at or written, which takes long: what is committed meanwhile is read.
     fn read_on(&self) {
         let beside = self.beside();
-        if let (Some(beside), Some(engine)) = (beside, self.engine.get()) {
+        if let (Some(beside), Some(engine)) = (beside, self.engine.get())
+            && !engine.is_in_doubt()
+        {
             let is_closing = || self.engine.get().is_none();
             let head = engine.head().borrow().seq;
             beside.read(engine.store(), head, &is_closing);
@@ -307,6 +309,9 @@ impl Archiver {
         match self.engine.get() {
             None if writes => return prepared,
             Some(engine) if reads && (prepared.is_ok() || archive.beside().is_some()) => {
+                engine
+                    .require_confirmed()
+                    .map_err(|error| error.to_string())?;
                 let is_closing = || self.engine.get().is_none();
                 let head = engine.head().borrow().seq;
                 archive.read(engine.store(), head, now, &is_closing)?;

@@ -52,8 +52,8 @@ pub async fn stream(slot: &EngineSlot, status: NodeStatus) -> Result<Response<Bo
     stream_with(slot, &status, None).await
 }
 
-/// The same, also on a node that is not ready, which may have the only copy, unless its rows are known to be wrong. The
-/// first line then has a `warning`.
+/// The same, also on a node that is not ready, which may have the only copy, unless its rows are known to be wrong or
+/// are in doubt. The first line then has a `warning`.
 pub async fn stream_unready(
     slot: &EngineSlot,
     status: NodeStatus,
@@ -212,6 +212,7 @@ fn require_ready(status: &NodeStatus) -> Result<(), Error> {
 }
 
 fn read_checked(engine: &Engine, slot: &EngineSlot) -> tidegate_engine::Result<Reading> {
+    engine.require_confirmed()?;
     // A caller that wants to close the database waits for its holders.
     let (store, is_closing) = (engine.store(), || slot.get().is_none());
     let mut connection = store.reader()?;

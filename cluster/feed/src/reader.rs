@@ -78,6 +78,7 @@ impl Reader {
         &self,
         work: impl Fn(&mut ReadView<'_>, Position) -> Result<T>,
     ) -> Result<(T, Position)> {
+        self.engine.require_confirmed()?;
         let store = self.engine.store();
         let kept = self.idle().pop();
         let mut connection = kept.map_or_else(|| store.reader(), Ok)?;

@@ -16,6 +16,7 @@ use tokio::task::JoinHandle;
 
 const MARK: &str = "the-row-of-the-held-commit";
 const COPY: &str = "/admin/v1/copy";
+const UNREADY_COPY: &str = "/admin/v1/copy?unready";
 const LOG: &str = "tidegate.db-wal";
 const HOLD: &str = "delay_enter=600s";
 const PAUSE: Duration = Duration::from_millis(20);
@@ -134,7 +135,11 @@ async fn offers(node: &Node) -> Result<u64> {
 /// The node may refuse or stay silent, but must not show the row.
 async fn require_hidden(node: &Node) -> Result<()> {
     let client = node.client().with_patience(Duration::from_secs(1));
-    let shown = tokio::join!(client.execute("SELECT v FROM t", &[]), client.get(COPY));
+    let shown = tokio::join!(
+        client.execute("SELECT v FROM t", &[]),
+        client.get(COPY),
+        client.get(UNREADY_COPY)
+    );
     ensure!(!format!("{shown:?}").contains(MARK), "{shown:?}");
     Ok(())
 }
@@ -205,8 +210,14 @@ async fn a_killed_replica_neither_shows_the_commit_nor_fences_the_primary() -> R
     })
     .await?;
     require_hidden(&cluster.replica).await?;
+    let (_, refusal) = client.get(UNREADY_COPY).await?;
+    ensure!(refusal.contains("tidegate recover"), "{refusal}");
     drop(tracer);
     wait_count(&mut cluster.replica, 1).await?;
+    until("the replica to give a copy", async || {
+        Ok(client.get(UNREADY_COPY).await?.1.contains(MARK))
+    })
+    .await?;
     run_soon(&cluster.primary, "INSERT INTO probe VALUES (2)").await?;
     let after = cluster.primary.client().health_json("/status").await?;
     ensure!(

@@ -6,8 +6,11 @@ use super::{IS_ON, Offers};
 use crate::change::Seq;
 use crate::disk;
 use crate::engine::Engine;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::store::Synchronous;
+
+const IN_DOUBT: &str = "after a crash, this node may hold a commit that its primary lacks, and shows no rows until it \
+    follows a primary or is elected; use another node, or run `tidegate recover` if most members are lost for good";
 
 #[doc(hidden)]
 impl Engine {
@@ -44,6 +47,14 @@ impl Engine {
     /// True while this copy may hold a commit that its primary lacks. Nobody may be shown its rows.
     pub fn is_in_doubt(&self) -> bool {
         self.shared().overlap.is_in_doubt()
+    }
+
+    /// Fails while this copy is in doubt. Whatever hands out rows, pages or batches asks this before it reads them.
+    pub fn require_confirmed(&self) -> Result<()> {
+        if self.is_in_doubt() {
+            return Err(Error::Fenced(IN_DOUBT.to_owned()));
+        }
+        Ok(())
     }
 
     /// A primary durably holds all of this copy.

@@ -170,3 +170,21 @@ async fn an_unconfirmed_commit_is_never_visible_and_stays_undone() {
     drop((replica.applier, replica.engine));
     assert!(!Replica::open(replica.dir).engine.is_in_doubt());
 }
+
+#[tokio::test]
+async fn a_copy_in_doubt_answers_no_client() {
+    let dir = tempfile::tempdir().unwrap();
+    let (node, mut replica) = (Node::start(), Replica::open(dir));
+    ok(&mut node.session(), "CREATE TABLE t (v)").await;
+    replica.catch_up(&node);
+    replica.engine.expect_offers().unwrap();
+    let restarted = killed(replica.dir.path());
+    let mut session = restarted.engine.session();
+    for sql in ["SELECT v FROM t", "BEGIN", "SAVEPOINT a"] {
+        let error = session.execute_script(sql).await.unwrap_err();
+        assert!(error.to_string().contains("tidegate recover"), "{error}");
+    }
+    ok(&mut restarted.engine.internal_session(), "SELECT 1").await;
+    restarted.engine.end_doubt();
+    ok(&mut session, "SELECT v FROM t").await;
+}

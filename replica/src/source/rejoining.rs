@@ -125,6 +125,9 @@ impl Outgoing {
 fn prepare(engine: &Engine, peer: &Peer, ask: &RejoinAsk) -> Result<Result<Batch, Greeting>> {
     let mut connection = engine.store().reader()?;
     let (ours, facts) = standing::read(engine, &mut connection)?;
+    if let Err(error) = engine.require_confirmed() {
+        return Ok(Err(refused(&ours.history, &error.to_string())));
+    }
     if condition::withholds_rows(engine) {
         return Ok(Err(refused(&ours.history, condition::EDITED)));
     }

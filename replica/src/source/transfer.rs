@@ -184,6 +184,9 @@ fn take(
     is_over: &dyn Fn() -> bool,
     begun: oneshot::Sender<(Growing, String)>,
 ) -> Result<Content, Status> {
+    engine
+        .require_confirmed()
+        .map_err(|error| Status::unavailable(error.to_string()))?;
     if engine.damage().is_some() || condition::withholds_rows(engine) {
         return Err(Status::failed_precondition(
             "the source's database is damaged, so it gives no snapshot; see `tidegate status` there",

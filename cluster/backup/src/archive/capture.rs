@@ -158,6 +158,7 @@ impl Capture {
 impl Sending {
     fn read(&self, reader: Option<Reader>) -> Result<(), EngineError> {
         let engine = self.engine.get().ok_or(EngineError::Closed)?;
+        engine.require_confirmed()?;
         let (store, stop) = (engine.store(), || self.is_over());
         let mut connection = store.reader()?;
         let mut view = ReadView::begin_long(&mut connection, store.gate())?;

@@ -35,6 +35,9 @@ impl Archive {
         }
         self.prepare()?;
         let engine = open()?;
+        engine
+            .require_confirmed()
+            .map_err(|error| error.to_string())?;
         let head = engine.head().borrow().seq;
         self.read(engine.store(), head, now, &|| slot.get().is_none())?;
         let found = if self.is_due(now) {

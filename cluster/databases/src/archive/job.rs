@@ -247,7 +247,9 @@ async fn visit(
         if let Ok(done) = tokio::time::timeout(until_phase(), &mut work).await {
             return done.map_err(|error| error.to_string());
         }
-        if let (Some(beside), Some(engine), slot) = (beside.clone(), slot.get(), slot.clone()) {
+        if let (Some(beside), Some(engine), slot) = (beside.clone(), slot.get(), slot.clone())
+            && !engine.is_in_doubt()
+        {
             let head = engine.head().borrow().seq;
             spawn_blocking(move || beside.read(engine.store(), head, &|| slot.get().is_none()))
                 .await

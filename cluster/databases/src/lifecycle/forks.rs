@@ -285,6 +285,7 @@ fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_eng
         let (engine, stop) = (slot.get().ok_or(tidegate_engine::Error::Closed)?, || {
             slot.get().is_none()
         });
+        engine.require_confirmed()?;
         let mut connection = engine.store().reader()?;
         let mut view = ReadView::begin_long(&mut connection, engine.store().gate())?;
         (

@@ -153,7 +153,7 @@ impl Plans {
     async fn read_again(&self, engine: &Arc<Engine>) -> Result<Arc<Definitions>, WireError> {
         // Asked before the tables are read: if they change meanwhile, the next statement reads them again.
         let state = engine.schema_state();
-        let session = &mut RowSession::new(engine.session(), None);
+        let session = &mut RowSession::new(engine.internal_session(), None);
         let known = self.exact().and_then(|(earlier, texts)| {
             Some(Earlier {
                 changed: state.tables_changed_since(&earlier)?,
