@@ -52,6 +52,10 @@ pub const AS_TEXT: &str = "_tidegate_as_text";
 pub const PREFIX_START: &str = "_tidegate_prefix_start";
 /// `prefix_end(pattern, escape)`: none sorts after it.
 pub const PREFIX_END: &str = "_tidegate_prefix_end";
+/// `glob_start(pattern)`: no text that matches the GLOB pattern sorts before it under BINARY.
+pub const GLOB_START: &str = "_tidegate_glob_start";
+/// `glob_end(pattern)`: none sorts after it.
+pub const GLOB_END: &str = "_tidegate_glob_end";
 /// `as_glob(pattern[, escape])`: the GLOB pattern that matches what a case-sensitive LIKE would.
 pub const AS_GLOB: &str = "_tidegate_as_glob";
 /// `arrow(document, operand)`: SQLite's `->`.

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
 use tidegate_sql::builtins::{
-    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, DATED, OF_MAX, OF_MIN, OR_INFINITY, PAIR, PREFIX_END,
-    PREFIX_START,
+    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, DATED, GLOB_END, GLOB_START, OF_MAX, OF_MIN, OR_INFINITY,
+    PAIR, PREFIX_END, PREFIX_START,
 };
 use turso_core as tc;
 
@@ -30,7 +30,7 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
             options = options.extension_function(function);
         }
     }
-    let scalars: [(&str, usize, Compute); 9] = [
+    let scalars: [(&str, usize, Compute); 11] = [
         (DATED, 2, |args| dated(&args[0], &args[1])),
         (OR_INFINITY, 1, |args| or_infinity(&args[0])),
         (PAIR, 2, |args| Pair::pack(&args[0], &args[1])),
@@ -38,6 +38,10 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         (AS_TEXT, 1, |args| as_text(&args[0])),
         (PREFIX_START, 2, |args| tc::Value::from_text(prefix(args))),
         (PREFIX_END, 2, |args| behind(prefix(args))),
+        (GLOB_START, 1, |args| {
+            tc::Value::from_text(glob_prefix(&args[0]))
+        }),
+        (GLOB_END, 1, |args| behind(glob_prefix(&args[0]))),
         ("sqlite_compileoption_used", 1, |args| has_option(&args[0])),
         ("sqlite_compileoption_get", 1, |args| nth_option(&args[0])),
     ];
@@ -290,6 +294,16 @@ fn prefix(args: &[tc::Value]) -> String {
     let is_plain = |c: &char| !matches!(c, '%' | '_' | '\0') && Some(*c) != escape;
     let plain = pattern.as_str().chars().take_while(is_plain);
     plain.map(|c| c.to_ascii_lowercase()).collect()
+}
+
+/// The characters of a GLOB pattern before its first wildcard. Only a text has any.
+fn glob_prefix(pattern: &tc::Value) -> String {
+    let tc::Value::Text(pattern) = pattern else {
+        return String::new();
+    };
+    // SQLite takes U+FFFD to U+FFFF for one and the same character.
+    let is_plain = |c: &char| !matches!(c, '*' | '?' | '[' | '\0' | '\u{FFFD}'..='\u{FFFF}');
+    pattern.as_str().chars().take_while(is_plain).collect()
 }
 
 /// A value that sorts behind every text with this prefix.

@@ -267,6 +267,39 @@ fn the_range_of_a_glob_holds_all_its_matches() {
 }
 
 #[test]
+fn a_bound_pattern_gets_a_range_unless_a_better_plan_may_exist() {
+    gains("SELECT * FROM ship WHERE built GLOB ?", "(built>");
+    gains("SELECT * FROM ship WHERE name LIKE ?", "(name>");
+    for rest in ["AND id > ?", "LIMIT 1", "ORDER BY id LIMIT 1"] {
+        let sql = format!("SELECT * FROM ship WHERE built GLOB ? {rest}");
+        let (_, text) = both(&sql, |_, sql| sql.to_owned());
+        assert!(!text.contains("glob_start"), "{text}");
+    }
+}
+
+#[test]
+fn the_range_of_a_bound_pattern_holds_all_its_matches() {
+    let values = "VALUES ('a'), ('ab'), ('Ab'), ('b'), ('é1'), (19), (1.5), (''), (NULL), ('a*'), ('A%'), ('*b'), \
+                  ('%b'), ('é?'), ('a_'), ('a[a-c]'), ('a' || char(0, 98)), (char(1114111)), (x'6162'), (x'612a')";
+    for test in ["built GLOB ?", "name LIKE ?", "name GLOB ?", "built LIKE ?"] {
+        let sql = format!("SELECT id FROM ship WHERE {test} ORDER BY +id");
+        let (written, faster) = both(&sql, |c, sql| {
+            run_all(c, &["DELETE FROM ship"]);
+            let (values, mut found) = (rows(c, values), Vec::new());
+            // The blobs come last, because a stored one widens every range.
+            for value in &values {
+                let insert = "INSERT OR IGNORE INTO ship(name, built) VALUES (?1, ?1)";
+                c.query_all(insert, value).unwrap();
+                found.extend(values.iter().map(|it| c.query_all(sql, it).unwrap()));
+            }
+            found
+        });
+        assert!(written.iter().any(|it| it.len() > 1), "{test}");
+        assert_eq!(written, faster, "{test}");
+    }
+}
+
+#[test]
 fn a_column_in_brackets_uses_no_index() {
     looks_up(
         "SELECT c.id FROM cargo c",

@@ -312,6 +312,22 @@ impl Generator {
     fn prefix(&mut self) -> String {
         let (table, fields) = self.any_table();
         let name = self.field(&fields, &[Kind::Name, Kind::State]).text;
+        if self.rng.chance(50) {
+            // The rule treats a computed pattern as it does a parameter.
+            let tests = [
+                "GLOB ('A' || '*')",
+                "GLOB ('Zo' || '?')",
+                "GLOB ('*' || 'n')",
+                "GLOB (5 + 5)",
+                "GLOB NULL",
+                "LIKE ('a' || '%')",
+                "LIKE ('%' || 'n')",
+            ];
+            return format!(
+                "SELECT * FROM {table} WHERE {name} {}",
+                self.rng.pick(&tests)
+            );
+        }
         let patterns = [
             "'a%'",
             "'AN_'",

@@ -289,7 +289,7 @@ impl<'f> InScope<'f> for Pass<'f> {
                 self.search(where_clause, by_row_ids)?;
             }
             let (scope, limit) = (&mut self.scope, self.limits.last().and_then(Option::as_ref));
-            self.changed |= prefixes::apply(core, order_by, scope)?;
+            self.changed |= prefixes::apply(core, order_by, limit.is_some(), scope)?;
             self.changed |= pages::apply(core, order_by, limit, scope)?;
             self.changed |= joins::start_at_range(core, limit.is_some(), scope);
             self.changed |= joins::keep_correlated(core, scope);
