@@ -15,7 +15,7 @@ use crate::Error;
 
 /// So much of a reason is read.
 const REASON_BYTES_MAX: usize = 1024;
-/// So long the answer to an operator waits for the base backup.
+/// So long the answer to an operator waits for the base backup, or for its next advance.
 #[doc(hidden)]
 pub const WAIT_MAX: Duration = Duration::from_secs(600);
 /// Pauses between looks grow up to this.
@@ -62,25 +62,49 @@ pub(super) fn read(folder: &Folder, name: &str) -> Option<String> {
 
 /// Has the archive get a whole base backup at `position` or later, and waits for it. `None` when it is still to come.
 pub async fn force(
-    (to, access): (String, Access),
+    place: (String, Access),
     cluster: String,
     position: u64,
 ) -> Result<Option<Found>, Error> {
+    let found = tokio::time::timeout(WAIT_MAX, obtain(place, cluster, position)).await;
+    found.ok().transpose()
+}
+
+/// Returns once `look` has shown no new value for [`WAIT_MAX`].
+#[doc(hidden)]
+pub async fn stalled<T: PartialEq, F: Future<Output = Option<T>>>(look: impl Fn() -> F) {
+    let (mut last, mut still) = (None, Duration::ZERO);
+    while still < WAIT_MAX {
+        tokio::time::sleep(PAUSE_MAX).await;
+        still += PAUSE_MAX;
+        let seen = look().await;
+        if seen.is_some() && seen != last {
+            (last, still) = (seen, Duration::ZERO);
+        }
+    }
+}
+
+/// Does what [`force`] does, without a time limit.
+#[doc(hidden)]
+pub async fn obtain(
+    (to, access): (String, Access),
+    cluster: String,
+    position: u64,
+) -> Result<Found, Error> {
     let folder =
         off_thread(move || Ok(Folder::new(&destination::connect(&to, &access)?, &cluster))).await?;
     let (began, mut asked) = (Instant::now(), None);
-    while began.elapsed() < WAIT_MAX {
+    loop {
         let folder = folder.clone();
         let step = off_thread(move || Ok((step(&folder, position, &mut asked)?, asked)));
         let (found, now_asked) = step.await?;
-        if found.is_some() {
+        if let Some(found) = found {
             return Ok(found);
         }
         asked = now_asked;
         let pause = Duration::from_millis(500) + began.elapsed() / 10;
         tokio::time::sleep(pause.min(PAUSE_MAX)).await;
     }
-    Ok(None)
 }
 
 /// `asked`: the request that was made last.

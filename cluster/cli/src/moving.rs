@@ -1,5 +1,6 @@
 //! Watches moves between shards. The primaries do the work, so nothing here changes anything.
 
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
@@ -9,6 +10,7 @@ use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::catalog::State;
 use tidegate_databases::report::Listed;
 use tidegate_databases::shards::map::Standing;
+use tidegate_engine::progress::Moment;
 use tidegate_shell::terminal;
 
 use super::address::Node;
@@ -80,6 +82,7 @@ fn of_move(answer: &Value, name: &Name, to: &Name) -> Result<Seen, Failure> {
 /// Waits until a shard has no named database.
 pub(super) async fn await_drain(node: &Node, name: &str, output: Output) -> Result<Value, Failure> {
     let primary = node.in_shard(name);
+    let first = OnceLock::new();
     let look = async || {
         let list = answers::shards(node).await?;
         let mut all = list.shards.into_iter();
@@ -102,7 +105,19 @@ pub(super) async fn await_drain(node: &Node, name: &str, output: Output) -> Resu
                     .unwrap_or_default();
                 let shown = moves(&own.databases).into_iter().next();
                 let (step, problem) = shown.unwrap_or(("handing over".to_owned(), None));
-                Seen::Going(format!("{leaving} left; {step}"), problem)
+                let live = own
+                    .databases
+                    .iter()
+                    .filter(|it| it.row.state == State::Live);
+                let bytes: u64 = live.map(|it| it.bytes).sum();
+                let time = match bytes {
+                    0 => String::new(),
+                    _ => {
+                        let (before, since) = *first.get_or_init(|| (bytes, Instant::now()));
+                        time_left(before, bytes, since.elapsed())
+                    }
+                };
+                Seen::Going(format!("{leaving} left{time}; {step}"), problem)
             }
             Some((0, _)) => Seen::Done(json!({"message": format!("shard {name} is drained")})),
             Some((left, _)) => Seen::GivenUp(format!(
@@ -111,6 +126,19 @@ pub(super) async fn await_drain(node: &Node, name: &str, output: Output) -> Resu
         })
     };
     watch(look, &format!("shard drain {name}"), output).await
+}
+
+/// Estimates the rest of a drain from the bytes that the shard had `before`, and has `now`.
+fn time_left(before: u64, now: u64, took: Duration) -> String {
+    let moment = Moment {
+        bytes: before.saturating_sub(now),
+        expected: before,
+        took,
+        ..Moment::default()
+    };
+    moment.rate().map_or_else(String::new, |(_, left)| {
+        format!(", about {} s in all", left.ceil())
+    })
 }
 
 /// The progress of listed databases: first those that are held up, last those that wait.
@@ -204,4 +232,17 @@ pub(super) fn spinner(output: Output) -> ProgressBar {
     let bar = ProgressBar::new_spinner().with_style(style.expect("the template is a constant"));
     bar.enable_steady_tick(PERIOD / 2);
     bar
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_drain_has_a_time_left_once_the_shard_has_shrunk() {
+        let took = Duration::from_secs(10);
+        assert_eq!(time_left(400, 300, took), ", about 30 s in all");
+        assert_eq!(time_left(400, 400, took), "");
+        assert_eq!(time_left(400, 500, took), "");
+    }
 }

@@ -1,6 +1,7 @@
 //! `POST /admin/v1/base-backup`: has archives go on from a new base backup, whichever node writes them.
 //!
 //! It concerns `default`, with `?database=NAME` one database of this shard, and with `?all` all of them.
+//! With `?while_advancing`, the time limit counts from the last advance of a backup.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +33,28 @@ const ALARM_DELAY: Duration = Duration::from_secs(3);
 
 type Answer = (StatusCode, Json<Value>);
 
+/// Decides how long an answer waits. It holds the databases whose backups prolong the wait.
+struct Patience(Option<Arc<Databases>>);
+
+impl Patience {
+    async fn ended(&self) {
+        renewal::stalled(|| self.copied()).await;
+    }
+
+    /// Returns the step and its amount, without the times that follow them.
+    async fn copied(&self) -> Option<String> {
+        let line = self.0.as_ref()?.progress(None).await?;
+        line.split(',').next().map(str::to_owned)
+    }
+
+    async fn take(&self, databases: &Databases, id: Id) -> Result<Option<Value>, WireError> {
+        tokio::select! {
+            report = databases.take_base_backup(id) => report,
+            () = self.ended() => Ok(None),
+        }
+    }
+}
+
 pub(super) async fn take(
     State(admin): State<Arc<Admin>>,
     extensions: Extensions,
@@ -44,20 +67,25 @@ pub(super) async fn take(
     // Programs for release 0.3.0 may send other parameters, which it never read.
     let selects = |pair: &&str| matches!(pair.split('=').next(), Some("all" | "database"));
     let pairs = uri.query().unwrap_or_default().split('&');
+    let is_patient = pairs
+        .clone()
+        .any(|it| matches!(it, "while_advancing" | "while_advancing=true"));
+    let watched = extensions.get::<Arc<Databases>>().filter(|_| is_patient);
+    let patience = Patience(watched.cloned());
     let query = Vec::from_iter(pairs.filter(selects)).join("&");
-    let default = of_default(&admin, config);
+    let default = of_default(&admin, config, &patience);
     match (
         query.split_once('=').unwrap_or((&query, "")),
         extensions.get::<Arc<Databases>>(),
     ) {
         (("", "") | ("all", "false"), _) => default.await.into_response(),
-        (("all", "" | "true"), Some(databases)) => {
-            of_all(databases, default.await).await.into_response()
-        }
+        (("all", "" | "true"), Some(databases)) => of_all(databases, default.await, &patience)
+            .await
+            .into_response(),
         (("database", name), Some(databases)) => {
             let answer = match databases.is_default(name) {
                 true => Ok(default.await),
-                false => of_named(databases, name, &extensions).await,
+                false => of_named(databases, name, &extensions, &patience).await,
             };
             let named = |(code, mut body): Answer| {
                 body["database"] = json!(name);
@@ -72,7 +100,7 @@ pub(super) async fn take(
     }
 }
 
-async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
+async fn of_default(admin: &Admin, config: &BackupConfig, patience: &Patience) -> Answer {
     let status = admin.status.borrow().clone();
     let head = admin
         .engine
@@ -93,7 +121,8 @@ async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
         engine.is_some_and(|engine| engine.head().borrow().seq.get() < head)
     });
     let forced = tokio::select! {
-        forced = renewal::force(place, status.cluster_id.clone(), head) => forced,
+        forced = renewal::obtain(place, status.cluster_id.clone(), head) => forced,
+        () = patience.ended() => return answer(None),
         why = own_damage(admin) => return message(StatusCode::INTERNAL_SERVER_ERROR, &why),
         true = async { discarded.await.is_ok() } => {
             let why = "a failover has discarded the state that was to be backed up; try again";
@@ -101,7 +130,7 @@ async fn of_default(admin: &Admin, config: &BackupConfig) -> Answer {
         }
     };
     match forced {
-        Ok(found) => answer(found.as_ref().map(renewal::report)),
+        Ok(found) => answer(Some(renewal::report(&found))),
         Err(error) => message(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
     }
 }
@@ -131,15 +160,20 @@ async fn of_named(
     databases: &Databases,
     name: &str,
     extensions: &Extensions,
+    patience: &Patience,
 ) -> Result<Answer, WireError> {
     let name = Name::parse(name)?;
     authorize_in(extensions, name.as_str(), Role::Admin)?;
     let id = databases.find(&name).await?.id;
-    Ok(answer(databases.take_base_backup(id).await?))
+    Ok(answer(patience.take(databases, id).await?))
 }
 
 /// Adds the named databases and the catalog to the answer for `default`.
-async fn of_all(databases: &Databases, (mut code, mut body): Answer) -> Result<Answer, WireError> {
+async fn of_all(
+    databases: &Databases,
+    (mut code, mut body): Answer,
+    patience: &Patience,
+) -> Result<Answer, WireError> {
     if !code.is_success() || !databases.is_enabled() {
         body["databases"] = json!(0);
         return Ok((code, body));
@@ -151,7 +185,7 @@ async fn of_all(databases: &Databases, (mut code, mut body): Answer) -> Result<A
         .into_iter()
         .filter_map(|name| Some(databases.row(&name)?.id));
     let mut outcomes = stream::iter(live.chain([Id::CATALOG]))
-        .map(|id| async move { (id, databases.take_base_backup(id).await) })
+        .map(|id| async move { (id, patience.take(databases, id).await) })
         .buffer_unordered(AT_ONCE);
     let (mut done, mut running, mut failures) = (0, 0, Vec::new());
     while failures.len() < FAILURES_MAX

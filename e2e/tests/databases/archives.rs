@@ -258,7 +258,7 @@ async fn base_backups_and_verdicts_on_a_table_reach_other_shards() -> Result<()>
         place.wait_rows(name, 0).await?;
         insert(&client).await?;
     }
-    base(&root, "--database b").await?;
+    base(&root, "--database b --timeout 600").await?;
     ensure!(
         has_current_base(&place, &root, "b").await?
             && !has_current_base(&place, &root, "c").await?

@@ -225,7 +225,7 @@ pub static ROUTES: &[Route] = &[
     ]),
     row("/admin/v1/base-backup", ADMIN, Node, &[
         post("renew_base_backup", "Continues the archive from a new base backup")
-            .with(&["database", "all"]).gives(Json("Backup")).under(&[200, 202]),
+            .with(&["database", "all", "while_advancing"]).gives(Json("Backup")).under(&[200, 202]),
     ]),
     row("/admin/v1/progress", ADMIN, Node, &[
         get("get_progress", "Reports how far a new database is, or without a name a backup")

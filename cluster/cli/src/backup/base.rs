@@ -1,6 +1,7 @@
 //! `tidegate backup base`: new base backups for the archives of `default`, of one named database, or of all.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -10,6 +11,9 @@ use super::{finish, order, shards, tell};
 use crate::address::{Address, CLIENT_DEFAULT, Node};
 use crate::progress::watched;
 use crate::{Exit, Failure, Output};
+
+/// Releases up to 0.3.0 ignore the parameter, and answer after 10 minutes.
+const ORDER: &str = "base-backup?while_advancing";
 
 /// Which archives get a new base backup.
 #[derive(Args)]
@@ -22,9 +26,23 @@ pub(super) struct BaseArgs {
     /// Takes one of `default`, of the catalog and of every live database, on all shards
     #[arg(long, conflicts_with = "database", help_heading = None)]
     all: bool,
+    /// Maximum time to wait, in seconds. Default: as long as the backup advances
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..), help_heading = None)]
+    timeout: Option<u64>,
 }
 
 pub(super) async fn run(args: &BaseArgs, output: Output) -> Result<Exit, Failure> {
+    let Some(seconds) = args.timeout else {
+        return take(args, output).await;
+    };
+    let taken = tokio::time::timeout(Duration::from_secs(seconds), take(args, output)).await;
+    taken.map_err(|_| Failure {
+        exit: Exit::Inconclusive,
+        message: format!("the base backup is not complete after {seconds} s. One that has begun goes on: see `tidegate backup list`"),
+    })?
+}
+
+async fn take(args: &BaseArgs, output: Output) -> Result<Exit, Failure> {
     let mut node = args.address.node(CLIENT_DEFAULT)?;
     if let Some(name) = &args.database {
         node = shards::owner(node, Some(name)).await?;
@@ -32,7 +50,7 @@ pub(super) async fn run(args: &BaseArgs, output: Output) -> Result<Exit, Failure
     let (exit, report) = match args.database.as_ref().filter(|it| it.as_str() != DEFAULT) {
         Some(name) => ask(&node, &format!("database={name}"), "database", output).await?,
         None if args.all => of_all(&node, output).await?,
-        None => order(&node, "base-backup", output).await?,
+        None => order(&node, ORDER, output).await?,
     };
     Ok(finish(exit, &report, output))
 }
@@ -58,7 +76,7 @@ async fn ask(
     field: &str,
     output: Output,
 ) -> Result<(Exit, Value), Failure> {
-    let (what, body) = (format!("base-backup?{query}"), json!({}));
+    let (what, body) = (format!("{ORDER}&{query}"), json!({}));
     let (status, told) = watched(node, None, node.order(&what, &body)).await?;
     if matches!(status, 200 | 202) && told[field].is_null() {
         return Err(Failure::failed(format!(

@@ -4,6 +4,7 @@
 //! beside its log segments.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::Value;
 use tidegate_backup::archive::Archive;
@@ -12,6 +13,7 @@ use tidegate_backup::folder::Folder;
 use tidegate_backup::renewal;
 use tidegate_front::error::WireError;
 use tidegate_node::config::BackupConfig;
+use tidegate_node::underway;
 use tidegate_replica::earlier_releases;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -26,6 +28,8 @@ use crate::peers::retry::WAIT_MAX;
 
 /// The first base backup that ends may have begun before the request.
 const TRIES_MAX: usize = 2;
+/// The writer of the archives may take so long to answer while its backups advance.
+const ANSWER_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The requests that a job is working on.
 #[derive(Default)]
@@ -43,8 +47,7 @@ impl Archives {
             return self.write_base_backup(id, least).await;
         }
         let (url, question) = (self.writer_url(config)?, Question::BaseBackup(id, least));
-        let patience = renewal::WAIT_MAX + WAIT_MAX;
-        match self.host.peers().call(&url, question, patience).await {
+        match self.host.peers().call(&url, question, ANSWER_MAX).await {
             Ok(answer) => answer,
             Err(why) if earlier_releases::lacks_question(&why) => Err(refused(format!(
                 "the node at {url} writes the archives, and runs a version that takes base backups on request only of \
@@ -69,8 +72,10 @@ impl Archives {
         }
         self.require_undamaged(id)?;
         let folder = self.folder(config, id).await.map_err(failed)?;
+        let copied = || std::future::ready(underway::now(None).map(|it| it.bytes));
         tokio::select! {
-            done = timeout(renewal::WAIT_MAX, self.renew(&folder, id, least)) => done.ok().transpose(),
+            done = self.renew(&folder, id, least) => done.map(Some),
+            () = renewal::stalled(copied) => Ok(None),
             () = self.host.ended(&term) => Err(failed("the primary has changed")),
         }
     }

@@ -50,7 +50,7 @@ pub async fn run(
     let mut resized = signal(SignalKind::window_change()).map_err(Failure::failed)?;
     let mut ended = EndSignals::listen()?;
     let _terminal = Terminal::enter()?;
-    let mut keys = keys();
+    let mut keys = keys()?;
     let mut next = Box::pin(sample(node, args.interval, view.sort, args.limit));
     // The session whose kill waits for a yes, and whether all of it is meant.
     let mut asked: Option<(Session, bool)> = None;
@@ -136,9 +136,9 @@ fn draw(view: &View, has_color: bool) -> Result<(), Failure> {
 }
 
 /// The thread ends with the process.
-fn keys() -> mpsc::Receiver<Key> {
+fn keys() -> Result<mpsc::Receiver<Key>, Failure> {
     let (sender, keys) = mpsc::channel(KEYS_QUEUED_MAX);
-    std::thread::spawn(move || {
+    let started = std::thread::Builder::new().spawn(move || {
         let mut bytes = [0; 64];
         while let Ok(count @ 1..) = stdin().read(&mut bytes) {
             let mut rest = &bytes[..count];
@@ -150,7 +150,12 @@ fn keys() -> mpsc::Receiver<Key> {
             }
         }
     });
-    keys
+    started.map_err(|error| {
+        Failure::failed(format!(
+            "could not start a thread to read the keyboard: {error}"
+        ))
+    })?;
+    Ok(keys)
 }
 
 /// With the number of its bytes.
