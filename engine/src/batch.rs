@@ -29,6 +29,7 @@ pub mod batch_reader;
 mod cache_budget;
 pub mod finals;
 mod in_place;
+mod page_limit;
 pub mod plan;
 pub mod rejoin;
 pub(crate) mod rows;

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
 use crate::batch::cache_budget::{CacheBudget, Need};
+use crate::batch::page_limit;
 use crate::batch::spool::Spool;
 use crate::bulk::{self, Excess};
 use crate::change::Seq;
@@ -196,7 +197,7 @@ impl Applier {
                         header.from
                     )));
                 }
-                let counts = Apply::new(connection, header)?.run(&mut reader)?;
+                let counts = Apply::new(connection, header, self.bytes_max)?.run(&mut reader)?;
                 let is_deletion = |_: &mut Connection| Ok(counts.is_deletion());
                 (self.database).admit(
                     connection,
@@ -254,7 +255,7 @@ pub(crate) fn exchange_tail(
         let head = read_head(connection)?;
         let own = tail::read(connection, fork, head)?;
         tail::cut_log(connection, fork)?;
-        let mut apply = Apply::new(connection, header)?;
+        let mut apply = Apply::new(connection, header, bytes_max)?;
         apply.tail = Some(own);
         let rows = apply.run(&mut reader)?.rows;
         let head = read_head(connection)?;
@@ -289,11 +290,7 @@ fn in_transaction<T>(
         if let Some(Excess::Bytes(bytes)) =
             bulk::fit_commit(connection, (begun, from), (bytes_max, cache_budget))?
         {
-            return Err(Error::SnapshotRequired(format!(
-                "a batch changes {} MiB, more than the {} MiB that this node has memory for",
-                bytes >> 20,
-                bytes_max >> 20
-            )));
+            return Err(page_limit::exceeded(bytes, bytes_max));
         }
         Ok(done)
     })

@@ -26,6 +26,7 @@ use crate::log::logged::Sealed;
 use crate::log::meta;
 use crate::log::tail;
 use crate::log::view::ReadView;
+use crate::memory;
 use crate::schema::objects::Objects;
 use crate::value::Value;
 
@@ -54,7 +55,10 @@ pub struct BatchLimits {
 impl Default for BatchLimits {
     fn default() -> Self {
         Self {
-            keys_max: 8_000_000,
+            // Both ends hold each key three times. This is twice the rows that one transaction may change.
+            keys_max: memory::limit()
+                .map_or(u64::MAX, |bytes| bytes as u64 / 128)
+                .clamp(2 << 20, 8_000_000),
             bytes_max: 16 << 30,
             memory_max: SPOOL_MEMORY_DEFAULT,
             committed_ms: 0,

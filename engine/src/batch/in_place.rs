@@ -10,6 +10,7 @@
 use std::collections::HashMap;
 
 use crate::adapter::Connection;
+use crate::batch::page_limit::PageLimit;
 use crate::batch::plan::Plan;
 use crate::batch::rows::{self, json_list};
 use crate::batch::spool::Spool;
@@ -33,7 +34,12 @@ const BYTES_MAX: usize = 1 << 20;
 pub(crate) type Settled = HashMap<String, Vec<i64>>;
 
 /// Makes those rows of a batch without schema statements right that can be changed in place.
-pub(crate) fn settle(connection: &mut Connection, batch: &Spool, plan: &Plan) -> Result<Settled> {
+pub(super) fn settle(
+    connection: &mut Connection,
+    batch: &Spool,
+    plan: &Plan,
+    limit: &mut PageLimit,
+) -> Result<Settled> {
     let mut settled = Settled::new();
     if plan.puts.values().all(|keys| keys.len() < KEYS_MIN) {
         return Ok(settled);
@@ -46,6 +52,7 @@ pub(crate) fn settle(connection: &mut Connection, batch: &Spool, plan: &Plan) ->
             Record::Row { rowid, values } => {
                 if let Some(table) = &mut table {
                     table.take(connection, rowid, &values)?;
+                    limit.note(connection, 1)?;
                 }
             }
             Record::Table { name, columns } => {

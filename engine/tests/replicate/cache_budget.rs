@@ -33,6 +33,17 @@ fn a_batch_beyond_the_bound_still_asks_for_a_snapshot() {
 }
 
 #[test]
+fn a_batch_far_beyond_the_bound_is_given_up_before_its_end() {
+    let mut bench = with_budget(2 << 20);
+    bench.run("INSERT INTO t SELECT value, zeroblob(900) FROM generate_series(1, 50000)");
+    let Err(Error::SnapshotRequired(why)) = bench.pair.ship() else {
+        panic!("the batch was not refused");
+    };
+    let mebibytes = why.split(' ').find_map(|word| word.parse::<u32>().ok());
+    assert!(mebibytes.unwrap() < 20, "{why}");
+}
+
+#[test]
 fn batches_share_a_transaction_until_the_cache_budget_is_used_or_the_schema_changes() {
     let mut bench = with_budget(2 << 20);
     let row = "INSERT INTO t (v) VALUES (randomblob(400000))";

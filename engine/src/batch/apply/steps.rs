@@ -17,6 +17,7 @@ use std::sync::Arc;
 use crate::adapter::{Connection, INSERT_LOG_ROW};
 use crate::batch::finals::{self, HeaderValues, Sequence};
 use crate::batch::in_place::{self, Settled};
+use crate::batch::page_limit::{PageLimit, STEP_ROWS};
 use crate::batch::plan::{self, Plan};
 use crate::batch::rows::{self, Puts};
 use crate::batch::spool::Spool;
@@ -88,6 +89,7 @@ pub(super) struct Apply<'c> {
     plan: Plan,
     puts: Option<Puts>,
     settled: Settled,
+    limit: PageLimit,
     /// `None` if neither its rows nor its statements can move one.
     sequences_before: Option<Vec<Sequence>>,
     /// What this copy alone has touched since the batch's start, if it is to be given up.
@@ -95,7 +97,11 @@ pub(super) struct Apply<'c> {
 }
 
 impl<'c> Apply<'c> {
-    pub(super) fn new(connection: &'c mut Connection, header: Header) -> Result<Self> {
+    pub(super) fn new(
+        connection: &'c mut Connection,
+        header: Header,
+        bytes_max: u64,
+    ) -> Result<Self> {
         Ok(Self {
             objects: Objects::of(connection)?,
             connection,
@@ -104,6 +110,7 @@ impl<'c> Apply<'c> {
             plan: Plan::default(),
             puts: None,
             settled: Settled::new(),
+            limit: PageLimit::new(bytes_max),
             sequences_before: None,
             tail: None,
         })
@@ -129,6 +136,7 @@ impl<'c> Apply<'c> {
                 Record::Row { rowid, values } => {
                     let puts = self.puts.as_mut().expect("a row follows its table");
                     puts.put(self.connection, rowid, &values)?;
+                    self.limit.note(self.connection, 1)?;
                     former += u64::from(is_former);
                 }
                 Record::Sequences(sequences) => last.sequences = Some(sequences),
@@ -165,8 +173,11 @@ impl<'c> Apply<'c> {
         if self.plan.has_ddl || tables.any(|table| self.connection.may_have_sequence(table)) {
             self.sequences_before = Some(finals::read_sequences(self.connection)?);
         }
-        if !self.plan.has_ddl {
-            self.settled = in_place::settle(self.connection, batch, &self.plan)?;
+        if self.plan.has_ddl {
+            // A schema statement may change any number of pages.
+            self.limit = PageLimit::new(u64::MAX);
+        } else {
+            self.settled = in_place::settle(self.connection, batch, &self.plan, &mut self.limit)?;
         }
         let mut touched = 0;
         for (table, mut keys) in std::mem::take(&mut self.plan.deletes) {
@@ -177,7 +188,10 @@ impl<'c> Apply<'c> {
                 keys.retain(|key| settled.binary_search(key).is_err());
             }
             let table = self.table(&table)?;
-            rows::delete_rows(self.connection, &table, &keys)?;
+            for keys in keys.chunks(STEP_ROWS) {
+                rows::delete_rows(self.connection, &table, keys)?;
+                self.limit.note(self.connection, keys.len())?;
+            }
         }
         if self.plan.has_ddl {
             touched += self.run_statements()?;
