@@ -1,6 +1,7 @@
 """A backfill changes each row once, as the whole statement does in SQLite."""
 
 import os
+import signal
 import sqlite3
 import subprocess
 import unittest
@@ -118,6 +119,20 @@ class Backfill(unittest.TestCase):
             self.assertEqual(rows(primary, "SELECT DISTINCT n FROM t"), [("1",)])
             tidegate("backfill", replica.url, "--again", "-c", sql)
             self.assertEqual(rows(primary, "SELECT DISTINCT n FROM t"), [("2",)])
+
+    def test_it_waits_for_a_replica_that_lags(self):
+        with pair() as (primary, replica):
+            tidegate("sql", primary.url, "-c", SCHEMA)
+            primary.converge()
+            replica.process.send_signal(signal.SIGSTOP)
+            command = [DAEMON, "backfill", primary.url, "--rows=1", "-c", "UPDATE t SET n = 1"]
+            with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as backfill:
+                has_waited = any("waiting for the replica" in line for line in backfill.stderr)
+                left = rows(primary, "SELECT 1 FROM t WHERE n = 0")
+                replica.process.send_signal(signal.SIGCONT)
+                backfill.communicate()
+            self.assertTrue(has_waited and left)
+            self.assertEqual(rows(primary, "SELECT DISTINCT n FROM t"), [("1",)])
 
     def test_a_replica_applies_one_transaction_of_more_than_an_eighth_of_its_memory(self):
         with pair("--memory=256MiB", "--write-timeout=120s") as (primary, replica):

@@ -3,6 +3,7 @@
 //! That transaction also reads and advances a row of the table `tidegate_backfill`. So each range takes effect once,
 //! whatever interrupts the command, and however many copies of it run.
 
+mod pace;
 mod plan;
 mod ranged;
 
@@ -18,6 +19,7 @@ use crate::address::CLIENT_DEFAULT;
 use crate::database::DatabaseAddress;
 use crate::meter::Meter;
 use crate::{Exit, Failure, Output};
+use pace::Pace;
 use ranged::Ranged;
 
 /// `next_key` is NULL once the backfill has ended.
@@ -64,12 +66,13 @@ struct Progress {
 /// Runs or resumes the backfill.
 pub async fn run(args: BackfillArgs, output: Output) -> Result<Exit, Failure> {
     let statement = Ranged::parse(&args.command).map_err(|why| unsuitable(&why))?;
-    let mut client = Client::new(args.address.node(CLIENT_DEFAULT)?);
+    let node = args.address.node(CLIENT_DEFAULT)?;
+    let mut client = Client::new(node.clone());
     let outcome = async {
         let mut backfill = Backfill::of(&mut client, statement, args.allow_scans).await?;
         let had_ended = backfill.register(args.again).await.map_err(failure)?;
         let changed_rows = backfill
-            .run_ranges(args.rows, output)
+            .run_ranges(args.rows, Pace::new(node), output)
             .await
             .map_err(|refusal| {
                 let why = failure(refusal).message;
@@ -170,7 +173,12 @@ impl<'a> Backfill<'a> {
     }
 
     /// Gives the number of rows that all ranges have changed.
-    async fn run_ranges(&mut self, rows_max: u32, output: Output) -> Result<u64, Refusal> {
+    async fn run_ranges(
+        &mut self,
+        rows_max: u32,
+        mut pace: Pace,
+        output: Output,
+    ) -> Result<u64, Refusal> {
         let (mut rows, mut meter) = (FIRST_ROWS.min(rows_max), Meter::new(output));
         loop {
             let begun = Instant::now();
@@ -184,6 +192,10 @@ impl<'a> Backfill<'a> {
                     // A slow link or disk must not shrink the ranges to nothing.
                     let least = FIRST_ROWS.min(rows.saturating_mul(2)).min(rows_max);
                     rows = ((f64::from(rows) * factor) as u32).clamp(least, rows_max);
+                    // The stream might expire during a wait.
+                    let fresh = self.client.beside();
+                    std::mem::replace(self.client, fresh).close().await;
+                    pace.keep(&mut meter).await;
                 }
                 Err(refusal) if rows > 1 && was_too_much(&refusal) => {
                     self.client.execute("ROLLBACK").await.ok();
