@@ -23,6 +23,7 @@ CREATE TABLE hidden (rowid, n);
 INSERT INTO hidden SELECT NULL, s FROM t;
 CREATE TABLE copy (k UNIQUE, n);
 CREATE TABLE tree (id INTEGER PRIMARY KEY, up REFERENCES tree ON DELETE SET NULL);
+CREATE TABLE child (k REFERENCES copy (k) ON DELETE CASCADE);
 CREATE VIEW v AS SELECT * FROM t;
 """
 
@@ -67,6 +68,9 @@ class Backfill(unittest.TestCase):
             for sql, reason in [
                 ("UPDATE t SET id = id + 1000", "sets the key"),
                 ("UPDATE t SET n = (SELECT max(n) + 1 FROM (t))", "a second time"),
+                ("UPDATE t SET n = (SELECT sum(n) FROM 't')", "a second time"),
+                ("DELETE FROM main.t WHERE s < (SELECT avg(s) FROM v)", "a second time"),
+                ("DELETE FROM copy WHERE NOT EXISTS (SELECT 1 FROM child)", "reads child"),
                 ("DELETE FROM tree WHERE up IS NULL", "ON DELETE"),
                 ("INSERT INTO copy SELECT count(*), 1 FROM t", "aggregate"),
                 ("INSERT INTO copy SELECT DISTINCT n, 1 FROM t", "DISTINCT"),
@@ -119,6 +123,14 @@ class Backfill(unittest.TestCase):
             self.assertEqual(rows(primary, "SELECT DISTINCT n FROM t"), [("1",)])
             tidegate("backfill", replica.url, "--again", "-c", sql)
             self.assertEqual(rows(primary, "SELECT DISTINCT n FROM t"), [("2",)])
+
+    def test_it_does_not_resume_in_a_renumbered_table(self):
+        make = "CREATE TABLE r (n CHECK (n < 9)); INSERT INTO r (rowid, n) VALUES (10, 0), (20, 8)"
+        rebuild = "CREATE TABLE s (n); INSERT INTO s SELECT n FROM r; DROP TABLE r; ALTER TABLE s RENAME TO r"
+        with single_node() as node:
+            for sql, error in [(make, "CHECK"), (rebuild, "definition has changed")]:
+                tidegate("sql", node.url, "-c", sql)
+                self.assertIn(error, tidegate("backfill", node.url, "--rows=1", "-c", "UPDATE r SET n = n + 1", code=1))
 
     def test_it_waits_for_a_replica_that_lags(self):
         with pair() as (primary, replica):

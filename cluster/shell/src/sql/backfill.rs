@@ -3,6 +3,7 @@
 //! That transaction also reads and advances a row of the table `tidegate_backfill`. So each range takes effect once,
 //! whatever interrupts the command, and however many copies of it run.
 
+mod feedback;
 mod pace;
 mod plan;
 mod ranged;
@@ -22,12 +23,15 @@ use crate::{Exit, Failure, Output};
 use pace::Pace;
 use ranged::Ranged;
 
-/// `next_key` is NULL once the backfill has ended.
+/// `next_key` is NULL once the backfill has ended. `definition` is that of a table whose rowids a rebuild would renumber.
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS tidegate_backfill \
-                      (statement TEXT PRIMARY KEY, first_key, next_key, last_key, changed_rows INTEGER NOT NULL)";
+                      (statement TEXT PRIMARY KEY, first_key, next_key, last_key, changed_rows INTEGER NOT NULL, definition)";
 /// Other writes wait for about this long.
 const RANGE_TIME: Duration = Duration::from_millis(200);
 const FIRST_ROWS: u32 = 100;
+const REDEFINED: &str = "the table's definition has changed since this backfill began. If the table was rebuilt, its rowids are \
+                         others now: backfill a statement whose WHERE selects the remaining rows. If it was only altered, set \
+                         `definition` to NULL in this backfill's row of tidegate_backfill";
 
 /// The statement, and where it runs.
 #[derive(Args)]
@@ -54,6 +58,8 @@ struct Backfill<'a> {
     identity: Value,
     /// The quoted name of the column that is walked.
     key: String,
+    /// An expression that changes when the keys may have been renumbered.
+    definition: String,
 }
 
 /// The state after a range.
@@ -119,22 +125,7 @@ impl<'a> Backfill<'a> {
                 "its aggregate would apply to each range by itself",
             ));
         }
-        let table = names::literal(&statement.table);
-        let actions = format!(
-            "SELECT 1 FROM pragma_foreign_key_list({table}) WHERE \"table\" = {table} COLLATE NOCASE AND on_delete LIKE 'SET%'"
-        );
-        if statement.deletes()
-            && !client
-                .execute(&actions)
-                .await
-                .map_err(failure)?
-                .rows
-                .is_empty()
-        {
-            return Err(unsuitable(
-                "its ON DELETE action would change the rows of later ranges",
-            ));
-        }
+        feedback::check(client, &statement).await?;
         if !allows_scans {
             plan::check(client, &statement, &key).await?;
         }
@@ -144,8 +135,25 @@ impl<'a> Backfill<'a> {
             .execute(&statement.within(&format!("{walked} >= 1 AND {walked} < 1")))
             .await
             .map_err(failure)?;
+        let table = names::literal(&statement.table);
+        let is_declared = format!(
+            "SELECT count(*) FROM pragma_table_xinfo({table}) WHERE pk HAVING count(*) = 1 AND max(upper(type)) = 'INTEGER'"
+        );
+        let is_declared = !client
+            .execute(&is_declared)
+            .await
+            .map_err(failure)?
+            .rows
+            .is_empty();
+        let definition = match statement.has_rowid && !is_declared {
+            true => format!(
+                "(SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = {table} COLLATE NOCASE)"
+            ),
+            false => "NULL".to_owned(),
+        };
         Ok(Self {
             client,
+            definition,
             identity: statement.identity().into(),
             statement,
             key,
@@ -162,7 +170,7 @@ impl<'a> Backfill<'a> {
             "BEGIN IMMEDIATE".into(),
             self.call(&format!("DELETE {ended} AND {again}"), &[]),
             self.call(&format!("SELECT 1 {ended}"), &[]),
-            self.call(&format!("INSERT OR IGNORE INTO tidegate_backfill VALUES (?1, {first}, {first}, {last}, 0)"), &[]),
+            self.call(&format!("INSERT OR IGNORE INTO tidegate_backfill VALUES (?1, {first}, {first}, {last}, 0, {})", self.definition), &[]),
             "COMMIT".into(),
         ];
         Ok(self
@@ -212,7 +220,9 @@ impl<'a> Backfill<'a> {
         let (next, last) = (own("next_key"), own("last_key"));
         let read = format!(
             "SELECT first_key, next_key, last_key, changed_rows, (SELECT {key} FROM {table} WHERE {key} > {next} \
-             AND {key} <= {last} ORDER BY {key} LIMIT 1 OFFSET ?2) FROM tidegate_backfill WHERE statement = ?1"
+             AND {key} <= {last} ORDER BY {key} LIMIT 1 OFFSET ?2), \
+             next_key NOTNULL AND definition NOTNULL AND definition IS NOT {} FROM tidegate_backfill WHERE statement = ?1",
+            self.definition
         );
         let key = format!("{}.{key}", names::quote(&self.statement.alias));
         let calls = [
@@ -225,12 +235,24 @@ impl<'a> Backfill<'a> {
             .pop()
             .and_then(|mut it| it.rows.pop())
             .unwrap_or_default();
-        let Ok([first, from, last, Value::Integer(changed), next]) = <[Value; 5]>::try_from(row)
+        let Ok(
+            [
+                first,
+                from,
+                last,
+                Value::Integer(changed),
+                next,
+                is_redefined,
+            ],
+        ) = <[Value; 6]>::try_from(row)
         else {
             return Err(Refusal::Node(Failure::failed(
                 "its row in tidegate_backfill was deleted or changed",
             )));
         };
+        if is_redefined == Value::Integer(1) {
+            return Err(Refusal::Node(Failure::failed(REDEFINED)));
+        }
         let (below, end) = if next == Value::Null {
             ("<=", &last)
         } else {

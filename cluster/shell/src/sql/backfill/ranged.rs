@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use tidegate_engine::{ddl, names};
-use turso_parser::ast::{InsertBody, OneSelect, QualifiedName, SelectTable, Stmt};
+use tidegate_engine::ddl;
+use turso_parser::ast::{InsertBody, Name, OneSelect, QualifiedName, SelectTable, Stmt};
 use turso_parser::lexer::Lexer;
 use turso_parser::token::TokenType;
 
@@ -18,7 +18,9 @@ const AFTER_TABLE: &str = ", CROSS INDEXED INNER JOIN LEFT NATURAL SET";
 
 /// A statement, cut where the condition on the key belongs.
 pub(super) struct Ranged<'a> {
-    sql: &'a str,
+    pub sql: &'a str,
+    /// The table that is changed.
+    pub written: String,
     /// The table whose keys are walked.
     pub table: String,
     /// The name by which the statement knows that table.
@@ -50,7 +52,7 @@ impl<'a> Ranged<'a> {
         let tokens = tokens(sql)?;
         let statement = ddl::parse_one(sql).map_err(|error| format!("{error}: {FORMS}"))?;
         let (written, walked) = tables(&statement).ok_or(FORMS)?;
-        check_clauses(&tokens, written.name.as_str())?;
+        check_clauses(&tokens)?;
         let find = |word| {
             tokens
                 .iter()
@@ -68,6 +70,7 @@ impl<'a> Ranged<'a> {
         };
         Ok(Self {
             sql: &sql[..length],
+            written: written.name.as_str().to_owned(),
             table: walked.name.as_str().to_owned(),
             alias: walked
                 .alias
@@ -219,8 +222,7 @@ fn tables(statement: &Stmt) -> Option<(&QualifiedName, QualifiedName)> {
     }
 }
 
-fn check_clauses(tokens: &[Token<'_>], written: &str) -> Result<(), String> {
-    let mut mentions = 0;
+fn check_clauses(tokens: &[Token<'_>]) -> Result<(), String> {
     for (index, token) in tokens.iter().enumerate() {
         let is_before = |word| tokens.get(index + 1).is_some_and(|next| next.is(word));
         let is_after = |word| tokens[..index].last().is_some_and(|last| last.is(word));
@@ -233,22 +235,34 @@ fn check_clauses(tokens: &[Token<'_>], written: &str) -> Result<(), String> {
                 token.text.to_uppercase()
             ));
         }
-        let is_table = names::same(token.text.trim_matches(['"', '`', '[', ']']), written);
-        // Elsewhere the name is a column's. The first mention is the statement's own.
-        let before = tokens[..index].iter().rfind(|it| !it.is("("));
-        let is_source = mentions == 0
-            || before.is_some_and(|it| {
-                ["FROM", "JOIN", "IN", ",", "."]
-                    .iter()
-                    .any(|word| it.is(word))
-            });
-        mentions += u32::from(is_table && is_source && !is_before(".") && !is_before("="));
     }
-    match mentions {
-        0 | 1 => Ok(()),
-        _ => Err(format!(
-            "it reads {written} a second time, and would see what earlier ranges have changed. Store that query's result \
-             in a table first"
-        )),
-    }
+    Ok(())
+}
+
+/// Lists the words of a statement that stand where a table may stand.
+pub(super) fn sources(sql: &str) -> Result<Vec<String>, String> {
+    let mut tokens = tokens(sql)?;
+    tokens.retain(|it| !it.is("("));
+    // The written table is not read by being named.
+    let start = match &tokens[..] {
+        [first, _, _, dot, ..] if first.is("DELETE") && dot.is(".") => 5,
+        [first, ..] if first.is("DELETE") => 3,
+        all => all
+            .iter()
+            .position(|it| it.is("FROM") || it.is("IN"))
+            .unwrap_or(all.len()),
+    };
+    let is_source = |at: &usize| {
+        let is_after = |words: &[&str]| words.iter().any(|it| tokens[at - 1].is(it));
+        let is_text = tokens[*at].text.starts_with('\'');
+        (is_after(&["FROM", "JOIN", "."]) || is_after(&["IN", ","]) && !is_text)
+            && !tokens
+                .get(at + 1)
+                .is_some_and(|it| it.is(".") || it.is("="))
+    };
+    let name = |at: usize| Name::from_string(tokens[at].text).as_str().to_owned();
+    Ok((start.max(1)..tokens.len())
+        .filter(is_source)
+        .map(name)
+        .collect())
 }
