@@ -241,7 +241,13 @@ impl Database {
 
     /// Tells the follower and the forwarder where the primary is.
     fn aim(&self, source: &watch::Sender<Option<String>>) {
-        let is_asked = self.demand.lock().has(Purpose::Stream);
+        // Only a handshake ends a doubt.
+        let is_in_doubt = self
+            .frontend
+            .engine
+            .get()
+            .is_some_and(|it| it.is_in_doubt());
+        let is_asked = is_in_doubt || self.demand.lock().has(Purpose::Stream);
         let url = {
             let ledger = self.host.ledger();
             let is_unverified = ledger.checks.verified(self.id).is_none()
