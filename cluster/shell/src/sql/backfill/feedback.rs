@@ -21,24 +21,29 @@ pub(super) async fn check(client: &mut Client, statement: &Ranged<'_>) -> Result
             )));
         }
         let keys = format!(
-            "SELECT m.name, k.on_delete, k.on_update, k.\"to\" FROM sqlite_schema m, pragma_foreign_key_list(m.name) k \
+            "SELECT m.name, k.on_delete, k.on_update, k.\"to\", CAST(k.seq AS TEXT) FROM sqlite_schema m, pragma_foreign_key_list(m.name) k \
              WHERE m.type = 'table' AND k.\"table\" = {} COLLATE NOCASE",
             names::literal(&table)
         );
         for key in texts(client, &keys).await? {
-            let is_assigned = statement.assigned.iter().any(|it| names::same(it, &key[3]));
-            let action = match statement.deletes() {
-                true => &key[1],
-                false if is_assigned || at > 0 => &key[2],
-                false => continue,
-            };
+            let acts = |action: &str| action == "CASCADE" || action.starts_with("SET");
+            // A key without columns refers to the primary key, whose first column is never assigned.
+            let is_unnamed = key[3].is_empty() && key[4] != "0";
+            let is_assigned = statement
+                .assigned
+                .iter()
+                .any(|it| is_unnamed || names::same(it, &key[3]));
+            // What an action or a conflict clause does to its table is not worked out.
+            let does_both = at > 0 || statement.resolves_conflicts();
+            let follows = acts(&key[1]) && (does_both || statement.deletes())
+                || acts(&key[2]) && (does_both || is_assigned);
             let child = ddl::fold(&key[0]);
-            if statement.deletes() && action.starts_with("SET") && child == changed[0] {
+            if statement.deletes() && key[1].starts_with("SET") && child == changed[0] {
                 return Err(unsuitable(
                     "its ON DELETE action would change the rows of later ranges",
                 ));
             }
-            if (action == "CASCADE" || action.starts_with("SET")) && !changed.contains(&child) {
+            if follows && !changed.contains(&child) {
                 changed.push(child);
             }
         }

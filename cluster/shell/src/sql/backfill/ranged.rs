@@ -105,6 +105,12 @@ impl<'a> Ranged<'a> {
         Vec::from_iter(tokens.iter().map(|it| it.text)).join(" ")
     }
 
+    /// True for a REPLACE or an upsert.
+    pub fn resolves_conflicts(&self) -> bool {
+        let tokens = tokens(self.sql).unwrap_or_default();
+        self.condition.end < self.sql.len() || tokens.iter().take(3).any(|it| it.is("REPLACE"))
+    }
+
     /// True for a DELETE.
     pub fn deletes(&self) -> bool {
         self.query.is_none() && self.assigned.is_empty()
