@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::{StreamExt, stream};
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::{Error, named, removal};
 use tidegate_engine::clock;
@@ -14,12 +15,15 @@ use super::Archives;
 use crate::model::name::Id;
 use crate::model::records::State;
 
-/// Bounds of the pause between two rounds, and of that before the first.
+/// Bounds of the time between the beginnings of two rounds, and of the pause before the first.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(6 * 3600);
 const FIRST_MAX: Duration = Duration::from_secs(600);
-/// The queue rests so many times as long as it has worked.
+/// Each check rests so many times as long as it has worked.
 const REST: u32 = 4;
+/// So many small databases are checked at once. A large one is checked alone, because that may restore it.
+const TOGETHER_MAX: usize = 4;
+const SMALL_BYTES_MAX: u64 = 8 << 20;
 
 impl Archives {
     pub(super) async fn keep_tending(self: &Arc<Self>, config: &BackupConfig) {
@@ -29,7 +33,7 @@ impl Archives {
         let pause = spans
             .min()
             .map_or(PAUSE_MAX, |it| (it / 4).clamp(PAUSE_MIN, PAUSE_MAX));
-        let mut removed = HashSet::new();
+        let mut removed = HashSet::<Id>::new();
         tokio::time::sleep(pause.min(FIRST_MAX)).await;
         loop {
             let ids: Vec<Id> = self
@@ -40,17 +44,33 @@ impl Archives {
                 .filter(|id| !removed.contains(*id))
                 .copied()
                 .collect();
-            for id in ids.into_iter().chain([Id::CATALOG]) {
-                let began = Instant::now();
-                match self.tend(config, id).await {
-                    Ok(is_removed) => removed.extend(is_removed.then_some(id)),
-                    Err(error) => self.note_finding(id, &error),
+            let began = Instant::now();
+            let (small, mut large): (Vec<Id>, Vec<Id>) = ids
+                .into_iter()
+                .partition(|id| self.host.bytes_of(*id) <= SMALL_BYTES_MAX);
+            large.push(Id::CATALOG);
+            for (ids, together) in [(small, TOGETHER_MAX), (large, 1)] {
+                let mut checks = stream::iter(ids)
+                    .map(|id| self.tend_and_rest(config, id))
+                    .buffer_unordered(together);
+                while let Some(expired) = checks.next().await {
+                    removed.extend(expired);
                 }
-                self.note_proven(config, id).await;
-                tokio::time::sleep(began.elapsed() * REST).await;
             }
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(pause.saturating_sub(began.elapsed()).max(PAUSE_MIN)).await;
         }
+    }
+
+    /// Returns the id if its archive has expired as a whole.
+    async fn tend_and_rest(self: &Arc<Self>, config: &BackupConfig, id: Id) -> Option<Id> {
+        let began = Instant::now();
+        let is_removed = self.tend(config, id).await.unwrap_or_else(|error| {
+            self.note_finding(id, &error);
+            false
+        });
+        self.note_proven(config, id).await;
+        tokio::time::sleep(began.elapsed() * REST).await;
+        is_removed.then_some(id)
     }
 
     /// True if the archive has expired as a whole.

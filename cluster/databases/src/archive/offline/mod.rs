@@ -1,11 +1,12 @@
 //! A cluster's named databases as a backup destination has them, for restores without a running cluster. It blocks.
 
 mod catalogs;
+mod parallel;
 mod past;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use tidegate_backup::at::{At, Topic};
 use tidegate_backup::destination::Destination;
@@ -13,12 +14,11 @@ use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::plan::{Plan, Point, Target};
 use tidegate_backup::restore::{self, Becomes};
 use tidegate_backup::{Error, catch_up, gaps};
-use tidegate_engine::progress::Progress;
-use tidegate_engine::{STACK_BYTES, clock};
+use tidegate_engine::clock;
+use tidegate_engine::progress::{Progress, Step};
 
 use crate::catalog;
 use crate::host::files::{DATABASES_DIR, Files};
-use crate::model::locks::lock;
 use crate::model::map::{Home, Map};
 use crate::model::name::{Id, Name};
 use crate::model::records::{Record, Row, State};
@@ -29,8 +29,9 @@ pub use catalogs::Catalogs;
 /// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
 const UNFINISHED: &str = "restoring";
 
-/// Databases that catch up at once. Most of that is waiting for the destination.
-const CATCHING_UP_MAX: usize = 16;
+/// A database with a larger base backup, or with more changes after it, is restored alone, which bounds the memory.
+const SMALL_BYTES_MAX: u64 = 8 << 20;
+const SMALL_CHANGES_MAX: u64 = 20_000;
 /// Databases that one warning names.
 const NAMED_MAX: usize = 5;
 
@@ -57,6 +58,13 @@ pub struct Provisional {
     dir: PathBuf,
     /// Each was compared with digests of the very state that it has.
     pub is_proven: bool,
+}
+
+/// One database that is in place under its new id.
+struct Restored {
+    id: Id,
+    is_proven: bool,
+    told: Vec<String>,
 }
 
 /// The database that had this name at the target; the last one, unless that is a time.
@@ -190,16 +198,27 @@ impl Archived {
         told.extend(listed(&Vec::from_iter(away.into_keys())).map(|list| format!("not restored, because another shard has the name now: {list}. --database restores one from any shard")));
         let (mut planned, mut missing) = (Vec::new(), Vec::new());
         let mut idle = Vec::new();
-        for (name, row) in live {
-            let (folder, label) = (self.folder(row), format!("database `{name}`"));
+        let live: Vec<&Row> = live.into_values().collect();
+        let plans = parallel::map(&live, |row| {
+            let folder = self.folder(row);
             let epoch = if epoch == u64::MAX {
                 epoch
             } else {
                 row.travel.epoch(epoch)
             };
             match Plan::within(&folder, target, epoch) {
-                Ok(plan) => {
-                    for (topic, why) in warnings(&folder, &plan, at)? {
+                Ok(plan) => Ok(Ok((warnings(&folder, &plan, at)?, plan))),
+                Err(Error::NotRecoverable(why)) if begins_after(&folder, target, epoch)? => {
+                    Ok(Err(why))
+                }
+                Err(error) => Err(error.within(&format!("database `{}`", row.name))),
+            }
+        })?;
+        for (row, plan) in live.into_iter().zip(plans) {
+            let (name, label) = (&row.name, format!("database `{}`", row.name));
+            match plan {
+                Ok((warnings, plan)) => {
+                    for (topic, why) in warnings {
                         match topic {
                             Topic::EndOfArchive => idle.push(name),
                             Topic::TimeZone if told.contains(&why) => {}
@@ -211,11 +230,10 @@ impl Archived {
                         plan,
                     });
                 }
-                Err(Error::NotRecoverable(why)) if begins_after(&folder, target, epoch)? => {
+                Err(why) => {
                     told.push(format!("{label} is NOT restored: {why}"));
                     missing.push(name.clone());
                 }
-                Err(error) => return Err(error.within(&label)),
             }
         }
         told.extend(listed(&idle).map(|list| format!("nothing is archived after the requested time for {list}, which is normal for an idle database: commits that were not archived, if any, are missing")));
@@ -235,24 +253,11 @@ impl Archived {
             Files::of(data_dir),
             Vec::new(),
         );
-        for Planned { row, plan } in planned {
-            let id = Id::random().map_err(Error::failed)?;
-            let staged = files.stage(id).map_err(Error::failed)?;
-            let (proven, _) = restore::with_detours(
-                &self.folder(row).shown_by(progress),
-                plan,
-                &Becomes::Node(staged.dir().to_owned()),
-                told,
-            )
-            .map_err(|error| error.within(&format!("database `{}`", row.name)))?;
-            if proven.at != plan.reached() {
-                restored.is_proven = false;
-                told.push(format!(
-                    "database `{}` is complete, but has no digests after position {}",
-                    row.name, proven.at.position
-                ));
-            }
-            staged.install().map_err(Error::failed)?;
+        let copies = self.restore_all(planned, &files, progress)?;
+        for (Planned { row, .. }, copy) in planned.iter().zip(copies) {
+            let id = copy.id;
+            restored.is_proven &= copy.is_proven;
+            told.extend(copy.told);
             rows.push(Record::Database(Row {
                 id,
                 state: State::Live,
@@ -284,6 +289,30 @@ impl Archived {
         Ok(restored)
     }
 
+    /// Restores the small databases in parallel, and then each large one. The result has the order of the plans.
+    fn restore_all(
+        &self,
+        planned: &[Planned],
+        files: &Files,
+        progress: &Arc<Progress>,
+    ) -> Result<Vec<Restored>, Error> {
+        let bytes = planned.iter().filter_map(Planned::bytes_if_small).sum();
+        progress.begin(Step::Copying, bytes);
+        let small = parallel::map(planned, |it| {
+            let Some(bytes) = it.bytes_if_small() else {
+                return Ok(None);
+            };
+            let restored = it.restore(&self.folder(&it.row), files)?;
+            progress.add(bytes);
+            Ok(Some(restored))
+        })?;
+        let all = planned.iter().zip(small).map(|(it, done)| match done {
+            Some(restored) => Ok(restored),
+            None => it.restore(&self.folder(&it.row).shown_by(progress), files),
+        });
+        all.collect()
+    }
+
     /// The databases that a restored shard only remembers. Otherwise an older one that another shard has kept would pass for
     /// the last of its name.
     fn left_out(&self, planned: &[Planned]) -> impl Iterator<Item = Row> {
@@ -312,42 +341,45 @@ impl Archived {
         let kept = self.rows.iter().filter(|row| {
             matches!(row.state, State::Live | State::Dropped) && row.travel.end.is_none()
         });
-        let queue = Mutex::new(kept);
-        let work = || {
-            let mut rows = std::iter::from_fn(|| lock(&queue).next());
-            rows.try_fold(0, |epoch: u64, row| {
-                Ok::<_, Error>(epoch.max(catch_up_one(
-                    &self.folder(row),
-                    &files.dir(row.id),
-                    row.name.as_str(),
-                )?))
-            })
-        };
-        let epoch = std::thread::scope(|scope| {
-            let start = |_| {
-                std::thread::Builder::new()
-                    .stack_size(STACK_BYTES)
-                    .spawn_scoped(scope, work)
-            };
-            let threads = (0..CATCHING_UP_MAX)
-                .map(start)
-                .collect::<Result<Vec<_>, _>>()?;
-            threads.into_iter().try_fold(0, |epoch: u64, thread| {
-                Ok::<_, Error>(
-                    epoch.max(
-                        thread
-                            .join()
-                            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?,
-                    ),
-                )
-            })
+        let epochs = parallel::map(&kept.collect::<Vec<_>>(), |row| {
+            catch_up_one(&self.folder(row), &files.dir(row.id), row.name.as_str())
         })?;
+        let epoch = epochs.into_iter().max().unwrap_or(0);
         // Last, so that it lists nothing that is not here.
         Ok(epoch.max(catch_up_one(
             &self.catalog,
             &files.dir(Id::CATALOG),
             "(catalog)",
         )?))
+    }
+}
+
+impl Planned {
+    fn bytes_if_small(&self) -> Option<u64> {
+        let base = &self.plan.base.base;
+        let changes = self.plan.reached().position.saturating_sub(base.position);
+        (base.bytes <= SMALL_BYTES_MAX && changes <= SMALL_CHANGES_MAX).then_some(base.bytes)
+    }
+
+    fn restore(&self, folder: &Folder, files: &Files) -> Result<Restored, Error> {
+        let (id, name) = (Id::random().map_err(Error::failed)?, &self.row.name);
+        let staged = files.stage(id).map_err(Error::failed)?;
+        let (into, mut told) = (Becomes::Node(staged.dir().to_owned()), Vec::new());
+        let (proven, _) = restore::with_detours(folder, &self.plan, &into, &mut told)
+            .map_err(|error| error.within(&format!("database `{name}`")))?;
+        let is_proven = proven.at == self.plan.reached();
+        if !is_proven {
+            told.push(format!(
+                "database `{name}` is complete, but has no digests after position {}",
+                proven.at.position
+            ));
+        }
+        staged.install().map_err(Error::failed)?;
+        Ok(Restored {
+            id,
+            is_proven,
+            told,
+        })
     }
 }
 
