@@ -9,6 +9,7 @@ use tidegate_node::blocking::blocking;
 use tokio::time::timeout;
 
 use super::{Catalog, table};
+use crate::model::entry::Entry;
 use crate::model::error::{Result, in_doubt, not_empty, not_ready};
 use crate::model::map::FIRST;
 use crate::model::name::Id;
@@ -43,6 +44,20 @@ impl Catalog {
         term: &Term,
         decide: impl FnOnce(&View) -> Result<Vec<Record>> + Send + 'static,
     ) -> Result<Vec<Record>> {
+        let entries = self
+            .enter(term, |view| {
+                Ok(decide(view)?.into_iter().map(Entry::from).collect())
+            })
+            .await?;
+        Ok(entries.into_iter().filter_map(Entry::into_record).collect())
+    }
+
+    /// Commits any entries in one transaction. The caller has checked that every member can read them.
+    pub(crate) async fn enter(
+        self: &Arc<Self>,
+        term: &Term,
+        decide: impl FnOnce(&View) -> Result<Vec<Entry>> + Send + 'static,
+    ) -> Result<Vec<Entry>> {
         let (answer, answered) = tokio::sync::oneshot::channel();
         let (this, term) = (self.clone(), term.clone());
         // A task of its own: a database stays barred until its drop is decided, whenever the caller gives up.
@@ -70,8 +85,8 @@ impl Catalog {
     async fn commit(
         &self,
         term: &Term,
-        decide: impl FnOnce(&View) -> Result<Vec<Record>>,
-    ) -> Result<Vec<Record>> {
+        decide: impl FnOnce(&View) -> Result<Vec<Entry>>,
+    ) -> Result<Vec<Entry>> {
         let few = |_| {
             WireError::new(
                 "TIDEGATE_NOT_ENOUGH_REPLICAS",
@@ -94,7 +109,7 @@ impl Catalog {
             let rows = decide(&view)?;
             let ending = rows
                 .iter()
-                .filter_map(Record::row)
+                .filter_map(Entry::row)
                 .find(|row| row.state != State::Live && view.admits(row.id));
             let ending =
                 ending.map(|row| (row.id, row.travel.end.filter(|_| row.state == State::Moved)));
@@ -110,7 +125,7 @@ impl Catalog {
             }
         }
         let is_later = |it: &Record| matches!(it, Record::Own(own) if own.name != *FIRST);
-        let joins = self.shard().is_none() && rows.iter().any(is_later);
+        let joins = self.shard().is_none() && rows.iter().filter_map(Entry::record).any(is_later);
         if joins {
             let given_up = self.give_up_default().await;
             given_up.inspect_err(|_| self.host.exclude_default(false))?;

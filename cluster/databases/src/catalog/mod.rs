@@ -8,7 +8,7 @@ mod commits;
 mod freshness;
 mod lookup;
 mod reader;
-mod table;
+pub(crate) mod table;
 
 use std::sync::Arc;
 

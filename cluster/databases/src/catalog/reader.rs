@@ -8,6 +8,7 @@ use tidegate_node::blocking::blocking;
 
 use super::{Catalog, table};
 use crate::local::demand::Purpose;
+use crate::model::entry::Entry;
 use crate::model::ledger::Fault;
 use crate::model::map::FIRST;
 use crate::model::name::Id;
@@ -16,7 +17,7 @@ use crate::model::term::Term;
 use crate::model::view::View;
 
 /// Rows with their revisions, and the position at which they were read.
-type Rows = (Vec<(i64, Record)>, u64);
+type Rows = (Vec<(i64, Entry)>, u64);
 
 impl Catalog {
     /// At startup, so that the first election knows what this node lacks.
@@ -112,7 +113,7 @@ impl Catalog {
         let mut ids: Vec<Id> = databases().map(|row| row.id).collect();
         let concerns_all = rows
             .iter()
-            .any(|(_, it)| matches!(it, Record::Own(_) | Record::Shard(_)));
+            .any(|(_, it)| matches!(it.record(), Some(Record::Own(_) | Record::Shard(_))));
         let (term, cluster) = (self.host.term(), self.host.cluster_id());
         if anew.is_some() || databases().any(|row| !row.state.has_files()) {
             self.local.suspect_leftovers();
@@ -129,15 +130,15 @@ impl Catalog {
                 )
             });
             for (revision, row) in rows {
-                let name = match &row {
-                    Record::Database(Row { name, .. }) | Record::Home(name, _) => Some(name),
+                let name = match row.record() {
+                    Some(Record::Database(Row { name, .. }) | Record::Home(name, _)) => Some(name),
                     _ => None,
                 };
                 view.has_alias |= name.is_some_and(|it| {
                     it.as_str()
                         .eq_ignore_ascii_case(&self.host.parts().config.mysql.database)
                 });
-                view.put(revision, row);
+                view.enter(revision, row);
             }
             if let Some(old) = &old {
                 view.is_new = view.map.own.is_some()
@@ -168,5 +169,5 @@ impl Catalog {
 fn read(store: &Store, after: i64) -> tidegate_engine::Result<Rows> {
     let mut connection = store.kept_reader()?;
     let mut view = ReadView::begin(&mut connection, store.gate())?;
-    Ok((table::read(&mut view, after)?, view.head().get()))
+    Ok((table::read_entries(&mut view, after)?, view.head().get()))
 }

@@ -11,14 +11,23 @@ use tidegate_node::blocking::blocking;
 use tidegate_replica::ids::ClusterId;
 
 use crate::host::files::Files;
+use crate::model::entry::Entry;
 use crate::model::name::Id;
 use crate::model::records::{ROWS_MAX, Record};
 
 /// A changed row gets the next revision, so a node reads only what is new.
 const TABLE: &str = "CREATE TABLE databases (revision INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, entry TEXT NOT NULL)";
 
-/// The rows after a revision, in their order.
+/// Returns the records after a revision, in their order.
 pub fn read(source: &mut impl Reads, after: i64) -> Result<Vec<(i64, Record)>> {
+    let entries = read_entries(source, after)?.into_iter();
+    Ok(entries
+        .filter_map(|(revision, entry)| Some((revision, entry.into_record()?)))
+        .collect())
+}
+
+/// Returns all entries after a revision, in their order.
+pub(crate) fn read_entries(source: &mut impl Reads, after: i64) -> Result<Vec<(i64, Entry)>> {
     let mut rows = Vec::new();
     source.read(
         "SELECT revision, entry FROM databases WHERE revision > ? ORDER BY revision",
@@ -34,8 +43,8 @@ pub fn read(source: &mut impl Reads, after: i64) -> Result<Vec<(i64, Record)>> {
 }
 
 /// Writes rows in one transaction, under the revisions after this one.
-pub(crate) async fn write(engine: &Arc<Engine>, after: i64, rows: &[Record]) -> Result<()> {
-    let values = |(revision, row): (i64, &Record)| -> [Value; 3] {
+pub(crate) async fn write(engine: &Arc<Engine>, after: i64, rows: &[Entry]) -> Result<()> {
+    let values = |(revision, row): (i64, &Entry)| -> [Value; 3] {
         [
             revision.into(),
             row.key().into(),
@@ -59,6 +68,12 @@ pub(crate) async fn write(engine: &Arc<Engine>, after: i64, rows: &[Record]) -> 
 
 /// Makes the catalog of a data directory that has none. It belongs to the cluster that first opens it.
 pub async fn found(data_dir: &Path, rows: &[Record]) -> Result<()> {
+    let entries = Vec::from_iter(rows.iter().cloned().map(Entry::from));
+    found_entries(data_dir, &entries).await
+}
+
+/// Makes a catalog as [`found`] does, from any entries.
+pub(crate) async fn found_entries(data_dir: &Path, rows: &[Entry]) -> Result<()> {
     let files = Files::of(data_dir);
     let tenant = Arc::new(Tenant::new(ClusterId::random()?, data_dir.to_owned()));
     let staged = files.stage(Id::CATALOG)?;

@@ -13,6 +13,8 @@ use super::Lifecycle;
 use super::settings::{check_limit, inherited_limit, last_named};
 use crate::host::files::write_blank;
 use crate::local::building::Building;
+use crate::model::account::Account;
+use crate::model::entry::Entry;
 use crate::model::error::{Result, exists, not_ready, refused, too_many};
 use crate::model::name::{Id, Name};
 use crate::model::records::{Row, State};
@@ -41,6 +43,17 @@ impl Lifecycle {
         name: Name,
         size_limit: Option<u64>,
     ) -> Result<Done> {
+        self.create_empty_with(term, name, size_limit, None).await
+    }
+
+    /// Creates an empty database, which becomes live together with its account.
+    pub(crate) async fn create_empty_with(
+        &self,
+        term: &Term,
+        name: Name,
+        size_limit: Option<u64>,
+        account: Option<Account>,
+    ) -> Result<Done> {
         let turn = tokio::time::timeout(3 * WAIT_MAX, self.creations.acquire());
         let _turn = turn.await.map_err(|_| too_many())?;
         let size_limit = inherited_limit(&self.host.view(), &name, size_limit)?;
@@ -48,13 +61,14 @@ impl Lifecycle {
             Ok(blocking(move || write_blank(&dir)).await?)
         };
         let row = self
-            .create(
+            .create_with(
                 term,
                 New {
                     name,
                     size_limit,
                     replaces: None,
                 },
+                account,
                 empty,
             )
             .await?;
@@ -72,6 +86,20 @@ impl Lifecycle {
         new: New,
         build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
     ) -> Result<Row> {
+        self.create_with(term, new, None, build).await
+    }
+
+    /// Creates a database as [`Self::create`] does, and commits its account in the transaction that makes it live.
+    pub(super) async fn create_with<F: Future<Output = Result<()>>>(
+        &self,
+        term: &Term,
+        new: New,
+        account: Option<Account>,
+        build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
+    ) -> Result<Row> {
+        if account.is_some() {
+            self.replication.check_reads_entries().await?;
+        }
         let New {
             name,
             size_limit,
@@ -123,9 +151,9 @@ Ok(vec![row]) }).await?;
             .into());
         }
 
-        let row = self
+        let entries = self
             .catalog
-            .change(term, move |view| {
+            .enter(term, move |view| {
                 check_room(view, &row.name, replaces, max)?;
                 let replaced = view.named(&row.name).map(dropped);
                 let row = Row {
@@ -133,9 +161,13 @@ Ok(vec![row]) }).await?;
                     created_ms: Some(clock::now_ms()),
                     ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
                 };
-                Ok(std::iter::once(row).chain(replaced).collect())
+                let account = account.map(|it| Entry::Account(row.name.clone(), it));
+                let rows = std::iter::once(row).chain(replaced);
+                Ok(rows.map(Entry::from).chain(account).collect())
             })
             .await?;
+        let row = entries.first().and_then(Entry::row).cloned();
+        let row = row.ok_or_else(|| not_ready("the catalog has changed meanwhile"))?;
         // Its first write usually follows at once.
         database.note_write();
         tokio::time::timeout(Duration::from_millis(50), database.acquire())

@@ -1,6 +1,9 @@
 //! The model holds the values and rules that all owners share. It owns no state and calls no other folder. Its rule is
 //! that it touches no file and no socket, so every decision in it can be tested alone.
 
+pub(crate) mod account;
+pub(crate) mod entry;
+pub(crate) mod erasure;
 pub(crate) mod error;
 pub mod ledger;
 pub mod load;

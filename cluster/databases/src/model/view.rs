@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use tidegate_engine::Result;
 use tidegate_node::mounted::Unavailable;
 
+use super::account::Account;
+use super::entry::Entry;
+use super::erasure::Erasure;
 use super::error::{elsewhere, not_ready, unknown};
 use super::map::Map;
 use super::name::{Id, Name};
@@ -19,6 +22,8 @@ pub struct View {
     pub map: Map,
     /// The id of this node's cluster.
     pub cluster: String,
+    pub(crate) accounts: BTreeMap<Name, Account>,
+    pub(crate) erasures: BTreeMap<Id, Erasure>,
     pub(crate) by_name: BTreeSet<(Name, Id)>,
     pub(crate) live: BTreeMap<Name, Id>,
     pub(crate) creating: BTreeSet<Id>,
@@ -159,6 +164,21 @@ impl View {
             Record::Home(name, home) => self.map.put_home(name, home),
             Record::Database(row) => self.put_row(row),
         }
+    }
+
+    /// Adds a committed entry.
+    pub(crate) fn enter(&mut self, revision: i64, entry: Entry) {
+        self.revision = revision;
+        match entry {
+            Entry::Account(name, account) => self.accounts.extend([(name, account)]),
+            Entry::Erasure(erasure) => self.erasures.extend([(erasure.id, erasure)]),
+            Entry::Record(record) => self.put(revision, record),
+        }
+    }
+
+    /// Returns whether the catalog has an entry that releases up to 0.3.0 cannot read.
+    pub(crate) fn has_new_entries(&self) -> bool {
+        !self.accounts.is_empty() || !self.erasures.is_empty()
     }
 
     fn put_row(&mut self, row: Row) {

@@ -4,10 +4,13 @@
 
 mod dispatch;
 mod execution;
+mod tenant_execution;
+mod tenant_way;
 mod upload;
 
 use std::sync::Arc;
 
+use serde::de::DeserializeOwned;
 use tidegate_front::error::WireError;
 
 use crate::catalog::Catalog;
@@ -15,6 +18,7 @@ use crate::host::Host;
 use crate::lifecycle::Lifecycle;
 use crate::membership::Membership;
 use crate::model::error::{NOT_LEADING, Result, in_doubt, not_enabled};
+use crate::model::term::Term;
 use crate::moves::Moves;
 use crate::peers::messages::{ANSWER_MAX, Done, ORDER_MAX, Order, Question};
 use crate::peers::retry::Patience;
@@ -55,7 +59,10 @@ impl Orders {
         loop {
             let outcome = match self.await_primary(&mut patience).await? {
                 None => self.carry_out(order.clone(), false).await,
-                Some(url) => self.forward_order(&url, order.clone()).await,
+                Some(url) => {
+                    self.forward_order(&url, Question::Order(order.clone()))
+                        .await
+                }
             };
             match outcome {
                 Err(error) if error.code == NOT_LEADING => patience.bear(error).await?,
@@ -83,16 +90,23 @@ impl Orders {
         Ok(None)
     }
 
-    async fn forward_order(&self, url: &str, order: Order) -> Result<Done> {
-        let answer = self
-            .host
-            .peers()
-            .call(url, Question::Order(order), ORDER_MAX);
+    async fn forward_order<T: DeserializeOwned>(&self, url: &str, question: Question) -> Result<T> {
+        let answer = self.host.peers().call(url, question, ORDER_MAX);
         let done = answer.await.map_err(in_doubt)??;
         if !self.host.parts().config.cluster.is_witness {
             self.catalog.refresh().await.ok();
         }
         Ok(done)
+    }
+
+    async fn term_for_changes(&self) -> Result<Term> {
+        self.host
+            .leading_term()
+            .await
+            .filter(|term| {
+                self.host.leads() && term.leading.iter().all(|it| it.fence.check().is_ok())
+            })
+            .ok_or_else(|| WireError::new(NOT_LEADING, "no primary takes changes at the moment"))
     }
 
     /// On the primary. It goes on if the caller goes away.
@@ -102,14 +116,7 @@ impl Orders {
         order: Order,
         is_dispatched: bool,
     ) -> Result<Done> {
-        let term = self
-            .host
-            .leading_term()
-            .await
-            .filter(|term| {
-                self.host.leads() && term.leading.iter().all(|it| it.fence.check().is_ok())
-            })
-            .ok_or_else(|| WireError::new(NOT_LEADING, "no primary takes changes at the moment"))?;
+        let term = self.term_for_changes().await?;
         if !self.host.is_enabled() && !matches!(order, Order::Enable) {
             return Err(not_enabled());
         }

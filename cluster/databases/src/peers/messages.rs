@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_control::control::quorum::MemberId;
 
 use super::shard_messages::{Call, ShardOrder};
+use super::tenant_orders::TenantOrder;
 use crate::model::error::Result;
 use crate::model::ledger::{Found, Inspection, Mark, Page, Report, Ruling};
 use crate::model::name::{Id, Name};
@@ -116,6 +117,10 @@ pub(crate) enum Question {
     Order(Order),
     /// The same for the shard that it concerns.
     Obey(Order),
+    /// The primary passes the order on to the home of this name.
+    Tenant(Name, Box<TenantOrder>),
+    /// The primary carries out the order itself.
+    ObeyTenant(Name, Box<TenantOrder>),
     Shards(Call),
     /// A piece of a file to import, in base64, at this offset.
     Upload(Name, Id, u64, String),

@@ -6,6 +6,7 @@ pub(crate) mod listed;
 pub(crate) mod messages;
 pub(crate) mod retry;
 pub(crate) mod shard_messages;
+pub(crate) mod tenant_orders;
 
 use std::time::Duration;
 
@@ -99,6 +100,14 @@ impl Peers {
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
                 return Ok(Err(refused(format!(
                     "the node at {url} runs a version without named databases: upgrade it"
+                ))));
+            }
+            Ok(Err(status))
+                if status.code() == tonic::Code::InvalidArgument
+                    && status.message().starts_with("unknown variant") =>
+            {
+                return Ok(Err(refused(format!(
+                    "the node at {url} runs a release without this operation: upgrade it"
                 ))));
             }
             Ok(Err(status)) => format!("{url}: {}", status.message()),

@@ -50,6 +50,8 @@ pub enum ShardOrder {
 pub(crate) enum Call {
     /// Answered if it leads.
     Leads,
+    /// The primary answers if all its members can read accounts and erasures.
+    ReadsEntries,
     /// For any node: an [`Applicant`].
     Introduce,
     /// It is this one of these shards from now on. True if it takes another cluster's place.

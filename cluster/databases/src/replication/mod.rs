@@ -9,6 +9,7 @@ mod feeds;
 mod inspection;
 mod link;
 mod readiness;
+mod releases;
 mod replicas;
 mod roles;
 mod static_set;

@@ -132,16 +132,31 @@ impl Routing {
 
     /// Has a shard carry out an order itself. It is sent again only after the answer that it has not begun.
     pub(crate) async fn order_at(&self, shard: &Name, order: Order) -> Result<Done> {
+        self.ask_once(shard, move || Question::Obey(order.clone()))
+            .await
+    }
+
+    /// Fails unless every member of a shard can read accounts and erasures.
+    pub(crate) async fn check_reads_entries(&self, shard: &Name) -> Result<()> {
+        self.call(shard, Call::ReadsEntries, ANSWER_MAX).await
+    }
+
+    /// Sends a shard's primary a question that must not be carried out twice.
+    pub(crate) async fn ask_once<T: DeserializeOwned>(
+        &self,
+        shard: &Name,
+        question: impl Fn() -> Question,
+    ) -> Result<T> {
         let mut patience = Patience::default();
         loop {
             while let Err(error) = self.call::<()>(shard, Call::Leads, PROBE_MAX).await {
                 patience.bear(error).await?;
             }
             let Route { cluster, url, .. } = self.route_to(shard).await?;
-            let answer =
-                self.host
-                    .peers()
-                    .call_in(cluster, &url, Question::Obey(order.clone()), ORDER_MAX);
+            let answer = self
+                .host
+                .peers()
+                .call_in(cluster, &url, question(), ORDER_MAX);
             match answer
                 .await
                 .map_err(|why| in_doubt(format!("shard {shard}: {why}")))?

@@ -140,7 +140,10 @@ impl Service {
                 "{} belongs to another cluster",
                 self.host.parts().node
             ));
-            if matches!(question, Question::Shards(_) | Question::Obey(_)) {
+            if matches!(
+                question,
+                Question::Shards(_) | Question::Obey(_) | Question::ObeyTenant(..)
+            ) {
                 error.code = NOT_LEADING.into();
             }
             return Err(error);
@@ -192,6 +195,12 @@ impl Service {
                 .map(encode)?,
             Question::Order(order) => encode(self.orders.carry_out(order, false).await?),
             Question::Obey(order) => encode(self.orders.carry_out(order, true).await?),
+            Question::Tenant(name, order) => {
+                encode(self.orders.take_tenant_order(name, *order, false).await?)
+            }
+            Question::ObeyTenant(name, order) => {
+                encode(self.orders.take_tenant_order(name, *order, true).await?)
+            }
             Question::Shards(call) => Box::pin(self.answer_shard(call)).await?,
         })
     }

@@ -1,0 +1,26 @@
+//! Each order about a tenant has a shard, and an owner there that carries it out.
+
+use serde_json::Value;
+
+use super::Orders;
+use crate::model::error::Result;
+use crate::model::name::Name;
+use crate::model::term::Term;
+use crate::peers::tenant_orders::TenantOrder;
+
+impl Orders {
+    /// Chooses the shard that carries out an order.
+    pub(super) async fn shard_for(&self, name: &Name, _order: &TenantOrder) -> Result<Name> {
+        Ok(self.routing.home_of(name).await?.home.shard)
+    }
+
+    /// Carries out an order. The name may have left meanwhile, so each order checks its home when it commits.
+    pub(super) async fn obey_tenant(
+        &self,
+        term: &Term,
+        name: Name,
+        order: TenantOrder,
+    ) -> Result<Value> {
+        match order {}
+    }
+}
