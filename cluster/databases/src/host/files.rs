@@ -99,6 +99,29 @@ impl Files {
         })
     }
 
+    /// Stages under a name of its own, for a caller that does not hold the database's file lock yet.
+    pub(crate) fn stage_apart(&self, id: Id) -> Result<Staged> {
+        if !self.root.is_dir() {
+            self.create()?;
+        }
+        let dir = self.dir(Id::random()?).with_extension("staged");
+        create_dir(&dir)?;
+        Ok(Staged {
+            files: self.clone(),
+            id,
+            dir,
+        })
+    }
+
+    /// Puts closed databases in their places with one sync, which also covers those before a failure.
+    pub(crate) fn install_all(&self, all: &[Staged]) -> Result<()> {
+        let renamed = all
+            .iter()
+            .try_for_each(|it| std::fs::rename(&it.dir, self.dir(it.id)));
+        sync_dir(&self.root)?;
+        Ok(renamed?)
+    }
+
     pub(crate) fn announcement(&self) -> PathBuf {
         self.root.with_extension("announced")
     }

@@ -19,6 +19,9 @@ pub(crate) const ANSWER_MAX: Duration = Duration::from_secs(4);
 /// An order may copy a large database. Pings find a primary that is gone.
 pub(crate) const ORDER_MAX: Duration = Duration::from_secs(24 * 3600);
 
+/// A file of this size fits into a message in base64. A larger one travels over a stream.
+pub(crate) const PARCEL_BYTES_MAX: u64 = 704 << 10;
+
 /// A change of the catalog. Any node takes it, and the primary makes it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Order {
@@ -100,6 +103,8 @@ pub(crate) enum Question {
     },
     /// Answered with an optional [`Print`].
     Fingerprint(Id),
+    /// The answer is an optional [`Parcel`]. Only a primary whose [`Bulletin`] offers files is asked.
+    File(Id),
     /// Answered when the database is acknowledged up to this mark.
     Held(Id, Mark),
     /// For any node: the change feeds of these have subscribers.
@@ -139,6 +144,9 @@ pub(crate) struct Bulletin {
     /// A faulty copy abstains, and leaves its node ready.
     #[serde(default)]
     pub may_abstain: bool,
+    /// The primary answers [`Question::File`].
+    #[serde(default)]
+    pub sends_files: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -157,6 +165,16 @@ pub(crate) struct Print {
     pub mark: Option<Mark>,
     pub rows: u64,
     pub digest: String,
+}
+
+/// A whole closed database.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Parcel {
+    pub print: Print,
+    /// This is the xxh3-128 of the pages, in little-endian order.
+    pub hash: [u8; 16],
+    /// The pages are in base64.
+    pub pages: String,
 }
 
 /// An answer, or an error's code, message and whether to try again.

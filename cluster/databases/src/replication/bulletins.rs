@@ -57,6 +57,7 @@ impl Replication {
             inspections: ledger.inspections.due(node, Instant::now()),
             page,
             may_abstain,
+            sends_files: true,
         })
     }
 

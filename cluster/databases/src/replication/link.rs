@@ -105,7 +105,7 @@ impl Replication {
     }
 
     /// Named databases follow only a node that `default` may follow.
-    fn check_source(&self, epoch: u64) -> Result<()> {
+    pub(super) fn check_source(&self, epoch: u64) -> Result<()> {
         let status = self.host.parts().frontend.status.borrow();
         if status.role != Role::Replica || status.state == State::ConfigConflict {
             return Err(not_ready("this node does not replicate `default`").into());
@@ -118,6 +118,8 @@ impl Replication {
 
     /// Enters a bulletin, and holds a stream for each database that is active.
     fn read(&self, bulletin: Bulletin, active: &mut HashMap<Id, Hold>) {
+        self.primary_sends_files
+            .store(bulletin.sends_files, Ordering::Release);
         self.primary_excuses
             .store(bulletin.may_abstain, Ordering::Release);
         let mut guard = self.host.ledger();

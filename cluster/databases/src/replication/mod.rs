@@ -3,6 +3,7 @@
 //! only if each of its copies of a live database is current, or abstains.
 
 mod abstention;
+mod bulk;
 mod bulletins;
 mod elections;
 mod feeds;
@@ -15,6 +16,7 @@ mod roles;
 mod static_set;
 mod verifier;
 
+use std::collections::HashSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
@@ -37,6 +39,10 @@ pub(crate) struct Replication {
     members_know_notes: AtomicBool,
     /// By its last bulletin, the primary lets faulty copies abstain.
     primary_excuses: AtomicBool,
+    /// By its last bulletin, the primary sends closed databases as files.
+    primary_sends_files: AtomicBool,
+    /// These did not arrive as files, so their next attempt is a stream. This is locked after the ledger.
+    unfetched: Mutex<HashSet<Id>>,
     /// By the primary's last ruling, these stalled copies may be replaced.
     replaceable: Mutex<Vec<Id>>,
 }
@@ -56,6 +62,8 @@ impl Replication {
             reported: Notify::new(),
             members_know_notes: false.into(),
             primary_excuses: false.into(),
+            primary_sends_files: false.into(),
+            unfetched: Mutex::default(),
             replaceable: Mutex::default(),
         })
     }

@@ -11,6 +11,7 @@ use tidegate_replica::follower::state::{FollowerState, Phase};
 use tidegate_replica::proof::repair::KEPT_DIR;
 
 use super::Replication;
+use super::bulk::BATCH_MAX;
 use crate::local::database::Database;
 use crate::model::ledger::{Fault, Ledger};
 use crate::model::locks::lock;
@@ -20,6 +21,8 @@ use crate::peers::retry::WAIT_MAX;
 
 /// Databases that are worked on at once.
 const WORKERS: usize = 3;
+/// A batch is gathered from so many of the databases that are behind, because the ledger is locked meanwhile.
+const SEARCHED_MAX: usize = 512;
 /// One that could not be finished waits so long.
 const RETRY: Duration = Duration::from_secs(3);
 /// Checks grow old without an event.
@@ -75,6 +78,12 @@ impl Replication {
                 tokio::time::timeout(pause, news).await.ok();
                 continue;
             };
+            if let Some(batch) = self.take_batch(&taken, id) {
+                self.fetch_all(batch.clone()).await;
+                lock(&taken).retain(|id, _| !batch.contains(id));
+                continue;
+            }
+            lock(&self.unfetched).remove(&id);
             let is_done = tokio::select! {
                 done = self.attend(id, chore) => done.is_some(),
                 () = self.host.until(|ledger| (!chore.is_possible(ledger, id)).then_some(())) => true,
@@ -126,6 +135,25 @@ impl Replication {
             .find(|(id, chore)| !taken.contains_key(id) && chore.is_possible(&ledger, *id))?;
         taken.insert(next.0, None);
         Some(next)
+    }
+
+    /// If a database that was just taken can be fetched as a file, takes more of that kind and returns them all.
+    fn take_batch(&self, taken: &Taken, first: Id) -> Option<Vec<Id>> {
+        let (mut taken, ledger) = (lock(taken), self.host.ledger());
+        if !self.is_fetchable(&ledger, first) {
+            return None;
+        }
+        let behind = ledger.upstream.behind.iter(Instant::now());
+        let others = behind
+            .take(SEARCHED_MAX)
+            .map(|(id, _)| id)
+            .filter(|id| !taken.contains_key(id) && self.is_fetchable(&ledger, *id));
+        let batch: Vec<Id> = std::iter::once(first)
+            .chain(others)
+            .take(BATCH_MAX)
+            .collect();
+        taken.extend(batch.iter().map(|id| (*id, None)));
+        Some(batch)
     }
 
     /// Compares one database now, outside the queue.

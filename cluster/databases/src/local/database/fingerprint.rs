@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::{ReadView, Result, Store, damage};
+use tokio::sync::OwnedMutexGuard;
 
 use super::Database;
 use crate::host::files::mark_of;
@@ -12,7 +13,18 @@ use crate::peers::messages::Print;
 impl Database {
     /// `None` if it is open, is wanted meanwhile, was edited or cannot be read. A check over a stream decides then.
     pub(crate) async fn fingerprint(self: &Arc<Self>) -> Option<Print> {
-        let (files, this) = (self.files.clone().try_lock_owned().ok()?, self.clone());
+        let files = self.files.clone().try_lock_owned().ok()?;
+        self.with_closed(files, read).await
+    }
+
+    /// Lends the closed store to work that leaves its mark as it is, and tells the work when to stop. The result is `None`
+    /// unless the copy is sound before and after.
+    pub(super) async fn with_closed<T: Send + 'static>(
+        self: &Arc<Self>,
+        files: OwnedMutexGuard<()>,
+        work: impl FnOnce(&Store, &dyn Fn() -> bool) -> Result<T> + Send + 'static,
+    ) -> Option<T> {
+        let this = self.clone();
         let read = move || {
             let (_files, host, id) = (files, &this.host, this.id);
             host.survey(id);
@@ -22,25 +34,29 @@ impl Database {
             let dir = host.files().dir(id);
             let store = Store::open(&dir).inspect_err(|_| host.enter_findings(id))?;
             let stopping = host.parts().tasks.stopping();
-            let print = read(&store, &|| {
+            let outcome = work(&store, &|| {
                 this.demand.lock().is_running || stopping.is_cancelled()
             });
             host.enter_findings(id);
-            // Closing syncs three times, even if nothing was written.
-            match store.log_bytes() {
-                0 => drop(store),
-                _ => store.close()?,
-            }
+            release(store)?;
             host.files().note(id, mark);
             let is_sound = !host.has_fault(id) && damage::edited(&dir).is_none();
-            print.map(|print| is_sound.then_some(print))
+            outcome.map(|it| is_sound.then_some(it))
         };
         let reading = self.runtime().spawn_blocking(read);
         reading.await.ok()?.ok()?
     }
 }
 
-fn read(store: &Store, stop: &dyn Fn() -> bool) -> Result<Print> {
+/// Closing syncs three times, so a store in which nothing was written is only dropped.
+pub(super) fn release(store: Store) -> Result<()> {
+    match store.log_bytes() {
+        0 => Ok(()),
+        _ => store.close(),
+    }
+}
+
+pub(super) fn read(store: &Store, stop: &dyn Fn() -> bool) -> Result<Print> {
     let mut connection = store.reader()?;
     let mut view = ReadView::begin_long(&mut connection, store.gate())?;
     let all = Fingerprint::read(&mut view, stop)?;

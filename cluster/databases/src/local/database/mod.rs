@@ -6,6 +6,7 @@
 mod damage;
 mod feed;
 mod fingerprint;
+mod parcel;
 mod primary;
 mod replica;
 mod task;
