@@ -137,6 +137,8 @@ pub struct Connection {
     kept_rows: bool,
     /// See [`Self::take_counted`].
     counted: Option<Counted>,
+    /// The rows that its statements have visited, with their triggers.
+    pub(crate) rows_scanned: u64,
     /// See [`Self::take_half_written`].
     is_half_written: bool,
     ignores_violations: bool,
@@ -252,6 +254,7 @@ impl Database {
             spoiled: false,
             kept_rows: false,
             counted: None,
+            rows_scanned: 0,
             is_half_written: false,
             ignores_violations: false,
             skips_journal: false,
@@ -377,9 +380,9 @@ impl Connection {
         });
         if let (Ok(_), Some(columns)) = (&outcome, columns) {
             // It may run queries of its own.
-            let counted = self.counted;
+            let counted = (self.counted, self.rows_scanned);
             *columns = self.describe_columns(&statement)?;
-            self.counted = counted;
+            (self.counted, self.rows_scanned) = counted;
         }
         if outcome.is_ok() {
             self.cache.put(sql, statement);
@@ -656,7 +659,9 @@ impl Connection {
                 statement.bind_at(at, to_core(value)?)?;
             }
             undo::prepare(statement);
+            let before = statement.metrics().rows_read;
             let outcome = step_to_end(statement, &mut each);
+            self.rows_scanned += statement.metrics().rows_read.saturating_sub(before);
             let outcome = journal::settle(statement, outcome.as_ref().err()).and(outcome);
             counted = Some(Counted::of(statement));
             self.is_half_written |=

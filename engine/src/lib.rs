@@ -59,6 +59,8 @@ pub mod locking;
 pub mod log;
 pub mod memory;
 #[doc(hidden)]
+pub mod metering;
+#[doc(hidden)]
 pub mod mirror;
 
 #[doc(hidden)]

@@ -10,12 +10,13 @@
 
 mod fresh;
 mod locks;
+mod metered;
 mod pieces;
 mod steps;
 mod whole;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -79,6 +80,11 @@ pub struct Session {
     result_memory: Reservation,
     activity: Option<Activity>,
     locks: SessionLocks,
+    /// The thread that runs a statement leaves its count of rows here.
+    scanned: Arc<AtomicU64>,
+    rows_scanned: u64,
+    /// The open transaction has changed something.
+    has_written: bool,
 }
 
 /// What belongs to a client, whichever node runs its statements. A session that goes on
@@ -133,6 +139,9 @@ impl Session {
             freshness: Freshness::Any,
             result_memory: Reservation::default(),
             activity: None,
+            scanned: Arc::default(),
+            rows_scanned: 0,
+            has_written: false,
             locks: SessionLocks::new(),
         }
     }
@@ -190,6 +199,7 @@ impl Session {
             _ => Box::pin(self.dispatch_fresh(sql, params, want_rows)).await,
         };
         self.schema_read_at = None;
+        self.note_outcome(sql, &outcome);
         let took = started.elapsed();
         let counters = &self.shared().counters;
         counters.answered(asked, outcome.is_ok(), took);
@@ -226,6 +236,7 @@ impl Session {
 
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described> {
+        self.check_readable()?;
         if !self.freshness.is_any() && self.is_autocommit() {
             fresh::confirm_leadership(self.shared(), self.freshness).await?;
         }
@@ -382,6 +393,11 @@ impl Session {
         if let Err(error) = self.check_table_locks(table_locks.as_ref()) {
             return (Asked::Read, Err(error));
         }
+        if self.is_restricted()
+            && let Err(error) = self.restrict(sql)
+        {
+            return (Asked::Read, Err(error));
+        }
         if let Some(why) = self.ended.clone() {
             return (Asked::Transaction, self.after_end(sql, why));
         }
@@ -503,7 +519,10 @@ impl Session {
     }
 
     fn new_cancel(&self) -> Arc<Cancel> {
-        (self.activity.as_ref()).map_or_else(Arc::default, Activity::new_cancel)
+        let cancel: Arc<Cancel> =
+            (self.activity.as_ref()).map_or_else(Arc::default, Activity::new_cancel);
+        cancel.scanned.get_or_init(|| self.scanned.clone());
+        cancel
     }
 
     fn inspect(&self, facts: &Facts, sql: &str) -> Result<Arc<Known>> {

@@ -7,6 +7,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::log::meta::ClusterId;
+use crate::metering::Meter;
 
 /// The name of the span around the work of a named database, and of its one field.
 pub const SPAN: &str = "database";
@@ -35,6 +36,7 @@ pub struct Tenant {
     /// The node's data directory.
     pub(crate) node_dir: PathBuf,
     size_limit: AtomicU64,
+    meter: Meter,
     /// Until when its long statements have used up their processors.
     busy_until: Mutex<Instant>,
     /// Bytes that its results hold.
@@ -51,6 +53,7 @@ impl Tenant {
             node_dir,
             size_limit: AtomicU64::new(u64::MAX),
             results: Arc::default(),
+            meter: Meter::default(),
             busy_until: Mutex::new(Instant::now()),
             may_overlap: true,
         }
@@ -89,6 +92,12 @@ impl Tenant {
             .unwrap_or_else(PoisonError::into_inner);
         *until = (*until).max(now - used) + used / processors;
         until.saturating_duration_since(now)
+    }
+
+    /// Returns what counts its usage.
+    #[doc(hidden)]
+    pub fn meter(&self) -> &Meter {
+        &self.meter
     }
 
     /// Its id.

@@ -112,6 +112,8 @@ pub struct Session {
     pub(crate) is_for_cursor: bool,
     /// The primary has no time limit for the forwarded transaction.
     is_untimed: bool,
+    /// The rows scanned since this was set to zero. It is unknown after a call to the primary.
+    pub(crate) rows_scanned: Option<u64>,
 }
 
 /// The transaction at the primary.
@@ -143,6 +145,7 @@ impl Session {
             streamed: None,
             is_for_cursor: false,
             is_untimed: false,
+            rows_scanned: None,
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -243,6 +246,9 @@ impl Session {
                 local.set_key(key);
                 local.expect_schema(self.schema_read_at);
                 let outcome = local.execute(sql, params, wants_rows).await;
+                if let (Ok(_), Some(rows)) = (&outcome, &mut self.rows_scanned) {
+                    *rows += local.rows_scanned();
+                }
                 self.result_memory.merge(local.take_result_memory());
                 return outcome.map_err(|error| self.failed_here(error));
             }
@@ -521,6 +527,7 @@ impl Session {
     ) -> Pin<Box<dyn Future<Output = Result<Answer, WireError>> + Send + '_>> {
         Box::pin(async move {
             self.cause = None;
+            self.rows_scanned = None;
             let answer = self.ask_primary(call, stake).await;
             self.note_returned(answer.as_ref().err());
             answer

@@ -51,6 +51,7 @@ impl Session {
             }
             outcomes => outcomes.unwrap_or_default(),
         };
+        self.note_whole(&outcomes);
         let ran: Duration = outcomes.iter().flatten().map(|result| result.elapsed).sum();
         let rest = began.elapsed().saturating_sub(ran);
         if let Some(Ok(commit)) = outcomes.last_mut() {
@@ -73,6 +74,7 @@ impl Session {
         let is_plain =
             self.is_autocommit() && self.freshness.is_any() && !self.holds_session_locks();
         if !is_plain
+            || self.is_restricted()
             || body.len() > STATEMENTS_MAX
             || (self.foreign_keys && facts.of_gate().has_deferred_keys())
         {

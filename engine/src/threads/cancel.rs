@@ -10,7 +10,8 @@
 
 use std::ops::Deref;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Poll, Waker};
 use std::time::Instant;
 
@@ -48,6 +49,8 @@ pub(crate) struct Cancel {
     deadline: Option<Instant>,
     /// A MySQL listener has translated it, here or on a replica.
     pub(crate) is_translated: bool,
+    /// Its session reads here how many rows it has scanned.
+    pub(crate) scanned: OnceLock<Arc<AtomicU64>>,
 }
 
 #[derive(Default)]
@@ -84,7 +87,21 @@ impl Cancel {
             activity: Some(activity),
             deadline,
             is_translated,
+            scanned: OnceLock::new(),
         }
+    }
+
+    /// Replaces the count, so that a statement which is run again counts once.
+    pub(crate) fn note_scanned(&self, rows: u64) {
+        if let Some(scanned) = self.scanned.get() {
+            scanned.store(rows, Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn rows_scanned(&self) -> u64 {
+        self.scanned
+            .get()
+            .map_or(0, |it| it.load(Ordering::Relaxed))
     }
 
     /// Waits for the answer; `None` when the thread gave none. A killed statement that no thread has

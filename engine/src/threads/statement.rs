@@ -115,6 +115,7 @@ pub(super) fn supervised(
     // Dumps and transfers load their rows without foreign keys.
     let is_anew =
         matches!(statement.inspected.kind, Kind::Write(_)) && connection.has_foreign_keys();
+    connection.rows_scanned = 0;
     let outcome = supervise(|| {
         stop_at(deadline, statement.cancel.clone());
         rules::set_translated(statement.cancel.is_translated);
@@ -127,6 +128,7 @@ pub(super) fn supervised(
             result
         })
     });
+    statement.cancel.note_scanned(connection.rows_scanned);
     connection.set_query_timeout(Duration::ZERO);
     let stopped = statement.cancel.finish();
     outcome.map_err(|error| {

@@ -61,6 +61,7 @@ impl Run<'_> {
         let mut bytes_left = RESULT_BYTES_MAX.min(options.result_bytes_max);
         let (mut results, mut memory) = (Vec::new(), Reservation::default());
         let (mut counted, mut values) = (ledger.clone(), self.job.statement.values);
+        let mut scanned = 0;
         for statement in &whole.statements {
             let began = Instant::now();
             let limits = RunLimits {
@@ -69,7 +70,10 @@ impl Run<'_> {
                     .statement_time(end.checked_duration_since(began).ok_or(DECLINED)?),
                 result_bytes_max: bytes_left,
             };
+            statement.cancel.note_scanned(0);
             let mut reply = self.one(statement, values, &mut counted, limits)?;
+            scanned += statement.cancel.rows_scanned();
+            statement.cancel.note_scanned(scanned);
             let bytes = reply.result.rows.iter().flatten().map(Value::size_bytes);
             bytes_left = bytes_left.checked_sub(bytes.sum()).ok_or(DECLINED)?;
             memory.merge(statement.cancel.take_memory());

@@ -37,6 +37,22 @@ pub fn write_result(out: &mut Vec<u8>, result: &ResultSet, dialect: Dialect) {
     out.push(b'}');
 }
 
+/// Writes a result with `rows_scanned`, if that is known.
+pub(crate) fn write_scanned_result(
+    out: &mut Vec<u8>,
+    result: &ResultSet,
+    scanned: Option<u64>,
+    dialect: Dialect,
+) {
+    write_result(out, result, dialect);
+    if let Some(rows) = scanned {
+        out.pop();
+        out.extend_from_slice(br#","rows_scanned":"#);
+        write_number(out, rows);
+        out.push(b'}');
+    }
+}
+
 /// Writes one row: an array of values.
 pub fn write_row(out: &mut Vec<u8>, row: &[Value], dialect: Dialect) {
     out.push(b'[');

@@ -290,6 +290,7 @@ impl Stream {
         statement: Statement,
         reply: &mut Reply,
     ) -> Result<ResultSet, WireError> {
+        self.session.rows_scanned = Some(0);
         reply.check_size()?;
         let sql = self.stored.resolve(&statement.sql)?;
         if self.forgot_values && asks_for_values(sql) {
@@ -485,6 +486,7 @@ impl Stream {
                 let run = self.run_from(index, &step.statement, &steps);
                 ahead = self.session.execute_ahead(run).await.into();
             }
+            self.session.rows_scanned = None;
             let outcome = match (runs, ahead.pop_front()) {
                 (_, Some(outcome)) => Some(self.note(outcome, reply)),
                 (true, None) => Some(self.execute(step.statement, reply).await),
@@ -493,7 +495,12 @@ impl Stream {
             succeeded.push(matches!(outcome, Some(Ok(_))));
             match &outcome {
                 Some(Ok(result)) => {
-                    response::write_result(&mut reply.out, result, reply.dialect);
+                    response::write_scanned_result(
+                        &mut reply.out,
+                        result,
+                        self.rows_scanned(),
+                        reply.dialect,
+                    );
                 }
                 _ => reply.out.extend_from_slice(b"null"),
             }
@@ -537,6 +544,11 @@ impl Stream {
         reply.out.push(b'}');
     }
 
+    /// Returns the rows that the last statement has scanned, if it ran by itself on this node.
+    pub(crate) fn rows_scanned(&self) -> Option<u64> {
+        self.session.rows_scanned
+    }
+
     /// Runs a script.
     pub async fn sequence(&mut self, sql: &Sql, reply: &mut Reply) -> Result<(), WireError> {
         let sql = self.stored.resolve(sql)?;
@@ -559,7 +571,7 @@ impl Stream {
                 let dialect = reply.dialect;
                 response::write_ok(&mut reply.out, "execute", |out| {
                     out.extend_from_slice(br#","result":"#);
-                    response::write_result(out, &result, dialect);
+                    response::write_scanned_result(out, &result, self.rows_scanned(), dialect);
                 });
             }
             Request::Batch(batch) => {

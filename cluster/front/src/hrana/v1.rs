@@ -10,7 +10,7 @@ use axum::http::Response;
 
 use super::Dialect;
 use super::request::{Batch, Statement};
-use super::response::write_result;
+use super::response::write_scanned_result;
 use super::stream::Reply;
 use crate::authentication::{address_of, sender};
 use crate::error::WireError;
@@ -49,7 +49,12 @@ async fn run_statement(frontend: &Frontend, request: Request) -> Result<Reply, W
         stream.set_key(key);
     }
     let result = stream.execute(statement, &mut reply).await?;
-    write_result(&mut reply.out, &result, Dialect::Libsql);
+    write_scanned_result(
+        &mut reply.out,
+        &result,
+        stream.rows_scanned(),
+        Dialect::Libsql,
+    );
     stream.close().await;
     Ok(reply)
 }

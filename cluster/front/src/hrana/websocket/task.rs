@@ -192,7 +192,12 @@ impl StreamTask {
             Request::Execute(statement) => {
                 let set = self.stream.execute(statement, reply).await?;
                 begin_result(&mut reply.out, "execute");
-                response::write_result(&mut reply.out, &set, Dialect::Libsql);
+                response::write_scanned_result(
+                    &mut reply.out,
+                    &set,
+                    self.stream.rows_scanned(),
+                    Dialect::Libsql,
+                );
             }
             Request::Batch(batch) => {
                 begin_result(&mut reply.out, "batch");
