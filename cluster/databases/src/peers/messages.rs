@@ -104,7 +104,8 @@ pub(crate) enum Question {
     /// Answered with an optional [`Print`].
     Fingerprint(Id),
     /// The answer is an optional [`Parcel`]. Only a primary whose [`Bulletin`] offers files is asked.
-    File(Id),
+    /// The text is the fingerprint of the replica's keys.
+    File(Id, String),
     /// Answered when the database is acknowledged up to this mark.
     Held(Id, Mark),
     /// For any node: the change feeds of these have subscribers.

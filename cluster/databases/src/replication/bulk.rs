@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use futures_util::{StreamExt, stream};
-use tidegate_engine::Result;
+use tidegate_engine::{Result, keys_fingerprint};
 use tidegate_node::blocking::blocking;
 
 use super::Replication;
@@ -68,10 +68,11 @@ impl Replication {
             (ledger.upstream.url.clone()?, ledger.upstream.term)
         };
         let began = Instant::now();
-        let asked = self
-            .host
-            .peers()
-            .ask::<Option<Parcel>>(&url, Question::File(id), WAIT_MAX);
+        let asked = self.host.peers().ask::<Option<Parcel>>(
+            &url,
+            Question::File(id, keys_fingerprint()),
+            WAIT_MAX,
+        );
         let parcel = asked.await.ok()??;
         let database = self.local.get(id);
         let unpacked = database.unpack(parcel).await;

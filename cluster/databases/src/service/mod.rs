@@ -166,7 +166,9 @@ impl Service {
                 notes,
             } => encode(self.replication.hear(term, member, node, report, notes)?),
             Question::Fingerprint(id) => encode(self.replication.offered(id)?.fingerprint().await),
-            Question::File(id) => encode(self.replication.offered(id)?.pack(node).await),
+            Question::File(id, keys) => {
+                encode(self.replication.offered(id)?.pack(node, &keys).await)
+            }
             Question::Held(id, mark) => self
                 .replication
                 .offered(id)?

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use tidegate_engine::log::{meta, slots};
-use tidegate_engine::{Error, ReadView, Result, Seq, Slot, SlotState, Store, clock, snapshot};
+use tidegate_engine::{
+    Error, ReadView, Result, Seq, Slot, SlotState, Store, clock, keys_fingerprint, snapshot,
+};
 use tidegate_replica::ids::NodeId;
 
 use super::Database;
@@ -15,9 +17,12 @@ use crate::model::name::Id;
 use crate::peers::messages::{ANSWER_MAX, PARCEL_BYTES_MAX, Parcel, Print};
 
 impl Database {
-    /// Packs the primary's copy for a replica. The result is `None` if the copy is open, large or faulty.
-    pub(crate) async fn pack(self: &Arc<Self>, node: &str) -> Option<Parcel> {
-        let node = NodeId::new(node).ok()?;
+    /// Packs the primary's copy for a replica. The result is `None` if the copy is open, large or faulty, or if
+    /// the replica computes other keys.
+    pub(crate) async fn pack(self: &Arc<Self>, node: &str, keys: &str) -> Option<Parcel> {
+        let node = NodeId::new(node)
+            .ok()
+            .filter(|_| keys == keys_fingerprint())?;
         if self.demand.lock().is_running || self.host.bytes_of(self.id) > PARCEL_BYTES_MAX {
             return None;
         }
@@ -80,6 +85,20 @@ fn pack(store: &Store, node: &NodeId, stop: &dyn Fn() -> bool) -> Result<Parcel>
 /// Makes later openings retain the log for the replica, as they do after a stream.
 fn keep_slot(store: &Store, node: &NodeId, head: Seq) -> Result<()> {
     let mut connection = store.internal()?;
+    // Without these notes the slot would stand for an early release, and newer SQL features would be refused.
+    let (name, level, keys) = (
+        node.as_str(),
+        meta::Level::CorrectedFunctions,
+        Some(keys_fingerprint()),
+    );
+    if meta::level(&mut connection, name)? != level
+        || meta::fingerprint(&mut connection, name)? != keys
+    {
+        connection.in_transaction(|connection| {
+            meta::set_level(connection, name, level)?;
+            meta::set_fingerprint(connection, name, keys.as_deref())
+        })?;
+    }
     let all = slots::slots(&mut connection)?;
     match all.iter().find(|it| it.node == node.as_str()) {
         Some(it) if it.state == SlotState::Active && it.from <= head => return Ok(()),
