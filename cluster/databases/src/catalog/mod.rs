@@ -6,6 +6,7 @@
 
 mod commits;
 mod freshness;
+mod groups;
 mod lookup;
 mod reader;
 pub(crate) mod table;
@@ -27,6 +28,7 @@ pub(crate) struct Catalog {
     view: watch::Sender<View>,
     /// Held for one change of the catalog, until that is acknowledged.
     changing: tokio::sync::Mutex<()>,
+    queued: std::sync::Mutex<Vec<groups::Queued>>,
 }
 
 impl Catalog {
@@ -39,6 +41,7 @@ impl Catalog {
             host: host.clone(),
             local: local.clone(),
             view,
+            queued: std::sync::Mutex::default(),
             changing: tokio::sync::Mutex::default(),
         })
     }

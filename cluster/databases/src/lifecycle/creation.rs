@@ -54,6 +54,7 @@ impl Lifecycle {
         size_limit: Option<u64>,
         account: Option<Account>,
     ) -> Result<Done> {
+        let _name = self.reservations.reserve(term, &name).await?;
         let turn = tokio::time::timeout(3 * WAIT_MAX, self.creations.acquire());
         let _turn = turn.await.map_err(|_| too_many())?;
         let size_limit = inherited_limit(&self.host.view(), &name, size_limit)?;
@@ -61,7 +62,7 @@ impl Lifecycle {
             Ok(blocking(move || write_blank(&dir)).await?)
         };
         let row = self
-            .create_with(
+            .create_reserved(
                 term,
                 New {
                     name,
@@ -97,6 +98,17 @@ impl Lifecycle {
         account: Option<Account>,
         build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
     ) -> Result<Row> {
+        let _name = self.reservations.reserve(term, &new.name).await?;
+        self.create_reserved(term, new, account, build).await
+    }
+
+    async fn create_reserved<F: Future<Output = Result<()>>>(
+        &self,
+        term: &Term,
+        new: New,
+        account: Option<Account>,
+        build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
+    ) -> Result<Row> {
         if account.is_some() {
             self.replication.check_reads_entries().await?;
         }
@@ -122,12 +134,24 @@ impl Lifecycle {
             dropped_ms: None,
             travel: Travel::default(),
         };
-        let row = self.catalog.change(term, move |view| {
-check_room(view, &row.name, replaces, max)?;
-if view.dropped.len() >= DROPPED_MAX {
-return Err(refused(format!("{DROPPED_MAX} dropped databases are kept: wait until some expire, or lower databases.keep_dropped")));
-}
-Ok(vec![row]) }).await?;
+        let listed = row.clone();
+        let list = move |view: &View, ahead: &[Entry]| -> Result<Vec<Entry>> {
+            // Unfinished databases count, so that none is built only to be refused.
+            let unfinished = view
+                .creating
+                .iter()
+                .map(|id| &view.rows[id].name)
+                .filter(|name| **name != listed.name && view.named(name).is_none());
+            let coming = unfinished.count() + count(ahead, State::Creating);
+            check_room_beside(view, &listed.name, replaces, max, coming)?;
+            if view.dropped.len() >= DROPPED_MAX {
+                return Err(refused(format!(
+                    "{DROPPED_MAX} dropped databases are kept: wait until some expire, or lower databases.keep_dropped"
+                )));
+            }
+            Ok(vec![listed.into()])
+        };
+        self.catalog.enter_grouped(term, list).await?;
 
         let files = self.host.files().clone();
         let staged = blocking(move || files.stage(id)).await?;
@@ -151,21 +175,27 @@ Ok(vec![row]) }).await?;
             .into());
         }
 
-        let entries = self
-            .catalog
-            .enter(term, move |view| {
-                check_room(view, &row.name, replaces, max)?;
-                let replaced = view.named(&row.name).map(dropped);
-                let row = Row {
-                    state: State::Live,
-                    created_ms: Some(clock::now_ms()),
-                    ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
-                };
-                let account = account.map(|it| Entry::Account(row.name.clone(), it));
-                let rows = std::iter::once(row).chain(replaced);
-                Ok(rows.map(Entry::from).chain(account).collect())
-            })
-            .await?;
+        let finish = move |view: &View, ahead: &[Entry]| -> Result<Vec<Entry>> {
+            check_room_beside(view, &row.name, replaces, max, count(ahead, State::Live))?;
+            let replaced = view.named(&row.name).map(dropped);
+            let row = Row {
+                state: State::Live,
+                created_ms: Some(clock::now_ms()),
+                ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
+            };
+            let account = account.map(|it| Entry::Account(row.name.clone(), it));
+            let rows = std::iter::once(row).chain(replaced);
+            Ok(rows.map(Entry::from).chain(account).collect())
+        };
+        let entries = match replaces {
+            // A commit can end only one live database.
+            Some(_) => {
+                self.catalog
+                    .enter(term, move |view| finish(view, &[]))
+                    .await?
+            }
+            None => self.catalog.enter_grouped(term, finish).await?,
+        };
         let row = entries.first().and_then(Entry::row).cloned();
         let row = row.ok_or_else(|| not_ready("the catalog has changed meanwhile"))?;
         // Its first write usually follows at once.
@@ -186,10 +216,26 @@ pub(super) fn dropped(row: &Row) -> Row {
 }
 
 pub(super) fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Result<()> {
+    check_room_beside(view, name, replaces, max, 0)
+}
+
+fn count(entries: &[Entry], state: State) -> usize {
+    let rows = entries.iter().filter_map(Entry::row);
+    rows.filter(|row| row.state == state).count()
+}
+
+/// Checks that a database can become live after `coming` others.
+fn check_room_beside(
+    view: &View,
+    name: &Name,
+    replaces: Option<Id>,
+    max: usize,
+    coming: usize,
+) -> Result<()> {
     check_home(view, name)?;
     match view.live.get(name) {
         Some(id) if Some(*id) != replaces => Err(exists(name)),
-        None if view.live.len() >= max => Err(refused(format!(
+        None if view.live.len() + coming >= max => Err(refused(format!(
             "the cluster has reached its limit of {max} databases (databases.max): drop one first"
         ))),
 

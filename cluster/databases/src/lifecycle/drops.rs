@@ -15,6 +15,7 @@ impl Lifecycle {
     pub(crate) async fn undrop(&self, term: &Term, name: Name) -> Result<Row> {
         self.catalog.check_named(&name)?;
         self.catalog.refresh().await?;
+        let _name = self.reservations.reserve(term, &name).await?;
         let max = self.host.parts().extra.databases.max;
         let find = move |view: &View| -> Result<Row> {
             check_room(view, &name, None, max)?;

@@ -10,6 +10,7 @@ mod expiry;
 mod forks;
 mod founding;
 mod import;
+mod reservations;
 mod settings;
 pub(crate) mod uploads;
 
@@ -18,6 +19,7 @@ use std::sync::atomic::AtomicBool;
 
 use tokio::sync::Semaphore;
 
+use self::reservations::Reservations;
 use self::uploads::Uploads;
 use crate::archive::Archives;
 use crate::catalog::Catalog;
@@ -32,7 +34,8 @@ pub(crate) struct Lifecycle {
     replication: Arc<Replication>,
     archives: Arc<Archives>,
     uploads: Uploads,
-    /// Of empty databases. The catalog takes one change at a time, so more would only time out when they are half done.
+    reservations: Reservations,
+    /// This bounds the creations of empty databases, each of which is open on every node meanwhile.
     creations: Semaphore,
     /// `tidegate db enable` has begun, and may have succeeded.
     is_announced: AtomicBool,
@@ -57,6 +60,7 @@ impl Lifecycle {
             replication: replication.clone(),
             archives: archives.clone(),
             uploads: Uploads::default(),
+            reservations: Reservations::new(),
             creations: Semaphore::new(8),
             is_announced: host.files().announcement().exists().into(),
             announcer: tokio::sync::Mutex::default(),

@@ -5,6 +5,7 @@ use crate::model::error::{Result, unknown};
 use crate::model::map::FIRST;
 use crate::model::term::Term;
 use crate::peers::messages::{Done, Order};
+use crate::peers::retry::follow_name;
 use crate::peers::shard_messages::ShardOrder;
 
 impl Orders {
@@ -22,6 +23,17 @@ impl Orders {
             return self.obey(term, order).await;
         }
         self.host.view().check_included()?;
+        // Two creations of one name may choose different shards for it.
+        if matches!(
+            order,
+            Order::Create(..) | Order::Fork { .. } | Order::Shards(ShardOrder::Create { .. })
+        ) {
+            return Box::pin(follow_name(|| self.send_to_shard(order.clone()))).await;
+        }
+        self.send_to_shard(order).await
+    }
+
+    async fn send_to_shard(&self, order: Order) -> Result<Done> {
         let shard = match &order {
             Order::Create(name, _) => self.routing.place(name, None).await?,
             Order::Fork { from, name, at } => {

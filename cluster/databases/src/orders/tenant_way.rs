@@ -9,7 +9,7 @@ use crate::model::error::{NOT_LEADING, Result, in_doubt, not_enabled};
 use crate::model::name::Name;
 use crate::model::term::Term;
 use crate::peers::messages::Question;
-use crate::peers::retry::Patience;
+use crate::peers::retry::{Patience, follow_name};
 use crate::peers::tenant_orders::TenantOrder;
 
 impl Orders {
@@ -70,6 +70,10 @@ impl Orders {
             return Box::pin(self.obey_tenant(term, name, order)).await;
         }
         self.host.view().check_included()?;
+        follow_name(|| self.send_to_home(name.clone(), order.clone())).await
+    }
+
+    async fn send_to_home(&self, name: Name, order: TenantOrder) -> Result<Value> {
         let shard = self.shard_for(&name, &order).await?;
         let question = move || Question::ObeyTenant(name.clone(), Box::new(order.clone()));
         self.routing.ask_once(&shard, question).await

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tidegate_front::error::WireError;
 use tidegate_front::retry::{Repeat, Retry, Setback};
 
-use crate::model::error::{NOT_LEADING, Result, not_ready};
+use crate::model::error::{NOT_LEADING, NOT_READY, Result, not_ready};
 
 /// A client waits so long for a database to open.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -16,6 +16,21 @@ pub(crate) struct Patience(Retry);
 impl Default for Patience {
     fn default() -> Self {
         Self(Retry::new(WAIT_MAX, Repeat::IfNotRun))
+    }
+}
+
+/// Repeats an order for a while if it was not run, because its name may be changing its shard.
+pub(crate) async fn follow_name<T, F: Future<Output = Result<T>>>(
+    attempt: impl Fn() -> F,
+) -> Result<T> {
+    let (began, mut patience) = (Instant::now(), Patience::default());
+    loop {
+        match attempt().await {
+            Err(error) if error.code == NOT_READY && began.elapsed() < WAIT_MAX => {
+                patience.bear(error).await?
+            }
+            outcome => return outcome,
+        }
     }
 }
 
