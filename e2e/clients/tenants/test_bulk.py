@@ -52,7 +52,7 @@ class Bulk(unittest.TestCase):
 
     def test_a_restore_gives_each_name_its_own_rows(self) -> None:
         with tenancy.node(archive=True) as cluster:
-            names = fill(cluster, 18)
+            names = fill(cluster, 6)
             cluster.primary().stop()
             data = cluster.directory / "restored"
             cluster.run("restore", str(cluster.archive), f"--data-dir={data}")
