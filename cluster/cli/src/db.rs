@@ -60,6 +60,9 @@ pub enum DbCommand {
         /// Copies the archived state of this time or position, such as '5m ago'. Default: the present state
         #[arg(long, value_name = "TIME|POSITION", value_parser = copies::at)]
         at: Option<String>,
+        /// Shard of the copy. Default: the one with the most free space
+        #[arg(long, value_parser = name)]
+        shard: Option<Name>,
     },
     /// Brings back a dropped database, or returns one to an earlier state
     Restore {
@@ -115,9 +118,15 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             let done = judge(copies::import(&target.via.node()?, &target.name, &file).await?)?;
             return Ok(tell(&done, None, output));
         }
-        DbCommand::Fork { from, target, at } => {
-            let body = json!(ForkDatabase::new(target.name.clone(), from, at));
-            return copy(&target, "fork", &body, output).await;
+        DbCommand::Fork {
+            from,
+            target,
+            at,
+            shard,
+        } => {
+            let mut body = ForkDatabase::new(target.name.clone(), from, at);
+            body.shard = shard;
+            return copy(&target, "fork", &json!(body), output).await;
         }
         DbCommand::Restore { target, at } => {
             let body = json!(RestoreDatabase::new(target.name.clone(), at));

@@ -1,5 +1,6 @@
 //! Watches moves between shards. The primaries do the work, so nothing here changes anything.
 
+use std::collections::HashMap;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
@@ -9,6 +10,7 @@ use tidegate_databases::Name;
 use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::catalog::State;
 use tidegate_databases::report::Listed;
+use tidegate_databases::shards::PlannedMove;
 use tidegate_databases::shards::map::Standing;
 use tidegate_engine::progress::Moment;
 use tidegate_shell::terminal;
@@ -126,6 +128,37 @@ pub(super) async fn await_drain(node: &Node, name: &str, output: Output) -> Resu
         })
     };
     watch(look, &format!("shard drain {name}"), output).await
+}
+
+/// Waits until the moves of a plan have ended, and returns a message.
+pub(super) async fn await_plan(
+    node: &Node,
+    plan: &[PlannedMove],
+    output: Output,
+) -> Result<Value, Failure> {
+    let targets: HashMap<_, _> = plan.iter().map(|it| (&it.name, &it.to)).collect();
+    let look = async || {
+        let mut list = answers::databases(node, "").await?;
+        list.databases
+            .retain(|it| targets.contains_key(&it.row.name));
+        let arrived = list.databases.iter().filter(|it| {
+            it.row.state == State::Live && it.shard.as_ref() == targets.get(&it.row.name).copied()
+        });
+        let left = targets.len().saturating_sub(arrived.count());
+        let shown = moves(&list.databases).into_iter().next();
+        Ok(match (shown, list.silent()) {
+            _ if left == 0 => Seen::Done(json!(format!("databases moved: {}", plan.len()))),
+            (Some((step, problem)), _) => Seen::Going(format!("{left} left; {step}"), problem),
+            (None, [silent, ..]) => Seen::Going(
+                format!("{left} left"),
+                Some(format!("shard {silent} does not answer")),
+            ),
+            (None, []) => Seen::GivenUp(format!(
+                "moves were cancelled, or their databases dropped ({left}): run the command again"
+            )),
+        })
+    };
+    watch(look, "db move NAME", output).await
 }
 
 /// Estimates the rest of a drain from the bytes that the shard had `before`, and has `now`.

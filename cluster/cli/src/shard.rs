@@ -6,8 +6,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tidegate_databases::Name;
 use tidegate_databases::bodies::{AddShard, DrainShard, RemoveShard, ShardList};
-use tidegate_databases::shards::ShardReport;
 use tidegate_databases::shards::map::Standing;
+use tidegate_databases::shards::{Rebalancing, ShardReport};
 
 use super::address::{Address, CLIENT_DEFAULT, Node};
 use super::answers::read;
@@ -47,6 +47,17 @@ pub enum ShardCommand {
         #[arg(long, conflicts_with = "cancel")]
         no_wait: bool,
     },
+    /// Prints the moves that would even out the shards' size and load
+    Rebalance {
+        #[command(flatten)]
+        via: Via,
+        /// Carries out the moves
+        #[arg(long)]
+        apply: bool,
+        /// Returns when the moves have begun
+        #[arg(long, requires = "apply")]
+        no_wait: bool,
+    },
     /// Removes an empty shard
     Remove {
         #[command(flatten)]
@@ -72,6 +83,13 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
     let (done, hint) = match command {
         ShardCommand::List { address, at_most } => {
             return list(&address.node(CLIENT_DEFAULT)?, &at_most, output).await;
+        }
+        ShardCommand::Rebalance {
+            via,
+            apply,
+            no_wait,
+        } => {
+            return rebalance(&via.node()?, apply, no_wait, output).await;
         }
         ShardCommand::Add {
             target,
@@ -128,6 +146,44 @@ impl Target {
                 .await?,
         )
     }
+}
+
+async fn rebalance(
+    node: &Node,
+    apply: bool,
+    no_wait: bool,
+    output: Output,
+) -> Result<Exit, Failure> {
+    let mut answer = judge(
+        node.order("shards/rebalance", &json!({"apply": apply}))
+            .await?,
+    )?;
+    let Rebalancing { moves, .. } = read(&answer)?;
+    if moves.is_empty() {
+        return Ok(tell(&answer, None, output));
+    }
+    if output == Output::Text {
+        let mut table = table(&["database", "from", "to", "size", "load/s"], 3);
+        for it in &moves {
+            table.add_row([
+                Cell::new(&it.name),
+                Cell::new(&it.from),
+                Cell::new(&it.to),
+                bytes(Some(it.bytes)),
+                rate(Some(it.load)),
+            ]);
+        }
+        println!("{table}");
+    }
+    let hint = match (apply, no_wait) {
+        (false, _) => Some("`tidegate shard rebalance --apply` carries them out."),
+        (true, true) => Some(moving::SEE_LIST),
+        (true, false) => {
+            answer["message"] = moving::await_plan(node, &moves, output).await?;
+            None
+        }
+    };
+    Ok(tell(&answer, hint.map(str::to_owned), output))
 }
 
 async fn list(node: &Node, at_most: &[Name], output: Output) -> Result<Exit, Failure> {

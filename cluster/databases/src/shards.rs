@@ -6,6 +6,7 @@
 //!
 //! This module holds only the public names. `routing`, `membership` and `moves` do the work.
 
+pub use crate::membership::rebalance::{PlannedMove, RebalanceShards, Rebalancing};
 pub use crate::model::{map, rules, travel};
 pub use crate::peers::shard_messages::{Capacity, Progress, ShardOrder};
 pub use crate::routing::locations::{Location, Pass};

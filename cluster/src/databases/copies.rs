@@ -13,7 +13,7 @@ use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
 use tidegate_front::routes::Mount;
 
-use super::admin::{BODY_BYTES_MAX, parse};
+use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
 use crate::auth::Role;
 use crate::front::authentication::authorize_in;
 use crate::front::error::WireError;
@@ -33,8 +33,14 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 }
 
 async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let ForkDatabase { name, from, at, .. } = parse(&body)?;
-    fork_for(&databases, &extensions, from, name, at).await
+    let ForkDatabase {
+        name,
+        from,
+        at,
+        shard,
+        ..
+    } = parse(&body)?;
+    fork_for(&databases, &extensions, from, name, at, shard).await
 }
 
 /// Checks the caller's rights, and forks.
@@ -44,6 +50,7 @@ pub(super) async fn fork_for(
     from: Name,
     name: Name,
     at: Option<String>,
+    shard: Option<Name>,
 ) -> Answer {
     let from = if databases.is_default(from.as_str()) {
         Name::parse(DEFAULT)?
@@ -59,6 +66,10 @@ pub(super) async fn fork_for(
     };
     for name in [&from, &name] {
         authorize_in(extensions, name.as_str(), role)?;
+    }
+    if let Some(shard) = shard {
+        check_holds_data(databases)?;
+        return databases.fork_on(shard, from, name, at).await.map(Json);
     }
     databases
         .order(Order::Fork { from, name, at })

@@ -100,7 +100,7 @@ async fn fork(
             "`timestamp` must be a time in UTC, such as 2027-03-19T12:00:00",
         ));
     }
-    super::copies::fork_for(&databases, &extensions, from, name, at).await
+    super::copies::fork_for(&databases, &extensions, from, name, at, None).await
 }
 
 async fn remove(

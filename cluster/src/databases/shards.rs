@@ -7,7 +7,7 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use tidegate_databases::bodies::{AddShard, DrainShard, MoveDatabase, RemoveShard, ShardList};
-use tidegate_databases::shards::ShardOrder;
+use tidegate_databases::shards::{RebalanceShards, Rebalancing, ShardOrder};
 use tidegate_databases::{Databases, Done, Order};
 use tidegate_front::routes::Mount;
 
@@ -23,6 +23,7 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
         .mount("/admin/v1/shards/add", post(add))
         .mount("/admin/v1/shards/remove", post(remove))
         .mount("/admin/v1/shards/drain", post(drain))
+        .mount("/admin/v1/shards/rebalance", post(rebalance))
         .mount("/admin/v1/databases/move", post(relocate))
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(databases)
@@ -68,6 +69,12 @@ async fn drain(State(databases): Shared, body: Bytes) -> Answer {
         ShardOrder::Drain
     };
     send(&databases, kind(name)).await
+}
+
+async fn rebalance(State(databases): Shared, body: Bytes) -> Answer<Rebalancing> {
+    let RebalanceShards { apply, .. } = parse(&body)?;
+    check_holds_data(&databases)?;
+    databases.rebalance(apply).await.map(Json)
 }
 
 async fn relocate(State(databases): Shared, body: Bytes) -> Answer {

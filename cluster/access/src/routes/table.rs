@@ -315,6 +315,10 @@ pub static ROUTES: &[Route] = &[
         post("drain_shard", "Begins or cancels moving all databases off a shard")
             .takes(Json("DrainShard")).gives(Json("Done")),
     ]),
+    row("/admin/v1/shards/rebalance", ADMIN, Node, &[
+        post("rebalance_shards", "Plans or begins moves that even out the shards")
+            .takes(Json("RebalanceShards")).gives(Json("Rebalancing")),
+    ]),
     row("/shard/{shard}/{*route}", ADMIN, Shard, &[]),
 
     // The dashboard. Its page asks for the token itself.

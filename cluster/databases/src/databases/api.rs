@@ -16,6 +16,7 @@ use super::Databases;
 use crate::host::parts::Parts;
 use crate::host::tally::Tally;
 use crate::local::database::Database;
+use crate::membership::rebalance::Rebalancing;
 use crate::model::error::{ForClient, Result};
 use crate::model::ledger::Finding;
 use crate::model::name::{Id, Name};
@@ -326,6 +327,25 @@ impl Databases {
     /// Has the primary carry out an order, and waits until this node's catalog shows it. Check the caller's rights first.
     pub async fn order(self: &Arc<Self>, order: Order) -> Result<Done> {
         self.orders.order(order).await.for_client()
+    }
+
+    /// Carries out [`Order::Fork`] on a chosen shard. Call it on a data node, and check the caller's rights first.
+    pub async fn fork_on(
+        &self,
+        shard: Name,
+        from: Name,
+        name: Name,
+        at: Option<String>,
+    ) -> Result<Done> {
+        self.orders
+            .fork_on(shard, from, name, at)
+            .await
+            .for_client()
+    }
+
+    /// Plans moves that even out the shards, and begins them if it `applies`. Call it on a data node.
+    pub async fn rebalance(&self, applies: bool) -> Result<Rebalancing> {
+        self.membership.rebalance(applies).await.for_client()
     }
 
     /// Adds their calls to those of the peer listener.

@@ -8,6 +8,7 @@ pub mod files;
 mod inventory;
 mod nodes;
 mod notes;
+pub(crate) mod parcels;
 pub(crate) mod parts;
 mod role;
 mod signal;

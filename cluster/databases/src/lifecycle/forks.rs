@@ -21,6 +21,7 @@ use tokio::sync::Semaphore;
 use super::Lifecycle;
 use super::creation::New;
 use crate::archive::offline::{resolve, warnings};
+use crate::local::demand::Hold;
 use crate::model::error::{Result, not_ready, refused, unknown};
 use crate::model::name::{Id, Name};
 use crate::model::records::State;
@@ -40,6 +41,52 @@ struct Source {
     remarks: String,
 }
 
+/// The state of which a new database is a copy.
+pub(super) struct Original {
+    content: Content,
+    pub size_limit: Option<u64>,
+    /// The end of the message for the operator.
+    pub what: String,
+}
+
+enum Content {
+    Present(EngineSlot, Option<Hold>),
+    Archived(Box<Source>),
+}
+
+impl Original {
+    fn archived(source: Source, what: &str) -> Self {
+        Self {
+            size_limit: source.size_limit,
+            what: format!(
+                "{what} at {}{}",
+                described(source.plan.reached()),
+                source.remarks
+            ),
+            content: Content::Archived(Box::new(source)),
+        }
+    }
+
+    /// Leaves a closed copy without a cluster id in `dir`.
+    pub(super) async fn build(self, dir: PathBuf, progress: Arc<Progress>) -> Result<()> {
+        let _turn = COPYING.acquire().await;
+        match self.content {
+            Content::Present(slot, _open) => {
+                Ok(blocking(move || copy(&slot, &dir, &progress)).await?)
+            }
+            Content::Archived(source) => {
+                let Source { folder, plan, .. } = *source;
+                let work = move || {
+                    restore::in_node(&folder.shown_by(&progress), &plan, &dir, |copy| {
+                        copy.into_cluster(plan.archived)?.install()
+                    })
+                };
+                off_thread(work).await.map_err(of_archive)
+            }
+        }
+    }
+}
+
 impl Lifecycle {
     pub(crate) async fn fork(
         &self,
@@ -49,33 +96,33 @@ impl Lifecycle {
         at: Option<String>,
     ) -> Result<Done> {
         self.catalog.refresh().await?;
+        let original = self.original(&from, at).await?;
+        let new = New {
+            name,
+            size_limit: original.size_limit,
+            replaces: None,
+        };
+        self.create_from(term, new, original).await
+    }
+
+    /// Finds the state that a fork copies.
+    pub(super) async fn original(&self, from: &Name, at: Option<String>) -> Result<Original> {
         let what = format!("was forked from `{from}`");
         if at.is_some() {
-            let source = self.source(&from, at).await?;
-            let new = New {
-                name,
-                size_limit: source.size_limit,
-                replaces: None,
-            };
-            return self.create_from(term, new, source, &what).await;
+            return Ok(Original::archived(self.source(from, at).await?, &what));
         }
-        let (slot, _open) = match self.catalog.is_default(from.as_str()) {
+        let (slot, open) = match self.catalog.is_default(from.as_str()) {
             true => (self.host.parts().frontend.engine.clone(), None),
             false => {
-                let database = self.catalog.find(&from).await?;
+                let database = self.catalog.find(from).await?;
                 (database.slot().clone(), Some(database.open().await?))
             }
         };
-        let new = New {
-            name,
-            size_limit: self.catalog.row(&from).and_then(|row| row.size_limit),
-            replaces: None,
-        };
-        let build = |dir: PathBuf, progress: Arc<Progress>| async {
-            let _turn = COPYING.acquire().await;
-            Ok(blocking(move || copy(&slot, &dir, &progress)).await?)
-        };
-        Ok(done(self.create(term, new, build).await?, &what))
+        Ok(Original {
+            content: Content::Present(slot, open),
+            size_limit: self.catalog.row(from).and_then(|row| row.size_limit),
+            what,
+        })
     }
 
     /// Without `at`: the last archived state of a database that no longer has files.
@@ -100,7 +147,8 @@ impl Lifecycle {
             size_limit,
             replaces: live.map(|row| row.id),
         };
-        self.create_from(term, new, source, "was restored").await
+        self.create_from(term, new, Original::archived(source, "was restored"))
+            .await
     }
 
     /// True if only the archive can bring back the last database of this name.
@@ -116,23 +164,9 @@ impl Lifecycle {
         self.host.sound_mark(id).is_none()
     }
 
-    async fn create_from(&self, term: &Term, new: New, source: Source, what: &str) -> Result<Done> {
-        let Source {
-            folder,
-            plan,
-            remarks,
-            ..
-        } = source;
-        let what = format!("{what} at {}{remarks}", described(plan.reached()));
-        let build = |dir: PathBuf, progress: Arc<Progress>| async {
-            let _turn = COPYING.acquire().await;
-            let work = move || {
-                restore::in_node(&folder.shown_by(&progress), &plan, &dir, |copy| {
-                    copy.into_cluster(plan.archived)?.install()
-                })
-            };
-            off_thread(work).await.map_err(of_archive)
-        };
+    async fn create_from(&self, term: &Term, new: New, original: Original) -> Result<Done> {
+        let what = original.what.clone();
+        let build = |dir, progress| original.build(dir, progress);
         Ok(done(self.create(term, new, build).await?, &what))
     }
 

@@ -64,6 +64,7 @@ impl Lifecycle {
 
     pub(crate) fn expire_uploads(&self) {
         self.uploads.expire();
+        self.end_loans(None);
     }
 }
 

@@ -10,6 +10,7 @@ mod expiry;
 mod forks;
 mod founding;
 mod import;
+mod loans;
 mod reservations;
 mod settings;
 pub(crate) mod uploads;
@@ -34,6 +35,7 @@ pub(crate) struct Lifecycle {
     replication: Arc<Replication>,
     archives: Arc<Archives>,
     uploads: Uploads,
+    loans: loans::Loans,
     reservations: Reservations,
     /// This bounds the creations of empty databases, each of which is open on every node meanwhile.
     creations: Semaphore,
@@ -60,6 +62,7 @@ impl Lifecycle {
             replication: replication.clone(),
             archives: archives.clone(),
             uploads: Uploads::default(),
+            loans: loans::Loans::default(),
             reservations: Reservations::new(),
             creations: Semaphore::new(8),
             is_announced: host.files().announcement().exists().into(),

@@ -107,7 +107,11 @@ impl Membership {
         self.set_targets(term, vec![(id, to)]).await
     }
 
-    async fn set_targets(&self, term: &Term, plan: Vec<(Id, Option<Name>)>) -> Result<()> {
+    pub(super) async fn set_targets(
+        &self,
+        term: &Term,
+        plan: Vec<(Id, Option<Name>)>,
+    ) -> Result<()> {
         for part in plan.chunks(ROWS_MAX) {
             let part = part.to_vec();
             self.catalog

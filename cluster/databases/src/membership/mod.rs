@@ -6,6 +6,7 @@ mod comparison;
 mod drain;
 mod greetings;
 mod joins;
+pub(crate) mod rebalance;
 mod reclaim;
 mod removal;
 

@@ -2,6 +2,7 @@
 //! that it touches no file and no socket, so every decision in it can be tested alone.
 
 pub(crate) mod account;
+pub(crate) mod balance;
 pub(crate) mod entry;
 pub(crate) mod erasure;
 pub(crate) mod error;

@@ -211,6 +211,7 @@ impl Moves {
             if !is_proven_at(&dir, end) {
                 return Ok(false);
             }
+            super::quarantines::inherit(&host.files().dir(id), &dir)?;
             let earlier = host.files().set_aside(id)?;
             host.forget_copy(id);
             host.files().install_incoming(id)?;

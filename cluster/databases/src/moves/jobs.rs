@@ -37,6 +37,8 @@ impl Moves {
         drop(view.wait_for(|view| view.map.own.is_some()).await);
         self.host
             .spawn_until_stop("incoming copies", self.clone().keep_expiring_copies());
+        self.host
+            .spawn_until_stop("moved quarantines", self.clone().keep_passing_quarantines());
         loop {
             let term = self.host.term();
             let lead = async {

@@ -5,6 +5,7 @@
 
 mod intake;
 mod jobs;
+mod quarantines;
 mod source;
 mod target;
 

@@ -1,7 +1,7 @@
 //! The primary that takes an order chooses the shard that must carry it out.
 
 use super::Orders;
-use crate::model::error::{Result, unknown};
+use crate::model::error::Result;
 use crate::model::map::FIRST;
 use crate::model::term::Term;
 use crate::peers::messages::{Done, Order};
@@ -37,11 +37,10 @@ impl Orders {
         let shard = match &order {
             Order::Create(name, _) => self.routing.place(name, None).await?,
             Order::Fork { from, name, at } => {
-                let found = self.routing.home_of(from).await?;
-                if !found.exists && at.is_none() && !self.catalog.is_default(from.as_str()) {
-                    return Err(unknown(from).into());
+                if at.is_none() {
+                    self.routing.check_exists(from).await?;
                 }
-                self.routing.place(name, Some(&found.home.shard)).await?
+                self.routing.place_new(name, Some(from), None).await?
             }
             Order::Undrop(name) => self.routing.keeper_of_dropped(name).await?,
             Order::Drop(name)
@@ -53,8 +52,7 @@ impl Orders {
                 self.routing.home_of(name).await?.home.shard
             }
             Order::Shards(ShardOrder::Create { name, shard, .. }) => {
-                self.routing.check_takes(shard).await?;
-                self.routing.place(name, Some(shard)).await?
+                self.routing.place_new(name, None, Some(shard)).await?
             }
             Order::Shards(ShardOrder::Place(name)) => self.routing.place(name, None).await?,
             Order::Shards(ShardOrder::Reclaim(name)) => self.membership.keeper_of(name).await?,

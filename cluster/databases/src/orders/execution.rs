@@ -37,7 +37,7 @@ impl Orders {
                 )
             }
             Order::Fork { from, name, at } => {
-                return self.lifecycle.fork(term, from, name, at).await;
+                return Box::pin(self.fork(term, from, name, at)).await;
             }
             Order::Restore(name, at) => return self.lifecycle.restore(term, name, Some(at)).await,
             Order::Import {

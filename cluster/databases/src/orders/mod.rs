@@ -4,6 +4,7 @@
 
 mod dispatch;
 mod execution;
+mod forks;
 mod tenant_execution;
 mod tenant_way;
 mod upload;

@@ -4,6 +4,7 @@
 
 pub(crate) mod listed;
 pub(crate) mod messages;
+pub(crate) mod parcels;
 pub(crate) mod retry;
 pub(crate) mod shard_messages;
 pub(crate) mod tenant_orders;

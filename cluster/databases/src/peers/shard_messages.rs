@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::parcels::FileCall;
 use crate::model::ledger::Mark;
 use crate::model::load::Load;
 use crate::model::map::{Home, Shard};
@@ -88,6 +89,10 @@ pub(crate) enum Call {
     Discard(Id),
     /// For any node: new requests for a database wait, or go on again.
     Pause(Id, bool),
+    /// Begins to move each of these databases to its shard. Releases up to 0.3.0 do not know it.
+    Aim(Vec<(Id, Name)>),
+    /// For any node: a call that passes files.
+    Files(FileCall),
 }
 
 /// A cluster that is to become a shard.

@@ -4,12 +4,13 @@ use std::time::{Duration, Instant};
 
 use super::Routing;
 use super::primaries::{COMMIT_MAX, Route};
-use crate::model::error::{Result, exists, full, not_ready, refused};
+use crate::model::error::{Result, exists, full, not_ready, refused, unknown};
 use crate::model::map::Standing;
 use crate::model::name::Name;
 use crate::model::records::State;
 use crate::model::rules;
 use crate::peers::messages::ANSWER_MAX;
+use crate::peers::parcels::FileCall;
 use crate::peers::retry::{Patience, WAIT_MAX};
 use crate::peers::shard_messages::{Call, Capacity, Located};
 
@@ -59,16 +60,67 @@ impl Routing {
             .map(Some)
     }
 
-    /// Takes an unused name to a shard, and gives that.
+    /// Returns an error unless some shard has this database.
+    pub(crate) async fn check_exists(&self, name: &Name) -> Result<()> {
+        match self.catalog.is_default(name.as_str()) || self.home_of(name).await?.exists {
+            true => Ok(()),
+            false => Err(unknown(name).into()),
+        }
+    }
+
+    /// Takes the name of a new database, which may be a copy of `from`, to the `wanted` shard or else to the one with the
+    /// most room. Returns that shard.
+    pub(crate) async fn place_new(
+        &self,
+        name: &Name,
+        from: Option<&Name>,
+        wanted: Option<&Name>,
+    ) -> Result<Name> {
+        let found = self.home_of_unused(name).await?;
+        let mut shard = match wanted {
+            Some(shard) => self.check_takes(shard).await.map(|_| shard.clone())?,
+            None => roomiest(&mut self.open_shards().await?, 0)?,
+        };
+        if let Some(from) = from {
+            let origin = self.home_of(from).await?.home.shard;
+            if origin != shard && !self.pass_files(vec![origin.clone(), shard.clone()]).await {
+                if wanted.is_some() {
+                    return Err(not_ready(format!("the primary of shard {origin} or {shard} is silent, or must be upgraded to fork between shards")).into());
+                }
+                shard = origin;
+            }
+        }
+        self.take_name(name, found, shard).await
+    }
+
+    /// Returns whether the primaries of these shards all answer calls about files.
+    async fn pass_files(&self, shards: Vec<Name>) -> bool {
+        let answers = self
+            .call_each::<()>(shards, Call::Files(FileCall::Probe))
+            .await;
+        answers.iter().all(|(_, answer)| answer.is_ok())
+    }
+
+    /// Does the same as [`Self::place_new`], but a `wanted` shard need not take new databases.
     pub(crate) async fn place(&self, name: &Name, wanted: Option<&Name>) -> Result<Name> {
+        match wanted {
+            Some(shard) => {
+                self.take_name(name, self.home_of_unused(name).await?, shard.clone())
+                    .await
+            }
+            None => self.place_new(name, None, None).await,
+        }
+    }
+
+    async fn home_of_unused(&self, name: &Name) -> Result<Located> {
         let found = self.home_of(name).await?;
         if found.exists || self.catalog.is_default(name.as_str()) {
             return Err(exists(name));
         }
-        let shard = match wanted {
-            Some(shard) => shard.clone(),
-            None => roomiest(&mut self.open_shards().await?, 0)?,
-        };
+        Ok(found)
+    }
+
+    async fn take_name(&self, name: &Name, found: Located, shard: Name) -> Result<Name> {
         if shard != found.home.shard {
             self.call::<()>(
                 &found.home.shard,

@@ -2,6 +2,7 @@
 //! `catalog`, `replication`, `archive`, `lifecycle`, `routing`, `membership`, `moves`, `status` and `orders`. Its rule
 //! is that a question which is meant for another cluster is refused.
 
+mod file_calls;
 mod shard_calls;
 
 use std::sync::Arc;

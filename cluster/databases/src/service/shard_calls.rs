@@ -11,6 +11,7 @@ use crate::peers::shard_messages::Call;
 impl Service {
     pub(super) async fn answer_shard(&self, call: Call) -> Result<Vec<u8>> {
         match call {
+            Call::Files(call) => Box::pin(self.answer_files(call)).await,
             Call::Introduce => self.membership.introduce().await.map(encode),
             Call::TakeIn(offer) => self.moves.take_in(offer).await.map(encode),
             Call::Install(id, end) => self.moves.install(id, end, async {}).await.map(encode),
@@ -52,6 +53,11 @@ impl Service {
                 self.membership.hear_greeting(&term, theirs).await?;
                 self.membership.greeting(&term, &sender).map(encode)
             }
+            Call::Aim(targets) => self
+                .membership
+                .aim(&self.catalog.settled().await?, targets)
+                .await
+                .map(encode),
             Call::Cede(name, to) => self
                 .moves
                 .cede(&self.catalog.settled().await?, name, to)

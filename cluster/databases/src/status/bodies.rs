@@ -101,12 +101,20 @@ pub struct ForkDatabase {
     pub from: Name,
     /// A time or position in its archive.
     pub at: Option<String>,
+    /// The shard of the new database. The default is the one with the most free space.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<Name>,
 }
 
 impl ForkDatabase {
     /// Takes the fields in their order.
     pub fn new(name: Name, from: Name, at: Option<String>) -> Self {
-        Self { name, from, at }
+        Self {
+            name,
+            from,
+            at,
+            shard: None,
+        }
     }
 }
 

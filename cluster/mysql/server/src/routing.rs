@@ -68,7 +68,7 @@ impl Session {
             Found::At(_) => self.root.without_database(),
         };
         // At once: `mysqldump` takes a failed SHOW TABLES for an empty database.
-        self.bind_to(name, &found).await?;
+        self.bind_to(name, &found)?;
         self.database = Some(match self.root.proper_name(name) {
             DEFAULT => spelling(&self.root, Some(name)).to_owned(),
             _ => name.to_ascii_lowercase(),
@@ -80,17 +80,13 @@ impl Session {
     }
 
     /// Notes that it selects or uses a database, if it may.
-    async fn bind_to(&mut self, name: &str, found: &Found) -> Result<(), MysqlError> {
-        let route = match found {
-            Found::At(route) => self.check_unanchored(name).map(|()| Some(route))?,
-            Found::Here(server) if server.name() == self.server.name() => None,
-            Found::Here(server) => self.check_movable(server).map(|()| None)?,
-        };
-        let name = self.root.proper_name(name);
-        if self.selection.used.last().is_none_or(|it| it != name) {
-            Box::pin(self.check_shard(name, route)).await?;
-            remember(&mut self.selection.used, name);
+    fn bind_to(&mut self, name: &str, found: &Found) -> Result<(), MysqlError> {
+        match found {
+            Found::At(_) => self.check_unanchored(name)?,
+            Found::Here(server) if server.name() == self.server.name() => {}
+            Found::Here(server) => self.check_movable(server)?,
         }
+        remember(&mut self.selection.used, self.root.proper_name(name));
         Ok(())
     }
 
@@ -233,7 +229,7 @@ impl Session {
             found => found?,
         };
         if binds {
-            self.bind_to(name, &found).await?;
+            self.bind_to(name, &found)?;
         }
         match found {
             Found::Here(server) => Ok(server),

@@ -46,9 +46,9 @@ pub(super) struct Selection {
     pub departure: Option<Departure>,
     /// Where a database was last found may be outdated.
     pub doubts_routes: bool,
-    /// It stays in the shard of the last of these, but follows each of them anywhere.
+    /// The databases that it has selected or used, with the latest at the end.
     pub used: Vec<String>,
-    /// It may use these on any shard.
+    /// Nodes of releases up to 0.3.0 let it change its shard only for these, and for those that it has used.
     pub created: Vec<String>,
 }
 

@@ -78,46 +78,6 @@ impl Session {
         }
     }
 
-    /// Error 1235 unless it may select or use a database of this shard, which is `None` for its node's.
-    pub(super) async fn check_shard(
-        &mut self,
-        name: &str,
-        route: Option<&Route>,
-    ) -> Result<(), MysqlError> {
-        let (root, selection) = (self.root.clone(), &self.selection);
-        let Some(databases) = root.sharded() else {
-            return Ok(());
-        };
-        let name = root.proper_name(name);
-        let is_own = selection
-            .used
-            .iter()
-            .chain(&selection.created)
-            .any(|it| it.eq_ignore_ascii_case(name));
-        let Some(last) = selection.used.last().filter(|_| !is_own).cloned() else {
-            return Ok(());
-        };
-        let parsed = Name::parse(&last)
-            .ok()
-            .filter(|_| !databases.is_default(&last));
-        parsed.iter().for_each(|it| databases.reroute(it));
-        let bound = match self
-            .meanwhile(databases.locate(parsed.as_ref(), true))
-            .await
-        {
-            Ok(Location::At(route)) => Some(route.shard),
-            Ok(Location::Here(_)) if parsed.is_none_or(|it| databases.row(&it).is_some()) => None,
-            // A database that is gone binds nobody.
-            _ => return Ok(()),
-        };
-        if bound.as_ref() == route.map(|it| &it.shard) {
-            return Ok(());
-        }
-        Err(MysqlError::unsupported(&format!(
-            "databases of two shards in one connection (`{last}` and `{name}`: open another connection)"
-        )))
-    }
-
     /// An error if it could not go to this database of another shard. It ends a connection whose own database has left.
     pub(super) fn check_unanchored(&self, name: &str) -> Result<(), MysqlError> {
         let Some(anchor) = self.anchor() else {

@@ -379,7 +379,7 @@ async fn a_shard_is_restored_to_before_its_moves() -> Result<()> {
     order(
         &first,
         "fork",
-        json!({"from": "out", "name": "fork", "at": "now"}),
+        json!({"from": "out", "name": "fork", "at": "now", "shard": "s2"}),
     )
     .await?;
     shards.expect("fork", 1, 3).await?;

@@ -50,7 +50,12 @@ async fn a_name_is_one_database_on_all_shards_and_outlasts_its_shard() -> Result
     run(&shards.create("shop", 1).await?, INSERT).await?;
     let twice = shards.create("shop", 0).await.err().unwrap().to_string();
     assert!(twice.contains("TIDEGATE_DATABASE_EXISTS"), "{twice}");
-    order(&first, "fork", json!({"from": "shop", "name": "copy"})).await?;
+    order(
+        &first,
+        "fork",
+        json!({"from": "shop", "name": "copy", "shard": "s2"}),
+    )
+    .await?;
     wait_on(&first, "copy", "s2").await?;
     order(
         &first,

@@ -91,12 +91,12 @@ async fn a_consistent_snapshot_is_taken_at_once_on_another_shard() -> Result<()>
 #[tokio::test]
 async fn a_session_goes_to_its_shard_with_all_its_state() -> Result<()> {
     let shards = Shards::with_mysql().await?;
-    shards.mysql("s2a", "", "SELECT 1 + 1 => 2\nCOMMIT AND CHAIN\nSELECT v FROM m => tidegate\nCOMMIT\nUSE b => !1235\nUSE a").await?;
+    shards.mysql("s2a", "", "SELECT 1 + 1 => 2\nCOMMIT AND CHAIN\nSELECT v FROM m => tidegate\nCOMMIT\nUSE b\nSELECT v FROM m => b\nUSE a").await?;
     shards
         .mysql(
             "s1b",
             "",
-            "SELECT v FROM b.m => b\nSELECT v FROM m => !1235\nSELECT 1 FROM a.m, b.m => !1235",
+            "SELECT v FROM b.m => b\nSELECT v FROM m => tidegate\nSELECT 1 FROM a.m, b.m => !1235",
         )
         .await?;
     shards
@@ -135,8 +135,13 @@ async fn a_session_goes_to_its_shard_with_all_its_state() -> Result<()> {
     done(&mut wire, EXECUTE, WITH_LONG).await?;
     wire.check(&format!(
         "SELECT @p, CONNECTION_ID(), DATABASE() => long,{id},b
+         USE a
+         SELECT v, @d FROM m => a,1.50
+         USE b
+         BEGIN
+         DELETE FROM m
          USE a => !1235
-         USE tidegate => !1235
+         ROLLBACK
          USE none => !1049
          SHOW DATABASES => information_schema,a,b,tidegate
          SELECT table_schema FROM information_schema.tables => !1235
