@@ -59,7 +59,7 @@ pub(super) async fn fork_for(
     };
     // A copy of the pages shows more than a query can: deleted rows, and internal tables.
     // An earlier database of that name may have been another tenant's.
-    let role = if at.is_some() {
+    let role = if at.is_some() || shard.is_some() {
         Role::Admin
     } else {
         Role::Schema

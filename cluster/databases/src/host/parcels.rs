@@ -3,11 +3,11 @@
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use tidegate_engine::disk::{require_space, sync_dir};
+use tidegate_engine::disk::{create_dir, require_space, sync_dir};
 use tidegate_node::blocking::blocking;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -22,22 +22,16 @@ use crate::peers::shard_messages::Call;
 const PIECE_BYTES: usize = 512 << 10;
 
 impl Host {
-    /// Describes the files that lie directly in `dir`.
+    /// Describes the files below `dir`.
     pub(crate) async fn pack(&self, dir: PathBuf) -> Result<Parcel> {
         let own = self
             .own_nodes()
             .into_iter()
             .find(|(node, _)| node == self.parts().node.as_str());
         let (_, url) = own.ok_or_else(|| not_ready("this node is no member"))?;
-        let files = blocking(move || {
-            let mut files = Vec::new();
-            for entry in std::fs::read_dir(&dir)? {
-                let entry = entry?;
-                if entry.file_type()?.is_file() {
-                    files.push(describe(&dir, &entry.file_name().to_string_lossy())?);
-                }
-            }
-            Ok(files)
+        let files: Vec<Packed> = blocking(move || {
+            let names = names_below(&dir)?;
+            names.iter().map(|name| describe(&dir, name)).collect()
         })
         .await?;
         Ok(Parcel {
@@ -56,8 +50,10 @@ impl Host {
     ) -> Result<()> {
         for packed in &parcel.files {
             let path = within(dir, &packed.name)?;
-            let (into, bytes) = (dir.to_owned(), packed.bytes);
+            let folder = path.with_file_name("");
+            let (into, bytes) = (folder.clone(), packed.bytes);
             let mut file = blocking(move || {
+                create_dir(&into)?;
                 require_space(&into, bytes)?;
                 Ok(File::options()
                     .write(true)
@@ -89,7 +85,7 @@ impl Host {
             let (into, name) = (dir.to_owned(), packed.name.clone());
             let copy = blocking(move || {
                 file.sync_all()?;
-                sync_dir(&into)?;
+                sync_dir(&folder)?;
                 describe(&into, &name)
             })
             .await?;
@@ -117,6 +113,26 @@ pub(crate) async fn read_piece(dir: &Path, name: &str, offset: u64) -> Result<St
     .await?)
 }
 
+/// Returns the relative paths of the regular files below a directory. It blocks.
+pub(crate) fn names_below(dir: &Path) -> tidegate_engine::Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(dir)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let kind = entry.file_type()?;
+        if kind.is_dir() {
+            names.extend(
+                names_below(&entry.path())?
+                    .iter()
+                    .map(|it| format!("{name}/{it}")),
+            );
+        } else if kind.is_file() {
+            names.push(name);
+        }
+    }
+    Ok(names)
+}
+
 /// Reads a whole file for its length and digest. It blocks.
 pub(crate) fn describe(dir: &Path, name: &str) -> tidegate_engine::Result<Packed> {
     let (mut file, mut hasher) = (File::open(dir.join(name))?, Xxh3::new());
@@ -133,7 +149,10 @@ pub(crate) fn describe(dir: &Path, name: &str) -> tidegate_engine::Result<Packed
 }
 
 fn within(dir: &Path, name: &str) -> Result<PathBuf> {
-    match Path::new(name).file_name().is_some_and(|it| it == name) {
+    match Path::new(name)
+        .components()
+        .all(|it| matches!(it, Component::Normal(_)))
+    {
         true => Ok(dir.join(name)),
         false => Err(refused(format!("`{name}` is not the name of a file"))),
     }

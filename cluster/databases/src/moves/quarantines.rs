@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::disk::sync_dir;
+use tidegate_engine::disk::{create_dir, sync_dir};
 use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_node::blocking::blocking;
 
 use super::Moves;
-use crate::host::parcels::describe;
+use crate::host::parcels::{describe, names_below};
 use crate::model::error::{Result, not_ready};
 use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
@@ -121,16 +121,19 @@ fn merge(from: &Path, data_dir: &Path) -> tidegate_engine::Result<()> {
         Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error.into()),
         _ => {}
     }
-    for entry in std::fs::read_dir(from)? {
-        let entry = entry?;
-        let mut name = entry.file_name().to_string_lossy().into_owned();
+    for mut name in names_below(from)? {
+        let original = from.join(&name);
         if to.join(&name).try_exists()? {
             let new = describe(from, &name)?;
             if new != describe(&to, &name)? {
                 name = format!("{}-{name}", new.digest);
             }
         }
-        std::fs::rename(entry.path(), to.join(name))?;
+        let path = to.join(name);
+        let folder = path.with_file_name("");
+        create_dir(&folder)?;
+        std::fs::rename(original, path)?;
+        sync_dir(&folder)?;
     }
     sync_dir(&to)?;
     sync_dir(data_dir)
