@@ -3,6 +3,7 @@
 mod copies;
 pub(super) mod list;
 mod relocate;
+mod usage;
 
 use std::path::PathBuf;
 
@@ -43,6 +44,18 @@ pub enum DbCommand {
     Move(relocate::MoveArgs),
     /// Drops a database and ends its sessions; its files are kept for databases.keep_dropped
     Drop(Target),
+    /// Refuses the clients of a database; replication and backups go on
+    Suspend {
+        #[command(flatten)]
+        target: Target,
+        /// Refuses only writes
+        #[arg(long)]
+        read_only: bool,
+    },
+    /// Lifts the suspension of a database
+    Resume(Target),
+    /// Shows the requests, rows and bytes that each database has used
+    Usage(usage::UsageArgs),
     /// Creates a database from an SQLite file
     Import {
         #[command(flatten)]
@@ -131,6 +144,17 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         DbCommand::Restore { target, at } => {
             let body = json!(RestoreDatabase::new(target.name.clone(), at));
             return copy(&target, "restore", &body, output).await;
+        }
+        DbCommand::Usage(args) => return usage::run(args, output).await,
+        DbCommand::Suspend {
+            target: Target { name, via },
+            read_only,
+        } => {
+            let access = if read_only { "read_only" } else { "none" };
+            (via, "access", json!({"name": name, "access": access}), None)
+        }
+        DbCommand::Resume(Target { name, via }) => {
+            (via, "access", json!({"name": name, "access": "full"}), None)
         }
         DbCommand::Enable(via) => (
             via,

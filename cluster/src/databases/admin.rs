@@ -63,7 +63,11 @@ pub(super) fn check_holds_data(databases: &Databases) -> Result<(), WireError> {
 }
 
 /// With shards: as their primaries have them, unless `?local` asks for this node's copies. `?name=` selects one name.
-async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer<DatabaseList> {
+async fn list(
+    State(databases): Shared,
+    extensions: Extensions,
+    uri: Uri,
+) -> Answer<serde_json::Value> {
     check_holds_data(&databases)?;
     let (mut is_local, mut only) = (false, None);
     for part in uri.query().unwrap_or_default().split_terminator('&') {
@@ -93,12 +97,15 @@ async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Ans
             && it.row.state.has_files()
             && only.as_ref().is_none_or(|only| *only == it.row.name)
     });
-    Ok(Json(DatabaseList::new(
+    let list = DatabaseList::new(
         is_enabled,
         is_current && silent.is_empty(),
         all,
         databases.shard().map(|_| silent),
-    )))
+    );
+    Ok(Json(
+        super::billing::with_access(&databases, list, is_local).await,
+    ))
 }
 
 async fn enable(State(databases): Shared, body: Bytes) -> Answer {

@@ -1,6 +1,7 @@
 //! Named databases on the client listener: selecting one, its routes, and the routes that manage them.
 
 mod admin;
+mod billing;
 mod copies;
 mod inspecting;
 mod namespaces;
@@ -21,6 +22,7 @@ pub(crate) use routing::Shared;
 /// The routes that manage databases.
 pub(crate) fn router(databases: &Arc<Databases>) -> Router {
     admin::router(databases.clone())
+        .merge(billing::router(databases.clone()))
         .merge(copies::router(databases.clone()))
         .merge(shards::router(databases.clone()))
         .merge(namespaces::router(databases.clone()))

@@ -56,7 +56,15 @@ async fn create(
     body: Bytes,
 ) -> Answer {
     let name = permitted(&databases, &extensions, &name, Role::Schema)?;
-    let mut settings: Map<String, Value> = parse(&body)?;
+    let size_limit = size_limit_of(parse(&body)?)?;
+    databases
+        .order(Order::Create(name, size_limit))
+        .await
+        .map(Json)
+}
+
+/// Reads `max_db_size`, and refuses any other setting that is in use.
+pub(super) fn size_limit_of(mut settings: Map<String, Value>) -> Result<Option<u64>, WireError> {
     let size_limit = match settings.remove("max_db_size").unwrap_or_default() {
         Value::Null => None,
         Value::String(size) => Some(size),
@@ -70,14 +78,9 @@ async fn create(
     // Generated clients send every setting, with these values for those that are not used.
     settings.retain(|_, value| !matches!(value, Value::Null | Value::Bool(false)));
     if let Some(key) = settings.keys().next() {
-        return Err(malformed(format!(
-            "`{key}` is not supported: the only setting is `max_db_size`"
-        )));
+        return Err(malformed(format!("`{key}` is not supported: leave it out")));
     }
-    databases
-        .order(Order::Create(name, size_limit))
-        .await
-        .map(Json)
+    Ok(size_limit)
 }
 
 async fn fork(
@@ -139,14 +142,20 @@ async fn stats(
     let position = engine.head().borrow().seq.get();
     let usage = blocking(move || engine.usage()).await?;
     let id = frontend.status.borrow().cluster_id.clone();
-    Ok(
-        Json(json!({"id": id, "storage_bytes_used": usage.bytes, "replication_index": position}))
-            .into_response(),
-    )
+    let mut stats =
+        json!({"id": id, "storage_bytes_used": usage.bytes, "replication_index": position});
+    if let Some(name) = named
+        && let Some(totals) = databases.usage_here(name).await
+    {
+        stats["rows_read_count"] = totals["rows_scanned"].clone();
+        stats["rows_written_count"] = totals["rows_written"].clone();
+        stats["query_count"] = totals["requests"].clone();
+    }
+    Ok(Json(stats).into_response())
 }
 
 /// The name, with `default` for its alias, if the sender has this role there.
-fn permitted(
+pub(super) fn permitted(
     databases: &Databases,
     extensions: &Extensions,
     name: &str,
@@ -161,6 +170,6 @@ fn permitted(
     Ok(name)
 }
 
-fn malformed(why: impl Into<String>) -> WireError {
+pub(super) fn malformed(why: impl Into<String>) -> WireError {
     WireError::new("TIDEGATE_MALFORMED", why)
 }

@@ -256,6 +256,14 @@ pub static ROUTES: &[Route] = &[
         post("set_database", "Changes one setting of a database")
             .takes(Json("SetDatabase")).gives(Json("Done")),
     ]),
+    row("/admin/v1/databases/access", ADMIN, Catalog, &[
+        post("set_database_access", "Suspends or resumes a database")
+            .takes(Json("SetAccess")).gives(Json("Done")),
+    ]),
+    row("/admin/v1/databases/usage", READ, Catalog, &[
+        get("get_usage", "Reports the usage of the databases that the token may use")
+            .with(&["only_name"]).gives(Json("UsageList")),
+    ]),
     row("/admin/v1/databases/restore", ADMIN, Catalog, &[
         post("restore_database", "Brings back a dropped database, or an earlier state")
             .takes(Json("RestoreDatabase")).gives(Json("Done")),
@@ -295,6 +303,12 @@ pub static ROUTES: &[Route] = &[
     row("/v1/namespaces/{name}/fork/{to}", READ, Catalog, &[
         post("fork_namespace", "Creates a database as a copy of another")
             .takes(Json("ForkNamespace")).gives(Json("Done")).requiring(Role::Schema),
+    ]),
+    row("/v1/namespaces/{name}/config", READ, Catalog, &[
+        get("get_namespace_config", "Reports the suspension and the size limit of a database")
+            .gives(Json("NamespaceConfig")),
+        post("set_namespace_config", "Sets the suspension and the size limit of a database")
+            .takes(Json("NamespaceConfig")).gives(Json("Done")).requiring(Role::Admin),
     ]),
     row("/v1/namespaces/{name}/stats", READ, Catalog, &[
         get("get_namespace_stats", "Reports the size and the position of a database")

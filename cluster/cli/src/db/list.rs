@@ -58,7 +58,16 @@ pub(super) async fn run(args: ListArgs, output: Output) -> Result<Exit, Failure>
         _ if all.is_empty() && silent.is_empty() => {
             println!("no named databases: `tidegate db create NAME` creates one")
         }
-        Output::Text => println!("{}", show(all, args.local)),
+        Output::Text => {
+            println!("{}", show(all, args.local));
+            for (listed, it) in all.iter().zip(items(&answer["databases"])) {
+                if let (State::Live, Some(access @ ("read_only" | "none"))) =
+                    (listed.row.state, it["access"].as_str())
+                {
+                    println!("{} is suspended: its access is {access}", listed.row.name);
+                }
+            }
+        }
     }
     for shard in silent {
         eprintln!("warning: shard {shard} does not answer, so its databases are not listed");

@@ -158,6 +158,7 @@ impl Catalog {
             );
             self.host.enter_states(view, &ids);
         });
+        self.host.apply_access();
         self.local.wake(&ids);
         if concerns_all {
             self.host.stir().raise();

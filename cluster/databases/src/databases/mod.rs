@@ -2,6 +2,7 @@
 //! all. Its rule is that no owner refers to it.
 
 mod api;
+mod billing;
 mod control;
 
 use std::sync::Arc;
@@ -133,6 +134,14 @@ impl Databases {
     /// After the last request: lets the replicas catch up, and closes all.
     pub async fn stop(&self, budget: Duration) {
         let began = Instant::now();
+        if self.host.is_enabled()
+            && !matches!(
+                timeout(budget / 4, self.host.with_usage(|_, _| ())).await,
+                Ok(Ok(()))
+            )
+        {
+            tracing::warn!("the latest usage of databases was not saved");
+        }
         let finish = self.replication.let_replicas_catch_up();
         if timeout(budget / 2, finish).await.is_err() {
             tracing::warn!("a replica lacks this node's last commits to named databases");
@@ -185,6 +194,8 @@ impl Databases {
         }
         self.host
             .spawn_until_stop("shard", self.moves.clone().keep_shard());
+        self.host
+            .spawn_until_stop("database usage", self.reports.clone().keep_usage());
         self.replication.start_chores();
         if let Some(config) = self.host.parts().config.backup.clone() {
             self.host.spawn_until_stop(

@@ -6,6 +6,7 @@
 mod archiving;
 pub mod files;
 mod inventory;
+pub(crate) mod meters;
 mod nodes;
 mod notes;
 pub(crate) mod parcels;
@@ -13,6 +14,7 @@ pub(crate) mod parts;
 mod role;
 mod signal;
 pub mod tally;
+mod usage_file;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -35,6 +37,7 @@ pub(crate) struct Host {
     files: Files,
     peers: Peers,
     tally: Tally,
+    meters: meters::Meters,
     view: watch::Receiver<View>,
     term: watch::Receiver<Term>,
     ledger: Mutex<Ledger>,
@@ -60,6 +63,7 @@ impl Host {
             peers: Peers::new(parts.frontend.status.clone(), parts.settings),
             parts,
             tally: Tally::default(),
+            meters: meters::Meters::default(),
             view,
             term,
             ledger: Mutex::default(),

@@ -13,6 +13,7 @@ mod import;
 mod loans;
 mod reservations;
 mod settings;
+mod suspension;
 pub(crate) mod uploads;
 
 use std::sync::Arc;

@@ -15,4 +15,5 @@ pub(crate) mod records;
 pub mod rules;
 pub(crate) mod term;
 pub mod travel;
+pub(crate) mod usage;
 pub(crate) mod view;

@@ -37,6 +37,7 @@ impl Orders {
                 )
             }
             Order::Fork { from, name, at } => {
+                self.lifecycle.check_forkable(&from)?;
                 return Box::pin(self.fork(term, from, name, at)).await;
             }
             Order::Restore(name, at) => return self.lifecycle.restore(term, name, Some(at)).await,

@@ -21,6 +21,8 @@ impl Orders {
         name: Name,
         order: TenantOrder,
     ) -> Result<Value> {
-        match order {}
+        match order {
+            TenantOrder::Access(access) => self.lifecycle.set_access(term, name, access).await,
+        }
     }
 }

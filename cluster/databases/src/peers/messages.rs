@@ -8,6 +8,7 @@ use tidegate_control::control::quorum::MemberId;
 
 use super::shard_messages::{Call, ShardOrder};
 use super::tenant_orders::TenantOrder;
+use super::usage_calls::UsageCall;
 use crate::model::error::Result;
 use crate::model::ledger::{Found, Inspection, Mark, Page, Report, Ruling};
 use crate::model::name::{Id, Name};
@@ -128,6 +129,7 @@ pub(crate) enum Question {
     /// The primary carries out the order itself.
     ObeyTenant(Name, Box<TenantOrder>),
     Shards(Call),
+    Usage(UsageCall),
     /// A piece of a file to import, in base64, at this offset.
     Upload(Name, Id, u64, String),
 }

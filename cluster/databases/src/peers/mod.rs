@@ -8,6 +8,7 @@ pub(crate) mod parcels;
 pub(crate) mod retry;
 pub(crate) mod shard_messages;
 pub(crate) mod tenant_orders;
+pub(crate) mod usage_calls;
 
 use std::time::Duration;
 

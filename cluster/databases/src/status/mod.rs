@@ -7,6 +7,7 @@ pub(crate) mod progress;
 pub mod replica_status;
 pub mod report;
 pub(crate) mod shards;
+mod usage;
 
 use std::sync::Arc;
 

@@ -77,6 +77,7 @@ impl Named for Subscribed {
     }
 
     fn check(&self) -> Result<()> {
+        self.0.check_readable()?;
         self.0
             .host
             .view()
@@ -86,6 +87,7 @@ impl Named for Subscribed {
 
     fn acquire(&self) -> BoxFuture<'_, Result<InUse>> {
         Box::pin(async move {
+            self.0.check_readable()?;
             let client = self.0.acquire().await?;
             Ok(Box::new((self.0.demand.hold(Purpose::Subscriber), client)) as InUse)
         })

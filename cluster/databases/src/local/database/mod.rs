@@ -89,6 +89,7 @@ impl Database {
         if let Some(row) = host.view().rows.get(&id) {
             tenant.set_name(row.name.as_str());
         }
+        host.meter(id, &tenant);
         let options = Options {
             data_dir: host.files().dir(id),
             ..parts.mount.options().clone()
@@ -174,6 +175,7 @@ impl Database {
 
     /// Whether embedded replicas are served. An error once clients may not use it here.
     pub fn syncs(&self) -> Result<bool, Unavailable> {
+        self.check_readable()?;
         let view = self.host.view();
         let own = view.rows.get(&self.id).and_then(|row| row.sync);
         view.refusal(self.id)
@@ -284,6 +286,17 @@ impl Database {
             Some((at, failure)) if *at >= began => Err(failure.clone()),
             _ => Ok(wants.open_in == Some(term)
                 && (!for_client || wants.serves && wants.place.is_some())),
+        }
+    }
+
+    /// Refuses a suspended database to the readers that have no session.
+    fn check_readable(&self) -> Result<(), Unavailable> {
+        match self.tenant.meter().allows_reads() {
+            true => Ok(()),
+            false => Err(Unavailable {
+                code: "TIDEGATE_FORBIDDEN",
+                message: tidegate_engine::metering::SUSPENDED.to_owned(),
+            }),
         }
     }
 

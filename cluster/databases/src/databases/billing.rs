@@ -1,0 +1,47 @@
+//! These public methods report usage, and suspend databases.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use tidegate_front::error::WireError;
+
+use super::Databases;
+use crate::model::error::{ForClient, Result};
+use crate::model::name::Name;
+use crate::peers::tenant_orders::TenantOrder;
+
+impl Databases {
+    /// Returns the totals of one name or of all, and whether every node has contributed.
+    #[doc(hidden)]
+    pub async fn usage(&self, only: Option<Name>) -> Result<(BTreeMap<Name, Value>, bool)> {
+        self.reports.usage(only).await.for_client()
+    }
+
+    /// Returns the totals of a name of this shard, also while there is no primary.
+    #[doc(hidden)]
+    pub async fn usage_here(&self, name: &Name) -> Option<Value> {
+        let totals = self.reports.own_totals(Some(name.clone()), None).await;
+        totals.ok()?.0.remove(name)
+    }
+
+    /// Returns the access of each suspended name of a shard, or else as this node knows it.
+    #[doc(hidden)]
+    pub async fn suspensions(&self, shard: Option<&Name>) -> Result<BTreeMap<Name, Value>> {
+        self.reports.suspensions(shard).await.for_client()
+    }
+
+    /// Sets the access to `full`, `read_only` or `none`. Check the caller's rights first.
+    #[doc(hidden)]
+    pub async fn set_access(&self, name: Name, access: &str) -> Result<Value> {
+        let access = serde_json::from_value(Value::from(access)).map_err(|_| {
+            WireError::new(
+                "TIDEGATE_MALFORMED",
+                "`access` must be `full`, `read_only` or `none`",
+            )
+        })?;
+        self.orders
+            .order_tenant(name, TenantOrder::Access(access))
+            .await
+            .for_client()
+    }
+}

@@ -1,0 +1,58 @@
+//! A suspension belongs to a name, so it also holds for the next database of that name.
+
+use serde_json::{Value, json};
+use tidegate_engine::metering::SUSPENDED;
+use tidegate_front::error::WireError;
+
+use super::Lifecycle;
+use crate::host::meters::access_of;
+use crate::model::account::Access;
+use crate::model::entry::Entry;
+use crate::model::error::{Result, unknown};
+use crate::model::name::Name;
+use crate::model::rules::check_home;
+use crate::model::term::Term;
+use crate::model::view::View;
+use crate::peers::messages::Done;
+
+impl Lifecycle {
+    pub(crate) async fn set_access(
+        &self,
+        term: &Term,
+        name: Name,
+        access: Access,
+    ) -> Result<Value> {
+        self.catalog.check_named(&name)?;
+        self.replication.check_reads_entries().await?;
+        let key = name.clone();
+        let change = move |view: &View| -> Result<Vec<Entry>> {
+            check_home(view, &key)?;
+            if view.rows_named(&key).next().is_none() && !view.accounts.contains_key(&key) {
+                return Err(unknown(&key).into());
+            }
+            let mut account = view.accounts.get(&key).cloned().unwrap_or_default();
+            account.access = access;
+            Ok(vec![Entry::Account(key.clone(), account)])
+        };
+        self.catalog.enter(term, change).await?;
+        // The reader may not have come to this yet, and the answer promises it.
+        self.host.apply_access();
+        let what = match access {
+            Access::Full => "serves reads and writes",
+            Access::ReadOnly => "is suspended for writes",
+            Access::None => "is suspended",
+        };
+        let message = format!("database `{name}` {what}");
+        tracing::info!("{message}");
+        let database = self.catalog.row(&name);
+        Ok(json!(Done { message, database }))
+    }
+
+    /// A fork would give a suspended tenant a copy without the suspension.
+    pub(crate) fn check_forkable(&self, name: &Name) -> Result<()> {
+        match access_of(&self.host.view(), name) {
+            Access::None => Err(WireError::new("TIDEGATE_FORBIDDEN", SUSPENDED)),
+            Access::Full | Access::ReadOnly => Ok(()),
+        }
+    }
+}
