@@ -34,7 +34,7 @@ class Shards(unittest.TestCase):
                 cluster.create(name, "s1")
             (planned,) = cluster.admin("shards/rebalance", {}, at=cluster.replica("s2"))["moves"]
             self.assertEqual((planned["to"], homes(cluster)), ("s2", {"a": "s1", "b": "s1"}))
-            source, target = (Path(it.data_dir, "databases") for it in (cluster.replica(), cluster.primary("s2")))
+            source, target = (Path(it.data, "databases") for it in (cluster.replica(), cluster.primary("s2")))
             files = ("quarantine/after-1-up-to-2.sql", "quarantine/damaged-1/data")
             for row in cluster.admin("databases")["databases"]:
                 wait_for("the replica's copy", (source / row["id"]).exists)
