@@ -74,14 +74,19 @@ impl HighWater {
     /// Notes a durable position, and writes the file if it is due.
     pub fn reach(&mut self, seq: Seq, now: Instant) -> Result<()> {
         self.reached = self.reached.max(seq);
-        let due = self
-            .written_at
-            .is_none_or(|at| now.duration_since(at) >= INTERVAL);
-        if due && self.reached > self.stored {
+        if self.is_due(seq, now) {
             self.written_at = Some(now);
             return self.flush();
         }
         Ok(())
+    }
+
+    /// Tells whether [`Self::reach`] would write the file.
+    pub(crate) fn is_due(&self, seq: Seq, now: Instant) -> bool {
+        self.reached.max(seq) > self.stored
+            && self
+                .written_at
+                .is_none_or(|at| now.duration_since(at) >= INTERVAL)
     }
 
     /// Writes the file if the mark has risen.

@@ -3,9 +3,12 @@
 //! A thread of its own writes the mark, at most once a second, so that no commit ever waits
 //! for it; the last position is written when the engine closes. Where another database stands in the
 //! place of this one the mark is not written, because it would be taken for that one's.
+//!
+//! Named databases share one thread that looks. Each has a thread of its own only while its mark is written, so that no
+//! mark waits for the syncs of another.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -14,44 +17,110 @@ use crate::threads::shared::Shared;
 
 /// How often it looks.
 const INTERVAL: Duration = Duration::from_millis(250);
+/// The files of an idle named database are examined once in so many rounds. Every commit examines them too.
+const IDLE_ROUNDS: usize = 4;
 
-/// The thread; dropping it stops and joins it.
+/// The lock is held during all work on the engine's files, and the engine is taken out when it closes.
+type Watched = Mutex<Option<Arc<Shared>>>;
+
+/// The shared thread runs for as long as this list has entries, and only that thread removes them.
+static NAMED: Mutex<Vec<Weak<Watched>>> = Mutex::new(Vec::new());
+
+/// Dropping the keeper waits for its work, and writes the last mark.
 pub(crate) struct Keeper {
-    stop: Option<mpsc::Sender<()>>,
-    thread: Option<JoinHandle<()>>,
+    watched: Arc<Watched>,
+    own: Option<(mpsc::Sender<()>, JoinHandle<()>)>,
 }
 
 impl Keeper {
-    /// Starts the thread.
+    /// Begins to look after an engine.
     pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<Self> {
-        let (stop, stopped) = mpsc::channel();
-        let shared = shared.clone();
-        let thread = thread::Builder::new()
-            .name("keeper".into())
-            .spawn(move || {
-                // Nothing is ever sent: the channel closes when the engine does.
-                while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                    keep(&shared, false);
-                    // That of `default` serves the node's probes, every second.
-                    if shared.tenant.is_some() {
-                        shared.store.kept.expire();
-                    }
-                }
-                keep(&shared, true);
-            })?;
+        let watched = Arc::new(Mutex::new(Some(shared.clone())));
+        if shared.tenant.is_some() {
+            let mut named = lock(&NAMED);
+            if named.is_empty() {
+                start(watch_named)?;
+            }
+            named.push(Arc::downgrade(&watched));
+            return Ok(Self { watched, own: None });
+        }
+        let (stop, stopped) = mpsc::channel::<()>();
+        let of_thread = watched.clone();
+        let thread = start(move || {
+            // Nothing is ever sent: the channel closes when the engine does.
+            while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                keep_if_open(&of_thread);
+            }
+        })?;
         Ok(Self {
-            stop: Some(stop),
-            thread: Some(thread),
+            watched,
+            own: Some((stop, thread)),
         })
     }
 }
 
 impl Drop for Keeper {
     fn drop(&mut self) {
-        self.stop = None;
-        if let Some(thread) = self.thread.take() {
+        if let Some((stop, thread)) = self.own.take() {
+            drop(stop);
             thread.join().ok();
         }
+        let shared = lock(&self.watched).take();
+        if let Some(shared) = shared {
+            keep(&shared, true);
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn start(work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
+    thread::Builder::new().name("keeper".into()).spawn(work)
+}
+
+fn watch_named() {
+    for round in (0..IDLE_ROUNDS).cycle() {
+        thread::sleep(INTERVAL);
+        let all = {
+            let mut named = lock(&NAMED);
+            named.retain(|it| it.strong_count() > 0);
+            named.clone()
+        };
+        if all.is_empty() {
+            return;
+        }
+        for watched in all.iter().filter_map(Weak::upgrade) {
+            // A panic in one database must not end the care of the others.
+            std::panic::catch_unwind(|| visit(&watched, round == 0)).ok();
+        }
+    }
+}
+
+fn visit(watched: &Arc<Watched>, examines_files: bool) {
+    let Ok(guard) = watched.try_lock() else {
+        return;
+    };
+    let Some(shared) = guard.as_ref() else {
+        return;
+    };
+    shared.store.kept.expire();
+    let head = shared.head.borrow().seq;
+    let is_due = lock(&shared.high_water).is_due(head, Instant::now());
+    if is_due {
+        let of_thread = watched.clone();
+        if start(move || keep_if_open(&of_thread)).is_err() {
+            keep(shared, false);
+        }
+    } else if examines_files && shared.files.look().is_none() {
+        shared.store.database().reserve().keep();
+    }
+}
+
+fn keep_if_open(watched: &Watched) {
+    if let Some(shared) = lock(watched).as_ref() {
+        keep(shared, false);
     }
 }
 
@@ -61,10 +130,7 @@ fn keep(shared: &Shared, last: bool) {
     }
     shared.store.database().reserve().keep();
     let head = shared.head.borrow().seq;
-    let mut mark = shared
-        .high_water
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
+    let mut mark = lock(&shared.high_water);
     let kept = mark.reach(head, Instant::now());
     let kept = if last { kept.and(mark.flush()) } else { kept };
     if let Err(error) = kept {

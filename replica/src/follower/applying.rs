@@ -111,13 +111,12 @@ impl Applying {
     ) -> Result<Self> {
         let (work, queue) = mpsc::channel(work_queued_max);
         let (results, events) = mpsc::channel(EVENTS_MAX);
-        let comparer = Comparer::start(engine.clone())?;
         let offered = Offered::default();
         let worker = Worker {
             offered: offered.clone(),
             engine,
             applier,
-            comparer,
+            comparer: None,
             replays,
             results,
         };
@@ -178,7 +177,8 @@ impl Applying {
 struct Worker {
     engine: Arc<Engine>,
     applier: Applier,
-    comparer: Comparer,
+    /// The first comparison starts it.
+    comparer: Option<Comparer>,
     replays: Replays,
     offered: Offered,
     results: mpsc::Sender<Event>,
@@ -215,7 +215,9 @@ impl Worker {
                 }
             }
         }
-        self.comparer.stop();
+        if let Some(comparer) = self.comparer.take() {
+            comparer.stop();
+        }
     }
 
     fn apply_recorded(&mut self, run: Vec<Received>) -> Result<(), EngineError> {
@@ -284,7 +286,7 @@ impl Worker {
         Ok(())
     }
 
-    fn compare(&self, stream: u64, comparison: Comparison) {
+    fn compare(&mut self, stream: u64, comparison: Comparison) {
         if let Err(error) = self.engine.check_files() {
             let compared = Compared::failed(comparison, error.to_string());
             return self.tell(Event::Compared(stream, Box::new(compared)));
@@ -295,12 +297,22 @@ impl Worker {
             let compared = Compared::failed(comparison, why);
             return self.tell(Event::Compared(stream, Box::new(compared)));
         }
+        let started = self.comparer.take();
+        let comparer = match started.map_or_else(|| Comparer::start(self.engine.clone()), Ok) {
+            Ok(comparer) => comparer,
+            Err(error) => {
+                let compared = Compared::failed(comparison, error.to_string());
+                return self.tell(Event::Compared(stream, Box::new(compared)));
+            }
+        };
         let results = self.results.clone();
-        self.comparer.begin(comparison, move |compared| {
-            results
-                .blocking_send(Event::Compared(stream, Box::new(compared)))
-                .ok();
-        });
+        self.comparer
+            .insert(comparer)
+            .begin(comparison, move |compared| {
+                results
+                    .blocking_send(Event::Compared(stream, Box::new(compared)))
+                    .ok();
+            });
     }
 
     fn tell(&self, event: Event) {

@@ -28,6 +28,9 @@ pub use crate::source::followers::NoSlot;
 /// The reason in the first epoch record on a new shard. The former primary does not come back.
 pub const ARRIVED: &str = "moved from another shard";
 
+/// A named database does not store a slot again while the stored one is within so many positions of the head.
+const RECENT_POSITIONS: u64 = 64;
+
 /// What became of a wish to forget a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Forgotten {
@@ -223,6 +226,20 @@ impl Followers {
         });
     }
 
+    /// Counts a slot as durable if a recent stored one holds at least as much of the log.
+    fn confirm(&self, stored: &[Slot], head: Seq) {
+        for slot in stored {
+            if slot.state == SlotState::Active
+                && head.get().saturating_sub(slot.from.get()) <= RECENT_POSITIONS
+                && let Ok(node) = NodeId::new(slot.node.as_str())
+            {
+                self.change(&node, |held| {
+                    held.durable |= held.state == slot.state && held.from >= slot.from;
+                });
+            }
+        }
+    }
+
     /// The slot of a node is as durable as `store` makes it.
     pub fn save_with<E>(
         &self,
@@ -316,6 +333,10 @@ pub fn load(engine: &Engine, followers: &Followers) -> Result<()> {
     let connection = &mut *engine.store().kept_reader()?;
     let stored = slots(connection)?;
     followers.opened(&stored, meta::floor(connection)?);
+    if engine.tenant().is_some() {
+        let head = engine.head().borrow().seq;
+        followers.confirm(&stored, head);
+    }
     Ok(())
 }
 
@@ -453,6 +474,28 @@ mod tests {
             node: node.to_owned(),
             opened_ms: 0,
             why: String::new(),
+        }
+    }
+
+    #[test]
+    fn only_a_recent_stored_slot_that_holds_enough_spares_a_commit() {
+        let node = NodeId::new("n2").expect("a valid name");
+        for (state, from, is_durable) in [
+            (SlotState::Active, 990, true),
+            (SlotState::Active, 996, false),
+            (SlotState::Active, 10, false),
+            (SlotState::NeedsSnapshot, 990, false),
+        ] {
+            let followers = Followers::new();
+            followers.take_slot(&node, Seq::new(995)).expect("a slot");
+            let stored = [Slot {
+                node: node.to_string(),
+                from: Seq::new(from),
+                seen_ms: 0,
+                state,
+            }];
+            followers.confirm(&stored, Seq::new(1000));
+            assert_eq!(followers.slot(&node).map(|it| it.durable), Some(is_durable));
         }
     }
 

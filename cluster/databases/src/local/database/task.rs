@@ -126,9 +126,11 @@ impl Database {
             self.demand.evict();
         }
         let mut wants = self.demand.lock();
+        // A stream keeps it open, and has its own share of the budget.
+        let stays = wants.has(Purpose::Stream);
         wants
             .parting
-            .take_if(|(_, since)| since.elapsed() > PARTING_MAX);
+            .take_if(|(_, since)| stays || since.elapsed() > PARTING_MAX);
         let is_idle = |engine: Arc<Engine>| {
             engine.wind_down_if_idle(&format!("the database is closing; {IN_A_MOMENT}"))
         };
