@@ -1,0 +1,94 @@
+"""Totals count each statement once wherever it runs, and a suspension holds on every way in."""
+
+import json
+import unittest
+from contextlib import closing
+from typing import Any
+
+from harness.hrana import execute
+from harness.mysql import MySql
+from harness.waiting import wait_for
+from tenancy import Cluster, node, two_shards
+
+SCAN = "SELECT count(*) FROM t WHERE v LIKE '%x%'"
+INSERT = "INSERT INTO t VALUES ('y')"
+FORBIDDEN = "TIDEGATE_FORBIDDEN"
+
+
+def fill(c: Cluster, shard: str = "") -> None:
+    c.create("shop", shard)
+    c.sql("shop", "CREATE TABLE t (v TEXT)")
+    c.sql("shop", "INSERT INTO t VALUES " + ", ".join(["('x')"] * 200))
+
+
+def totals(c: Cluster) -> tuple[int, int, int]:
+    (line,) = c.admin("databases/usage?name=shop")["databases"]
+    return line["requests"], line["rows_scanned"], line["rows_written"]
+
+
+def send(c: Cluster, baton: str | None, *texts: str) -> Any:
+    return c.call("/db/shop/v2/pipeline", {"baton": baton, "requests": [execute(sql) for sql in texts]}).body
+
+
+class Usage(unittest.TestCase):
+    def test_totals_outlast_a_stop_and_a_crash(self) -> None:
+        with node() as c:
+            fill(c)
+            server, (requests, scanned, written) = c.primary(), totals(c)
+            self.assertEqual((requests, written), (2, 200))
+            result = c.execute("shop", SCAN).body["results"][0]["response"]["result"]
+            self.assertEqual((result["rows_read"], result["rows_scanned"]), (1, 200))
+            for end in (server.stop, server.kill):
+                end()
+                with (server.data / "databases.usage").open("a") as file:
+                    file.write('["shop",[[1,')
+                server.start()
+                server.wait_ready()
+                self.assertEqual(totals(c), (3, scanned + 200, 200))
+            self.assertEqual(c.call("/v1/namespaces/shop/stats").body["rows_read_count"], scanned + 200)
+            self.assertIn("shop", c.command("db", "usage"))
+
+    def test_a_suspension_holds_for_open_sessions_and_the_next_database(self) -> None:
+        with node() as c:
+            fill(c)
+            baton = send(c, None, "BEGIN", INSERT)["baton"]
+            c.command("db", "suspend", "shop", "--read-only")
+            self.assertIn(FORBIDDEN, json.dumps(send(c, baton, "COMMIT")))
+            self.assertIn(FORBIDDEN, json.dumps(c.execute("shop", INSERT).body))
+            self.assertEqual(c.sql("shop", "SELECT count(*) FROM t"), [("200",)])
+
+            config, blocked = "/v1/namespaces/shop/config", {"block_reads": True, "block_writes": True}
+            self.assertEqual(c.call(config, {**blocked, "jwt_key": "k"}).status, 400)
+            with closing(MySql(c.primary().mysql_port, database="shop")) as mysql:
+                mysql.run(SCAN)
+                self.assertEqual(c.call(config, blocked).status, 200)
+                self.assertRaisesRegex(Exception, "suspended", mysql.run, SCAN)
+            self.assertTrue(c.call(config).body["block_reads"])
+            self.assertEqual(c.call("/db/shop/v1/changes").status, 403)
+            c.admin("databases/fork", {"from": "shop", "name": "copy"}, status=403)
+
+            c.admin("databases/drop", {"name": "shop"})
+            c.create("shop")
+            self.assertIn(FORBIDDEN, json.dumps(c.execute("shop", "SELECT 1").body))
+            c.command("db", "resume", "shop")
+            c.sql("shop", "CREATE TABLE t (v TEXT)")
+
+    def test_totals_and_access_follow_a_move_and_a_failover(self) -> None:
+        with two_shards() as c:
+            fill(c, "s1")
+            ways = (c.replica("s1"), c.replica("s2"))
+            for way in ways:
+                c.sql("shop", INSERT, way)
+                c.sql("shop", SCAN, way)
+            before = totals(c)
+            self.assertEqual((before[0], before[2]), (6, 202))
+            c.admin("databases/access", {"name": "shop", "access": "read_only"}, ways[1])
+            c.move("shop", "s2")
+            self.assertEqual(totals(c), before)
+            for way in ways:
+                self.assertIn(FORBIDDEN, json.dumps(c.execute("shop", INSERT, way).body))
+            listed = c.admin("databases")["databases"]
+            self.assertEqual([it["access"] for it in listed if it["state"] == "live"], ["read_only"])
+            c.primary("s2").kill()
+            wait_for("a new primary", lambda: c.call("/admin/v1/databases/usage?name=shop").status == 200)
+            self.assertEqual(totals(c), before)
