@@ -9,6 +9,7 @@ use axum::body::Bytes;
 use axum::response::Response;
 use prost::Message;
 use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, key_len, uint32};
+use tidegate_engine::{Role, Seq};
 use tidegate_front::error::WireError;
 use tokio::time::{Instant, timeout_at};
 
@@ -16,7 +17,7 @@ use crate::download::{Download, foreign, refusal};
 use crate::keeper::Keeper;
 use crate::pages::{PAGE_BYTES, Page};
 
-/// The longest wait for a change. The database is looked at in between, because it may have been closed or moved.
+/// The longest wait for a change. A poll checks in between that this node still serves the database.
 const POLL_MAX: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
@@ -75,8 +76,10 @@ pub(crate) async fn pull(
     let (place, columns) = question.revision.rsplit_once(':').unwrap_or_default();
     let deadline = Instant::now() + Duration::from_millis(question.poll_ms.into()).min(POLL_MAX);
     loop {
-        let changes = frontend.engine.get().map(|engine| engine.head());
+        let open = frontend.engine.acquire().await?;
+        let seen = frontend.engine.get().map(|it| it.head().borrow().seq);
         let state = keeper.current_without_searches().await?;
+        drop(open);
         let mirror = format!("{database}{}:", state.files.name());
         let held = place
             .strip_prefix(&mirror)
@@ -91,7 +94,7 @@ pub(crate) async fn pull(
                  Push them first, and follow the error if that fails. Then delete the local file"
             )));
         }
-        if held != Some(state.frames) || Instant::now() >= deadline {
+        if held != Some(state.frames) || !has_news_before(keeper, seen, deadline).await {
             let header = Header {
                 revision: format!("{mirror}{}:{}", state.frames, state.files.columns.text),
                 pages: state.size_after(state.frames).unwrap_or(0),
@@ -109,12 +112,37 @@ pub(crate) async fn pull(
             .send(keeper)
             .await;
         }
-        if let Some(mut changes) = changes {
-            timeout_at(deadline.min(Instant::now() + LOOK_EVERY), changes.changed())
-                .await
-                .ok();
+    }
+}
+
+/// Waits until the database has left the position `seen`, or is no longer served here. The wait neither opens the database
+/// nor keeps it open: whoever writes to it opens it.
+async fn has_news_before(keeper: &Keeper, seen: Option<Seq>, deadline: Instant) -> bool {
+    let (source, node) = (&keeper.source, &keeper.node.frontend);
+    let mut slot = source.frontend.engine.clone();
+    while Instant::now() < deadline {
+        let written = async {
+            loop {
+                let mut head = slot.opened().await.head();
+                let moved = async { head.wait_for(|it| Some(it.seq) != seen).await.is_ok() };
+                tokio::select! {
+                    biased;
+                    true = moved => break,
+                    () = slot.closed() => {}
+                }
+            }
+        };
+        let look = deadline.min(Instant::now() + LOOK_EVERY);
+        let is_written = timeout_at(look, written).await.is_ok();
+        let leads = node
+            .engine
+            .get()
+            .is_some_and(|it| it.role() == Role::Primary);
+        if is_written || !leads || node.stopping.is_cancelled() || (source.check)().is_err() {
+            return true;
         }
     }
+    false
 }
 
 /// A page's message up to its contents. Field 1 counts pages from zero, and field 2 holds the page.
