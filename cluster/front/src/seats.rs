@@ -69,6 +69,11 @@ impl Seat {
         *lock(&self.0) = State::Unused;
     }
 
+    /// True if the connection has asked for no seat, or has left it.
+    pub fn is_unused(&self) -> bool {
+        matches!(*lock(&self.0), State::Unused)
+    }
+
     /// True if the last move failed. Close the connection then: it is counted nowhere.
     pub fn was_refused(&self) -> bool {
         matches!(*lock(&self.0), State::Refused)

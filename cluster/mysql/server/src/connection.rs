@@ -136,7 +136,7 @@ impl Connection {
     }
 
     async fn welcome(&mut self, database: Option<String>) -> Result<(), Broken> {
-        self.session.identify()?;
+        self.session.admit()?;
         if let Some(name) = database {
             Box::pin(self.session.choose(&name)).await?;
         }
@@ -197,7 +197,7 @@ impl Connection {
         self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
-        self.session.identify()?;
+        self.session.admit()?;
         self.packets = Packets::from(self.wire.sequence);
         if matches!(command, Command::LongData { .. }) {
             // From here on its statement counts it.
@@ -292,7 +292,7 @@ impl Connection {
                 let was_dropped = self.session.selection.was_dropped;
                 Box::pin(self.session.renew(client)).await;
                 self.session.selection.was_dropped = was_dropped;
-                self.session.identify()?;
+                self.session.admit()?;
                 self.session.database = database;
             }
             Command::ChangeUser(body) => Box::pin(self.change_user(body)).await?,
@@ -343,7 +343,7 @@ impl Connection {
         let who = proof.of(&mut self.wire, &login, host).await?;
         let client = client(&login, who, host, before.connection);
         self.session.renew(client).await;
-        self.session.identify()?;
+        self.session.admit()?;
         if let Some(name) = &login.database {
             self.session.choose(name).await?;
         }

@@ -288,6 +288,23 @@ impl Session {
         )))
     }
 
+    /// Identifies the client. Until a tenant's connection uses a database, it counts under its token's list of names.
+    pub(super) fn admit(&mut self) -> Result<(), MysqlError> {
+        self.identify()?;
+        let (scope, seat) = (&self.selection.scope, &self.selection.seat);
+        if scope.allows(DEFAULT) || self.is_guest() || !seat.is_unused() {
+            return Ok(());
+        }
+        let names = scope.to_string();
+        if seat.take(&SEATS, &names, self.root.config.connections_max) {
+            return Ok(());
+        }
+        let message = format!(
+            "Too many connections (database '{names:.100}' has half of mysql.connections_max)"
+        );
+        Err(MysqlError::of(errors::CON_COUNT, message))
+    }
+
     /// Error 1044 unless the token has this role in the database that its client calls so.
     pub(super) fn require(&self, name: &str, needed: Role) -> Result<(), MysqlError> {
         let why = match self.selection.role_in(self.root.proper_name(name)) {
