@@ -93,9 +93,18 @@ impl Resolver {
         let is_enabled = self.databases.is_enabled();
         let is_witness = self.databases.parts().config.cluster.is_witness;
         let has_prefix = is_enabled && request.uri().path().starts_with("/db/");
+        // The local socket and other nodes have no place on the client listener.
+        let lacks_name = is_enabled
+            && place.is_some()
+            && selection::lacks_required_name(request, &self.databases);
         let selected = selection::select(request, &self.databases, is_enabled)
             .and_then(|name| tidegate_front::freshness::take_from_path(request).map(|()| name));
         tidegate_sync::trim_slashes(request);
+        if lacks_name && selection::is_for_rows(request) {
+            let why = "the request names no database (databases.require_name): end the URL with /db/NAME/ or /db/default/";
+            let error = WireError::new("TIDEGATE_MALFORMED", why);
+            return Some(self.refuse(take(request, place), error));
+        }
         if let (Ok(name), "/") = (&selected, request.uri().path()) {
             self.gateway
                 .accompany(name.clone(), request, place.map(Place::seat));

@@ -2,6 +2,7 @@
 
 use axum::extract::Request;
 use axum::http::{HeaderName, Uri, header};
+use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::{DEFAULT, Databases, Name};
 
 use crate::front::error::WireError;
@@ -55,6 +56,24 @@ pub(super) fn select(
         *request.uri_mut() = Uri::try_from(uri).map_err(|error| malformed(error.to_string()))?;
     }
     Ok(chosen.and_then(|(_, name)| name))
+}
+
+/// True if `databases.require_name` is set, and the request names no database. Ask before [`select`] changes the path.
+pub(super) fn lacks_required_name(request: &Request, databases: &Databases) -> bool {
+    let config = &databases.parts().extra.databases;
+    config.require_name
+        && matches!(split(request.uri().path()), Ok(None))
+        && !request.headers().contains_key(&HEADER)
+        && in_host(request, &config.host_suffix).is_none()
+}
+
+/// True for Hrana, the change feed and the routes of embedded replicas.
+pub(super) fn is_for_rows(request: &Request) -> bool {
+    match route_of(request.uri().path()).reach {
+        Reach::Sql(_) | Reach::Feed | Reach::Primary => true,
+        Reach::Socket => request.headers().contains_key(header::UPGRADE),
+        _ => false,
+    }
 }
 
 /// True if the header or the host names a database other than `default`.

@@ -19,6 +19,14 @@ pub struct Principal {
     pub address: Option<IpAddr>,
 }
 
+impl Who {
+    /// True if the client has a name and a role that JWTs get. A file's token that is called `jwt` can have them too.
+    pub fn is_like_jwt(&self) -> bool {
+        let name = self.name.as_deref().unwrap_or_default();
+        self.role != Role::Admin && (name == "jwt" || name.starts_with("jwt:"))
+    }
+}
+
 impl Principal {
     /// Of a client of this node.
     pub fn new(who: &Who, scope: Scope, address: Option<IpAddr>) -> Self {

@@ -112,6 +112,14 @@ impl Session {
         Ok(Answer::NOTHING)
     }
 
+    fn check_jwt(&self, databases: &Databases) -> Result<(), MysqlError> {
+        if databases.parts().extra.databases.restrict_jwts && self.client.who.is_like_jwt() {
+            let message = "Access denied (a JWT may neither create nor drop databases: databases.restrict_jwts)";
+            return Err(MysqlError::of(errors::DBACCESS_DENIED, message));
+        }
+        Ok(())
+    }
+
     async fn create_database(
         &mut self,
         databases: &Arc<Databases>,
@@ -124,6 +132,7 @@ impl Session {
             Err(error) if error.is(errors::BAD_DB) => self.require(name, Role::Schema)?,
             Err(error) => return Err(error),
         }
+        self.check_jwt(databases)?;
         let parsed = Name::parse(name).map_err(|error| wrong_database_name(name, &error))?;
         let alter = |name: &str| format!("ALTER DATABASE {} {options}", quote_name(name));
         let trial = alter(&self.server.config.database);
@@ -171,6 +180,7 @@ impl Session {
         name: &str,
     ) -> Result<(), MysqlError> {
         self.require(name, Role::Schema)?;
+        self.check_jwt(databases)?;
         if self.root.proper_name(name) == DEFAULT {
             return Err(MysqlError::unsupported(
                 "dropping the default database (drop its tables)",

@@ -96,6 +96,10 @@ pub struct DatabasesConfig {
     pub keep_dropped: Duration,
     /// Hosts under this domain name a database. Empty for none.
     pub host_suffix: String,
+    /// Hrana, feeds and embedded replicas must name their database.
+    pub require_name: bool,
+    /// JWTs may neither create nor drop databases.
+    pub restrict_jwts: bool,
 }
 
 /// How transactions that may write relate to each other.
@@ -205,6 +209,8 @@ impl Extra {
                 idle: read.duration("databases.idle"),
                 max: read.size("databases.max"),
                 keep_dropped: read.duration("databases.keep_dropped"),
+                require_name: read.flag("databases.require_name"),
+                restrict_jwts: read.flag("databases.restrict_jwts"),
                 host_suffix: read
                     .text("databases.host_suffix")
                     .trim_matches('.')

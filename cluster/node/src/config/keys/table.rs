@@ -672,6 +672,20 @@ pub const KEYS: &[Key] = &[
         "How long the files of a dropped database are kept.",
     ),
     cluster(
+        "databases.require_name",
+        "databases-require-name",
+        Kind::Flag,
+        "false",
+        "Refuses Hrana, change feed and embedded replica requests that name no database, after `tidegate db enable`.",
+    ),
+    cluster(
+        "databases.restrict_jwts",
+        "databases-restrict-jwts",
+        Kind::Flag,
+        "false",
+        "Forbids JWTs to create, fork and drop databases.",
+    ),
+    cluster(
         "databases.host_suffix",
         "databases-host-suffix",
         Kind::Text,
