@@ -1,6 +1,7 @@
 //! `tidegate db`: the named databases of a cluster.
 
 mod copies;
+mod erase;
 pub(super) mod list;
 mod relocate;
 mod usage;
@@ -44,6 +45,8 @@ pub enum DbCommand {
     Move(relocate::MoveArgs),
     /// Drops a database and ends its sessions; its files are kept for databases.keep_dropped
     Drop(Target),
+    /// Deletes a dropped database from all nodes and archives; without --confirm, lists its ids
+    Erase(erase::EraseArgs),
     /// Refuses the clients of a database; replication and backups go on
     Suspend {
         #[command(flatten)]
@@ -145,6 +148,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             let body = json!(RestoreDatabase::new(target.name.clone(), at));
             return copy(&target, "restore", &body, output).await;
         }
+        DbCommand::Erase(args) => return erase::run(args, output).await,
         DbCommand::Usage(args) => return usage::run(args, output).await,
         DbCommand::Suspend {
             target: Target { name, via },

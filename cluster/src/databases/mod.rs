@@ -3,6 +3,7 @@
 mod admin;
 mod billing;
 mod copies;
+mod erasure;
 mod inspecting;
 mod namespaces;
 mod resolver;
@@ -23,6 +24,7 @@ pub(crate) use routing::Shared;
 pub(crate) fn router(databases: &Arc<Databases>) -> Router {
     admin::router(databases.clone())
         .merge(billing::router(databases.clone()))
+        .merge(erasure::router(databases.clone()))
         .merge(copies::router(databases.clone()))
         .merge(shards::router(databases.clone()))
         .merge(namespaces::router(databases.clone()))

@@ -256,6 +256,10 @@ pub static ROUTES: &[Route] = &[
         post("set_database", "Changes one setting of a database")
             .takes(Json("SetDatabase")).gives(Json("Done")),
     ]),
+    row("/admin/v1/databases/erase", ADMIN, Catalog, &[
+        post("erase_database", "Lists the ids of a dropped database, or erases them")
+            .takes(Json("EraseDatabase")).gives(Json("Erasure")),
+    ]),
     row("/admin/v1/databases/access", ADMIN, Catalog, &[
         post("set_database_access", "Suspends or resumes a database")
             .takes(Json("SetAccess")).gives(Json("Done")),

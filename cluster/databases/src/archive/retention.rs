@@ -73,8 +73,25 @@ impl Archives {
         is_removed.then_some(id)
     }
 
+    /// Removes the archive and the on-demand backups of an erased database. Returns the number of objects.
+    pub(crate) async fn remove_erased(
+        self: &Arc<Self>,
+        config: &BackupConfig,
+        id: Id,
+    ) -> Result<usize, Error> {
+        if !self.host.view().is_erased(id) {
+            return Err(Error::Failed("its erasure is not recorded".to_owned()));
+        }
+        let folder = self.folder(config, id).await?;
+        off_thread(move || removal::remove(&folder, true)).await
+    }
+
     /// True if the archive has expired as a whole.
     async fn tend(self: &Arc<Self>, config: &BackupConfig, id: Id) -> Result<bool, Error> {
+        if self.host.view().is_erased(id) {
+            // An upload may have been under way, so only an empty folder ends the checks.
+            return Ok(self.remove_erased(config, id).await? == 0);
+        }
         if !self.host.has_archive(id) {
             return Ok(false);
         }

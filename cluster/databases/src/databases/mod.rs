@@ -4,6 +4,7 @@
 mod api;
 mod billing;
 mod control;
+mod erasure;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

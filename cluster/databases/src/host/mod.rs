@@ -11,6 +11,7 @@ mod nodes;
 mod notes;
 pub(crate) mod parcels;
 pub(crate) mod parts;
+mod remains;
 mod role;
 mod signal;
 pub mod tally;

@@ -70,6 +70,7 @@ impl Lifecycle {
                     replaces: None,
                 },
                 account,
+                None,
                 empty,
             )
             .await?;
@@ -99,7 +100,19 @@ impl Lifecycle {
         build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
     ) -> Result<Row> {
         let _name = self.reservations.reserve(term, &new.name).await?;
-        self.create_reserved(term, new, account, build).await
+        self.create_reserved(term, new, account, None, build).await
+    }
+
+    /// Creates a database as [`Self::create`] does, in the lineage of `origin`.
+    pub(super) async fn create_restored<F: Future<Output = Result<()>>>(
+        &self,
+        term: &Term,
+        new: New,
+        origin: Option<Id>,
+        build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
+    ) -> Result<Row> {
+        let _name = self.reservations.reserve(term, &new.name).await?;
+        self.create_reserved(term, new, None, origin, build).await
     }
 
     async fn create_reserved<F: Future<Output = Result<()>>>(
@@ -107,6 +120,7 @@ impl Lifecycle {
         term: &Term,
         new: New,
         account: Option<Account>,
+        origin: Option<Id>,
         build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
     ) -> Result<Row> {
         if account.is_some() {
@@ -121,7 +135,10 @@ impl Lifecycle {
             return Err(exists(&name));
         }
         check_limit(size_limit)?;
-        let (id, max) = (Id::random()?, self.host.parts().extra.databases.max);
+        let (id, max) = (
+            origin.map_or_else(Id::random, Id::descendant)?,
+            self.host.parts().extra.databases.max,
+        );
         let _building = Building::begin(&self.local, id)?;
         let sync = last_named(&self.host.view(), &name).and_then(|row| row.sync);
         let row = Row {
@@ -136,6 +153,9 @@ impl Lifecycle {
         };
         let listed = row.clone();
         let list = move |view: &View, ahead: &[Entry]| -> Result<Vec<Entry>> {
+            if origin.is_some_and(|id| view.is_erased(id)) {
+                return Err(refused("the database was erased meanwhile"));
+            }
             // Unfinished databases count, so that none is built only to be refused.
             let unfinished = view
                 .creating

@@ -25,11 +25,12 @@ impl Lifecycle {
                 .rev()
                 .map(|(_, id)| &view.rows[id])
                 .find(|row| row.name == name)
-                // A later one may have been dropped on another shard.
+                // A later one may have been dropped on another shard, or erased.
                 .filter(|row| {
-                    !view
-                        .rows_named(&name)
-                        .any(|it| it.state.is_elsewhere() && it.dropped_ms > row.dropped_ms)
+                    !view.rows_named(&name).any(|it| {
+                        (it.state.is_elsewhere() || view.is_erased(it.id))
+                            && it.dropped_ms > row.dropped_ms
+                    })
                 });
             let gone = || {
                 WireError::new(

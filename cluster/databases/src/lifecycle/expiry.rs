@@ -32,6 +32,9 @@ impl Lifecycle {
                     .ok();
             }
             self.local.clear_suspected_leftovers(&term).await;
+            if let Err(error) = self.host.delete_erased_strays().await {
+                tracing::warn!(%error, "cannot delete a copy of an erased database");
+            }
         }
     }
 

@@ -147,8 +147,14 @@ impl Lifecycle {
             size_limit,
             replaces: live.map(|row| row.id),
         };
-        self.create_from(term, new, Original::archived(source, "was restored"))
-            .await
+        let origin = Id::parse(source.folder.cluster());
+        let original = Original::archived(source, "was restored");
+        let what = original.what.clone();
+        let build = |dir, progress| original.build(dir, progress);
+        Ok(done(
+            self.create_restored(term, new, origin, build).await?,
+            &what,
+        ))
     }
 
     /// True if only the archive can bring back the last database of this name.
@@ -227,6 +233,11 @@ impl Lifecycle {
                 "no database was named `{name}` at that time or position. If a failover has lost it, use `tidegate restore DESTINATION --database {name} --at TIME --file FILE`, then `tidegate db import`"
             );
             let row = row.ok_or_else(|| WireError::new(unknown(name).code, message))?;
+            if self.host.view().is_erased(row.id) {
+                return Err(refused(format!(
+                    "database `{name}` was erased, and cannot be brought back"
+                )));
+            }
             let head = self
                 .host
                 .sound_mark(row.id)

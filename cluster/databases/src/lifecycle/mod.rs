@@ -6,6 +6,7 @@ mod announcement;
 mod compaction;
 mod creation;
 mod drops;
+mod erasure;
 mod expiry;
 mod forks;
 mod founding;

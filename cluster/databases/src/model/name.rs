@@ -63,6 +63,17 @@ impl Id {
     /// The catalog's, in every cluster.
     pub const CATALOG: Self = Self([0; 16]);
 
+    /// Returns a new id for a restored copy. It keeps the second half, which identifies the lineage (ADR 387).
+    pub(crate) fn descendant(self) -> tidegate_engine::Result<Self> {
+        let mut id = Self::random()?;
+        id.0[8..].copy_from_slice(&self.0[8..]);
+        Ok(id)
+    }
+
+    pub(crate) fn shares_lineage(self, other: Self) -> bool {
+        self.0[8..] == other.0[8..]
+    }
+
     /// A new one.
     pub fn random() -> tidegate_engine::Result<Self> {
         ClusterId::random().map(Self::from)

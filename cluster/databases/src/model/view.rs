@@ -145,6 +145,11 @@ impl View {
             && (id == Id::CATALOG || self.map.is_compared() && self.map.includes(&self.cluster))
     }
 
+    /// Returns whether every copy of a database is to be deleted.
+    pub(crate) fn is_erased(&self, id: Id) -> bool {
+        self.erasures.contains_key(&id) && !self.state(id).is_some_and(State::has_files)
+    }
+
     /// For messages.
     pub fn label(&self, id: Id) -> String {
         match self.rows.get(&id) {

@@ -3,6 +3,7 @@
 //! again only after the answer that it has not begun.
 
 mod dispatch;
+mod erasure;
 mod execution;
 mod forks;
 mod tenant_execution;

@@ -22,6 +22,16 @@ impl Orders {
         order: TenantOrder,
     ) -> Result<Value> {
         match order {
+            TenantOrder::Erase(request) => self.erase(term, &name, request).await,
+            TenantOrder::Rows => Ok(serde_json::json!(self.rows_here(&name))),
+            TenantOrder::RecordErasure(ids) => self
+                .lifecycle
+                .record_erasure(term, &name, &ids)
+                .await
+                .map(|()| Value::Null),
+            TenantOrder::FinishErasure(ids) => {
+                Ok(Value::from(self.lifecycle.finish_erasure(&ids).await))
+            }
             TenantOrder::Access(access) => self.lifecycle.set_access(term, name, access).await,
         }
     }

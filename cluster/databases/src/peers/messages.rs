@@ -83,6 +83,8 @@ pub(crate) struct Envelope {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Question {
+    /// Any node answers whether it still has files of these databases.
+    HasRemains(Vec<Id>),
     /// For any node: the [`Page`] of its inventory after this version.
     Inventory(u64),
     /// For any node: named databases may be enabled from now on, by the attempt of this number.

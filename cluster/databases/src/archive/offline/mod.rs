@@ -1,6 +1,7 @@
 //! A cluster's named databases as a backup destination has them, for restores without a running cluster. It blocks.
 
 mod catalogs;
+mod erasures;
 mod parallel;
 mod past;
 
@@ -190,6 +191,9 @@ impl Archived {
             _ => row.state == State::Live,
         };
         let mut rows: Vec<&Row> = self.rows.iter().filter(was_live).collect();
+        if at.is_some() || epoch != u64::MAX {
+            self.omit_erased(&mut rows, told)?;
+        }
         rows.sort_by_key(|row| precedence(row));
         let (live, away): (BTreeMap<&Name, &Row>, _) = rows
             .into_iter()
@@ -254,6 +258,13 @@ impl Archived {
             Vec::new(),
         );
         let copies = self.restore_all(planned, &files, progress)?;
+        rows.extend(self.left_out(planned).map(Record::Database));
+        rows.extend(
+            planned
+                .iter()
+                .filter_map(Planned::former_row)
+                .map(Record::Database),
+        );
         for (Planned { row, .. }, copy) in planned.iter().zip(copies) {
             let id = copy.id;
             restored.is_proven &= copy.is_proven;
@@ -268,7 +279,6 @@ impl Archived {
             }));
         }
         if !self.map.others().is_empty() {
-            rows.extend(self.left_out(planned).map(Record::Database));
             let (map, name) = (self.map.clone(), self.map.name());
             rows.extend(
                 map.own
@@ -313,7 +323,7 @@ impl Archived {
         all.collect()
     }
 
-    /// The databases that a restored shard only remembers. Otherwise an older one that another shard has kept would pass for
+    /// The databases that a restored cluster only remembers. Otherwise an older one that another shard has kept would pass for
     /// the last of its name.
     fn left_out(&self, planned: &[Planned]) -> impl Iterator<Item = Row> {
         let restored: BTreeSet<Id> = planned.iter().map(|it| it.row.id).collect();
@@ -355,6 +365,21 @@ impl Archived {
 }
 
 impl Planned {
+    /// Returns the row by which the restored cluster finds this database's past, unless it is among the dropped ones.
+    fn former_row(&self) -> Option<Row> {
+        let now_ms = clock::now_ms();
+        self.row.dropped_ms.is_none().then(|| Row {
+            state: State::Left,
+            // A database that has moved here is not marked as dropped, so that its source can still reclaim it.
+            dropped_ms: self.row.travel.is_empty().then_some(now_ms),
+            travel: Travel {
+                left_ms: Some(now_ms),
+                ..Travel::default()
+            },
+            ..self.row.clone()
+        })
+    }
+
     fn bytes_if_small(&self) -> Option<u64> {
         let base = &self.plan.base.base;
         let changes = self.plan.reached().position.saturating_sub(base.position);
@@ -362,7 +387,10 @@ impl Planned {
     }
 
     fn restore(&self, folder: &Folder, files: &Files) -> Result<Restored, Error> {
-        let (id, name) = (Id::random().map_err(Error::failed)?, &self.row.name);
+        let (id, name) = (
+            self.row.id.descendant().map_err(Error::failed)?,
+            &self.row.name,
+        );
         let staged = files.stage(id).map_err(Error::failed)?;
         let (into, mut told) = (Becomes::Node(staged.dir().to_owned()), Vec::new());
         let (proven, _) = restore::with_detours(folder, &self.plan, &into, &mut told)

@@ -1,0 +1,64 @@
+//! An erased database may have quarantined and incoming copies outside its own directory.
+
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use tidegate_engine::Result;
+use tidegate_engine::disk::sync_dir;
+use tidegate_node::blocking::blocking;
+
+use super::Host;
+use super::files::Files;
+use crate::model::name::Id;
+
+impl Host {
+    /// Returns whether this node has a directory of any of these databases.
+    pub(crate) async fn has_remains(&self, ids: Vec<Id>) -> Result<bool> {
+        let files = self.files().clone();
+        blocking(move || {
+            for id in &ids {
+                let dir = files.dir(*id);
+                if dir.try_exists()? || dir.with_extension("staged").try_exists()? {
+                    return Ok(true);
+                }
+            }
+            Ok(strays(&files)?.iter().any(|(id, _)| ids.contains(id)))
+        })
+        .await
+    }
+
+    /// Deletes the quarantined and incoming copies of erased databases.
+    pub(crate) async fn delete_erased_strays(&self) -> Result<()> {
+        if self.view().erasures.is_empty() {
+            return Ok(());
+        }
+        let files = self.files().clone();
+        let mut found = blocking(move || strays(&files)).await?;
+        found.retain(|(id, _)| self.view().is_erased(*id));
+        blocking(move || {
+            for (_, dir) in found {
+                std::fs::remove_dir_all(&dir)?;
+                sync_dir(&dir.with_file_name(""))?;
+            }
+            Ok(())
+        })
+        .await
+    }
+}
+
+fn strays(files: &Files) -> Result<Vec<(Id, PathBuf)>> {
+    let mut found = Vec::new();
+    for folder in ["quarantine", "incoming"] {
+        let entries = match std::fs::read_dir(files.dir(Id::CATALOG).with_file_name(folder)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            entries => entries?,
+        };
+        for entry in entries {
+            let entry = entry?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let id = Id::parse(&name).or_else(|| Id::parse(name.rsplit_once('-')?.0));
+            found.extend(id.map(|id| (id, entry.path())));
+        }
+    }
+    Ok(found)
+}

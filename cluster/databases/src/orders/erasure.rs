@@ -1,0 +1,125 @@
+//! The home of a name leads its erasure on all shards (ADR 387).
+
+use std::collections::BTreeSet;
+
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::Orders;
+use crate::model::erasure::{Request, joined};
+use crate::model::error::Result;
+use crate::model::name::{Id, Name};
+use crate::model::records::Row;
+use crate::model::rules::check_home;
+use crate::model::term::Term;
+use crate::peers::messages::Question;
+use crate::peers::tenant_orders::TenantOrder;
+
+const UNREACHED: [&str; 3] = [
+    "forks, exported files, embedded replicas, subscribers' copies and statements in logs",
+    "backups outside backup.to, and old object versions or snapshots that the storage keeps",
+    "the disks of removed nodes and of other clusters",
+];
+
+impl Orders {
+    pub(super) async fn erase(&self, term: &Term, name: &Name, request: Request) -> Result<Value> {
+        self.catalog.check_named(name)?;
+        check_home(&self.host.view(), name)?;
+        let others = self.host.view().map.others();
+        let mut rows = self.rows_here(name);
+        for shard in &others {
+            let theirs: Vec<Row> = self.ask_for_erasure(shard, name, TenantOrder::Rows).await?;
+            rows.extend(theirs);
+        }
+        let found = request.select(name, &rows)?;
+        let mut pending = Vec::new();
+        let message = if request.confirm.is_some() {
+            let ids: Vec<Id> = found.ids.iter().copied().collect();
+            pending = self.erase_everywhere(term, name, &others, &ids).await?;
+            let state = if pending.is_empty() {
+                "was"
+            } else {
+                "is being"
+            };
+            tracing::warn!(database = %name, ids = %joined(&found.ids), "an erasure was confirmed");
+            format!("database `{name}` {state} erased")
+        } else {
+            format!("nothing was changed: confirm the ids to erase database `{name}`")
+        };
+        let mut unreached = Vec::from(UNREACHED.map(str::to_owned));
+        if !found.inherited.is_empty() {
+            unreached.push(format!("the archives {} of a former cluster or shard: add --inherited if that no longer runs", joined(&found.inherited)));
+        }
+        Ok(json!({
+            "message": message,
+            "ids": found.ids,
+            "inherited": found.inherited,
+            "spared": found.spared,
+            "history": history(rows),
+            "complete": request.confirm.is_some() && pending.is_empty(),
+            "pending": pending,
+            "unreached": unreached,
+        }))
+    }
+
+    /// Returns what remains. The home records first, because only it can bring the database back.
+    async fn erase_everywhere(
+        &self,
+        term: &Term,
+        name: &Name,
+        others: &[Name],
+        ids: &[Id],
+    ) -> Result<Vec<String>> {
+        for shard in others {
+            self.routing.check_reads_entries(shard).await?;
+        }
+        check_home(&self.host.view(), name)?;
+        self.lifecycle.record_erasure(term, name, ids).await?;
+        let mut pending = Vec::new();
+        for shard in others {
+            match self.erase_on(shard, name, ids).await {
+                Ok(left) => pending.extend(left.iter().map(|it| format!("shard {shard}: {it}"))),
+                Err(error) => pending.push(format!(
+                    "shard {shard} needs this request again: {}",
+                    error.message
+                )),
+            }
+        }
+        pending.extend(self.lifecycle.finish_erasure(ids).await);
+        Ok(pending)
+    }
+
+    async fn erase_on(&self, shard: &Name, name: &Name, ids: &[Id]) -> Result<Vec<String>> {
+        self.ask_for_erasure::<()>(shard, name, TenantOrder::RecordErasure(ids.to_vec()))
+            .await?;
+        self.ask_for_erasure(shard, name, TenantOrder::FinishErasure(ids.to_vec()))
+            .await
+    }
+
+    pub(super) fn rows_here(&self, name: &Name) -> Vec<Row> {
+        self.host.view().rows_named(name).cloned().collect()
+    }
+
+    async fn ask_for_erasure<T: DeserializeOwned>(
+        &self,
+        shard: &Name,
+        name: &Name,
+        order: TenantOrder,
+    ) -> Result<T> {
+        let name = name.clone();
+        let question = move || Question::ObeyTenant(name.clone(), Box::new(order.clone()));
+        self.routing.ask_once(shard, question).await
+    }
+}
+
+/// Describes each id once, as its own shard knows it.
+fn history(mut rows: Vec<Row>) -> Vec<Value> {
+    rows.sort_by_key(|row| (row.created_ms, row.state.is_elsewhere()));
+    let mut seen = BTreeSet::new();
+    rows.retain(|row| seen.insert(row.id));
+    rows.iter()
+        .map(
+            |row| json!({"id": row.id, "created_ms": row.created_ms, "dropped_ms": row.dropped_ms}),
+        )
+        .collect()
+}

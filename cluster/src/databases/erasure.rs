@@ -1,0 +1,52 @@
+//! This route erases a dropped database.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, State};
+use axum::http::Extensions;
+use axum::routing::post;
+use axum::{Json, Router};
+use serde::Deserialize;
+use serde_json::Value;
+use tidegate_databases::{Databases, Id, Name};
+use tidegate_front::routes::Mount;
+
+use super::admin::parse;
+use crate::auth::Role;
+use crate::front::authentication::authorize_in;
+use crate::front::error::WireError;
+
+/// A body of this size holds more than 1,000 ids.
+const BODY_BYTES_MAX: usize = 48 << 10;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct EraseDatabase {
+    name: Name,
+    id: Option<Id>,
+    confirm: Option<BTreeSet<Id>>,
+    #[serde(default)]
+    inherited: bool,
+}
+
+pub(super) fn router(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .mount("/admin/v1/databases/erase", post(erase))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .with_state(databases)
+}
+
+async fn erase(
+    State(databases): State<Arc<Databases>>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Result<Json<Value>, WireError> {
+    let asked: EraseDatabase = parse(&body)?;
+    authorize_in(&extensions, asked.name.as_str(), Role::Admin)?;
+    databases
+        .erase(asked.name, asked.id, asked.confirm, asked.inherited)
+        .await
+        .map(Json)
+}

@@ -1,0 +1,113 @@
+"""An erasure deletes one lineage everywhere, and nothing else."""
+
+import shutil
+import time
+import unittest
+from pathlib import Path
+from typing import Any
+
+import tenancy
+from harness.servers import Node, single_node
+from harness.waiting import wait_for
+
+MARKER = "a-customer-to-forget"
+ERASE = "databases/erase"
+SHOP = {"name": "shop"}
+
+
+def fill(cluster: tenancy.Cluster, name: str, value: str, shard: str = "") -> None:
+    cluster.create(name, shard)
+    cluster.sql(name, "CREATE TABLE t(v TEXT)")
+    cluster.sql(name, f"INSERT INTO t VALUES ('{value}')")
+
+
+def moment() -> str:
+    """Returns a second in which nothing happens."""
+    second = int(time.time()) + 1
+    wait_for("the second to pass", lambda: time.time() > second + 1)
+    return f"@{second}"
+
+
+def has_marker(node: Node) -> bool:
+    for path in node.data.rglob("*"):
+        try:
+            if path.is_file() and MARKER.encode() in path.read_bytes():
+                return True
+        except FileNotFoundError:
+            continue
+    return False
+
+
+def objects(cluster: tenancy.Cluster, ids: list[str]) -> list[Path]:
+    return [path for it in ids for path in (cluster.archive / "databases" / it).rglob("*") if path.is_file()]
+
+
+def erase(cluster: tenancy.Cluster, **more: object) -> Any:
+    body = {**SHOP, **more}
+    body["confirm"] = cluster.admin(ERASE, body)["ids"]
+    wait_for("the erasure", lambda: cluster.admin(ERASE, body)["complete"])
+    return body["confirm"]
+
+
+class Erase(unittest.TestCase):
+    def test_a_lineage_is_erased_on_all_shards_and_other_owners_are_spared(self) -> None:
+        with tenancy.two_shards(archive=True) as cluster:
+            fill(cluster, "shop", "earlier", "s1")
+            earlier = moment()
+            cluster.admin("databases/drop", SHOP)
+            fill(cluster, "shop", "forked", "s1")
+            cluster.admin("databases/fork", {"name": "fork", "from": "shop"})
+            cluster.sql("shop", f"INSERT INTO t VALUES ('{MARKER}')")
+            cluster.admin("databases/restore", SHOP | {"at": moment()})
+            cluster.move("shop", "s2")
+            self.assertIn("drop it first", cluster.command("db", "erase", "shop", code=1))
+            cluster.admin("databases/drop", SHOP)
+            listed = cluster.admin(ERASE, SHOP)
+            ids = listed["ids"]
+            self.assertEqual((len(ids), len(listed["spared"])), (2, 1))
+            for wrong in (ids[:1], ids + listed["spared"]):
+                self.assertIn("exactly", cluster.command("db", "erase", "shop", "--confirm", ",".join(wrong), code=1))
+            fill(cluster, "shop", "later")
+            self.assertTrue(has_marker(cluster.primary()) and objects(cluster, ids))
+            erase(cluster, id=ids[0])
+            self.assertFalse(any(has_marker(node) for nodes in cluster.nodes.values() for node in nodes))
+            self.assertEqual(objects(cluster, ids), [])
+            cluster.admin("databases/fork", {"name": "old", "from": "shop", "at": earlier})
+            for name, value in {"shop": "later", "fork": "forked", "old": "earlier"}.items():
+                self.assertEqual(cluster.sql(name, "SELECT v FROM t"), [(value,)])
+
+    def test_a_node_that_was_away_deletes_its_copies(self) -> None:
+        with tenancy.trio() as cluster:
+            fill(cluster, "shop", MARKER)
+            cluster.admin("databases/drop", SHOP)
+            ids, away = cluster.admin(ERASE, SHOP)["ids"], cluster.replica()
+            away.stop()
+            root = away.data / "databases"
+            shutil.copytree(root / ids[0], root / "quarantine" / f"{ids[0]}-1")
+            self.assertIn("pending: node", cluster.command("db", "erase", "shop", "--confirm", ids[0], code=2))
+            self.assertTrue(has_marker(away))
+            away.start()
+            wait_for("the deletion", lambda: not any(has_marker(node) for node in cluster.nodes["s1"]))
+
+    def test_a_restored_cluster_omits_the_erased_and_keeps_the_past_of_others(self) -> None:
+        with tenancy.node(archive=True) as cluster:
+            fill(cluster, "shop", MARKER)
+            fill(cluster, "blog", "kept")
+            before = moment()
+            cluster.admin("databases/drop", SHOP)
+            erase(cluster)
+            cluster.primary().stop()
+            data = cluster.directory / "restored"
+            cluster.run("restore", str(cluster.archive), f"--data-dir={data}", f"--at={before}")
+            with single_node(*cluster.flags, data=data) as restored:
+                cluster.nodes = {"s1": [restored]}
+                self.assertFalse(has_marker(restored))
+                cluster.sql("blog", "DELETE FROM t")
+                cluster.admin("databases/restore", {"name": "blog", "at": before})
+                self.assertEqual(cluster.sql("blog", "SELECT v FROM t"), [("kept",)])
+                cluster.admin("databases/drop", {"name": "blog"})
+                former = cluster.admin(ERASE, {"name": "blog"})["inherited"]
+                erase(cluster, name="blog")
+                self.assertTrue(objects(cluster, former))
+                erase(cluster, name="blog", inherited=True)
+                self.assertEqual(objects(cluster, former), [])
