@@ -63,8 +63,11 @@ impl Mirror {
             2 * engine.stats().database_bytes.min(settings.bytes_max),
         )?;
 
+        // An erasure recognises the mirrors of a database by this prefix.
+        let id = tidegate_engine::log::meta::cluster_id(&mut *engine.store().kept_reader()?)?;
+        let prefix = id.map(|id| format!("{id}-")).unwrap_or_default();
         let dir = tempfile::Builder::new()
-            .prefix("")
+            .prefix(&prefix)
             .rand_bytes(16)
             .tempdir_in(&settings.dir)?;
         for name in BASE_FILES {

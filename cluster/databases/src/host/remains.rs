@@ -15,6 +15,8 @@ impl Host {
     /// Returns whether this node has a directory of any of these databases.
     pub(crate) async fn has_remains(&self, ids: Vec<Id>) -> Result<bool> {
         let files = self.files().clone();
+        // The keeper of a mirror deletes it soon after the drop.
+        let mirrors = self.parts().config.node.data_dir.join("mirrors");
         blocking(move || {
             for id in &ids {
                 let dir = files.dir(*id);
@@ -22,7 +24,8 @@ impl Host {
                     return Ok(true);
                 }
             }
-            Ok(strays(&files)?.iter().any(|(id, _)| ids.contains(id)))
+            let found = [strays(&files)?, copies_in(&[mirrors])?].concat();
+            Ok(found.iter().any(|(id, _)| ids.contains(id)))
         })
         .await
     }
@@ -47,9 +50,14 @@ impl Host {
 }
 
 fn strays(files: &Files) -> Result<Vec<(Id, PathBuf)>> {
+    copies_in(&["quarantine", "incoming"].map(|it| files.dir(Id::CATALOG).with_file_name(it)))
+}
+
+/// Lists the entries that are named `ID` or `ID-SUFFIX`.
+fn copies_in(folders: &[PathBuf]) -> Result<Vec<(Id, PathBuf)>> {
     let mut found = Vec::new();
-    for folder in ["quarantine", "incoming"] {
-        let entries = match std::fs::read_dir(files.dir(Id::CATALOG).with_file_name(folder)) {
+    for folder in folders {
+        let entries = match std::fs::read_dir(folder) {
             Err(error) if error.kind() == ErrorKind::NotFound => continue,
             entries => entries?,
         };
