@@ -4,6 +4,7 @@ mod copies;
 mod erase;
 pub(super) mod list;
 mod relocate;
+mod tokens;
 mod usage;
 
 use std::path::PathBuf;
@@ -47,6 +48,11 @@ pub enum DbCommand {
     Drop(Target),
     /// Deletes a dropped database from all nodes and archives; without --confirm, lists its ids
     Erase(erase::EraseArgs),
+    /// Creates a database with its first token, and prints the token
+    Signup(tokens::SignupArgs),
+    /// Manages the tokens of one database
+    #[command(subcommand)]
+    Token(tokens::TokenCommand),
     /// Refuses the clients of a database; replication and backups go on
     Suspend {
         #[command(flatten)]
@@ -149,6 +155,8 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             return copy(&target, "restore", &body, output).await;
         }
         DbCommand::Erase(args) => return erase::run(args, output).await,
+        DbCommand::Signup(args) => return tokens::sign_up(args, output).await,
+        DbCommand::Token(command) => return tokens::run(command, output).await,
         DbCommand::Usage(args) => return usage::run(args, output).await,
         DbCommand::Suspend {
             target: Target { name, via },

@@ -52,4 +52,5 @@ pub use local::demand::Hold;
 pub use model::name::{DEFAULT, Id, Name};
 pub use model::{ledger, load};
 pub use peers::messages::{Done, Order};
+pub use peers::tenant_orders::TokenOrder;
 pub use status::{bodies, replica_status as standing, report};

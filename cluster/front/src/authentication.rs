@@ -134,6 +134,15 @@ impl Caller {
         }
     }
 
+    /// Waits until this node can judge the token. Call it before [`Self::identify`], unless that runs every second.
+    pub async fn prepare(&self) {
+        if let (Asked::By(auth), Some(credential)) = (&self.asked, &self.credential) {
+            auth.authenticator
+                .prepare(credential, name_of(self.database.as_ref()))
+                .await;
+        }
+    }
+
     /// Asked again for each request: a token ends, or is revoked, while its connection stands.
     pub fn identify(&self) -> Result<Who, WireError> {
         Ok(self.identify_with_level()?.0)
@@ -147,6 +156,14 @@ impl Caller {
             Asked::Relayed(who) => Ok((who.clone(), self.freshness)),
             Asked::By(auth) => {
                 let known = auth.identify(self.credential.as_deref(), self.database.as_ref());
+                if known.is_err()
+                    && let Some(credential) = &self.credential
+                    && auth
+                        .authenticator
+                        .is_in_doubt(credential, name_of(self.database.as_ref()))
+                {
+                    return Err(unchecked());
+                }
                 let (who, scope) =
                     known.map_err(|why| auth.deny(self.address, "an open connection", &why))?;
                 let who = auth.narrow(who, &scope, self.database.as_ref(), self.address)?;
@@ -164,6 +181,18 @@ pub async fn ask(
 ) -> Response<Body> {
     let route = route_of(request.uri().path());
     let address = address_of(request.extensions());
+    if route.need != Need::Nothing
+        && let Some(credential) = auth.unprepared(&request)
+    {
+        let selected = request.extensions().get::<Selected>().cloned();
+        if !auth
+            .authenticator
+            .prepare(&credential, name_of(selected.as_ref()))
+            .await
+        {
+            return denied(&unchecked());
+        }
+    }
     let who = match auth.admit(route, &request, address) {
         Ok(who) => who,
         Err(error) => return denied(&error),
@@ -211,6 +240,12 @@ impl Authentication {
                 .map_err(|why| self.deny(caller.address, "a forwarded connection", &why))?;
         }
         Ok(())
+    }
+
+    /// Returns the credential of a request, if this node must ask a database's home before it can judge that.
+    pub(super) fn unprepared(&self, request: &Request) -> Option<String> {
+        let selected = name_of(request.extensions().get());
+        credential(request.headers()).filter(|it| !self.authenticator.is_prepared(it, selected))
     }
 
     /// Who sent a request that needs a role, if the client has that role.
@@ -318,6 +353,12 @@ pub fn authorize(
 pub fn authorize_in(extensions: &Extensions, database: &str, role: Role) -> Result<(), WireError> {
     let address = address_of(extensions);
     let who = within(sender(extensions)?, &scope(extensions), database, address)?;
+    if who.is_tenant() && role >= Role::Schema {
+        let name = who.name.as_deref().unwrap_or_default();
+        tell_denial(address, &format!("{name} may not manage databases"));
+        let text = "a tenant's token cannot manage databases: use an operator's. Nothing was done";
+        return Err(WireError::new("TIDEGATE_FORBIDDEN", text));
+    }
     authorize(&who, role, database, address)
 }
 
@@ -416,6 +457,15 @@ fn credential(headers: &HeaderMap) -> Option<String> {
         Some((_, token)) => token.to_owned(),
         None => pair,
     })
+}
+
+fn name_of(selected: Option<&Selected>) -> Option<&str> {
+    selected.map(|it| &*it.0)
+}
+
+fn unchecked() -> WireError {
+    let text = "the token cannot be checked, because its database has no primary that answers. Nothing was run; try again";
+    WireError::new("TIDEGATE_NOT_READY", text)
 }
 
 /// One text for what is wrong, has ended or was revoked.

@@ -50,6 +50,9 @@ impl Pipeline {
         auth: Option<Authentication>,
     ) -> Option<Self> {
         let (dialect, address) = (dialect(request)?, place.address());
+        if auth.is_some_and(|it| it.unprepared(request).is_some()) {
+            return None;
+        }
         let who = match auth {
             Some(auth) => auth.sender_at(request, address),
             None => Ok(request

@@ -72,6 +72,9 @@ impl Node {
         };
         let databases = Databases::open(parts).await?;
         databases.start().await;
+        if let Some(authenticator) = self.guards.desk {
+            authenticator.keyrings().attach(databases.token_directory());
+        }
         if let Some(control) = control {
             control.answer_for(databases.clone());
         }

@@ -10,6 +10,7 @@ mod resolver;
 mod routing;
 mod selection;
 mod shards;
+mod tokens;
 
 use std::sync::Arc;
 
@@ -27,6 +28,7 @@ pub(crate) fn router(databases: &Arc<Databases>) -> Router {
         .merge(erasure::router(databases.clone()))
         .merge(copies::router(databases.clone()))
         .merge(shards::router(databases.clone()))
+        .merge(tokens::router(databases.clone()))
         .merge(namespaces::router(databases.clone()))
         .merge(inspecting::router(databases.clone()))
 }

@@ -82,6 +82,7 @@ impl Routes {
         let response = self.gateway.at_primary(name, request, here).await?;
         // The answer may hold rows that were written after the token had ended.
         if let Some(poller) = poller {
+            poller.prepare().await;
             poller.identify()?;
         }
         Ok(response)

@@ -8,8 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::jwt::{Claims, Keys};
+use super::jwt::{Claims, Keys, issued_at};
+use super::keyrings::Keyrings;
 use super::scope::DEFAULT;
+use super::tenants::{Key, database_of_token, database_of_user};
 use super::tokens::{self, Hash};
 use super::{Role, Scope};
 use crate::enforcement::Enforcement;
@@ -71,6 +73,7 @@ pub struct Authenticator {
     known: Reloadable<String, Known>,
     /// The keys are reloaded separately, so that a fault in their file delays no revocation.
     signers: Reloadable<String, Signers>,
+    keyrings: Keyrings,
     accepted: AtomicU64,
     missing: AtomicU64,
     refused: AtomicU64,
@@ -90,8 +93,8 @@ struct Known {
 #[derive(Default)]
 struct Signers {
     keys: Keys,
-    /// Signed tokens that were found good.
-    remembered: Mutex<HashMap<Hash, Holder>>,
+    /// Signed tokens that were found good, each with its `iat`.
+    remembered: Mutex<HashMap<Hash, (Holder, Option<i64>)>>,
 }
 
 struct Holder {
@@ -106,6 +109,11 @@ impl Who {
         name: None,
         role: Role::Admin,
     };
+
+    /// Returns whether the client has a token that the catalog keeps.
+    pub fn is_tenant(&self) -> bool {
+        self.name.as_deref().and_then(database_of_user).is_some()
+    }
 
     /// A user who can read the data directory.
     pub fn local() -> Self {
@@ -177,14 +185,14 @@ impl Signers {
         credential: &str,
         hash: Hash,
         audience: Option<&str>,
-    ) -> Result<(Who, Scope), Unknown> {
+    ) -> Result<(Who, Scope, Option<i64>), Unknown> {
         let now = now();
         let mut remembered = self
             .remembered
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        if let Some(signed) = remembered.get(&hash) {
-            return signed.scoped();
+        if let Some((signed, issued)) = remembered.get(&hash) {
+            return Ok((signed.if_good()?, signed.scope.clone(), *issued));
         }
         drop(remembered);
         let claims = self.keys.check_scoped(credential, audience, now);
@@ -200,15 +208,14 @@ impl Signers {
         if remembered.len() >= REMEMBERED_MAX {
             remembered.clear();
         }
-        remembered.insert(
-            hash,
-            Holder {
-                who: who.clone(),
-                scope: scope.clone(),
-                ends,
-            },
-        );
-        Ok((who, scope))
+        let holder = Holder {
+            who: who.clone(),
+            scope: scope.clone(),
+            ends,
+        };
+        let issued = issued_at(credential);
+        remembered.insert(hash, (holder, issued));
+        Ok((who, scope, issued))
     }
 }
 
@@ -225,6 +232,7 @@ impl Authenticator {
             sources,
             known,
             signers,
+            keyrings: Keyrings::new(),
             accepted: AtomicU64::default(),
             missing: AtomicU64::default(),
             refused: AtomicU64::default(),
@@ -283,11 +291,95 @@ impl Authenticator {
     }
 
     fn find(&self, credential: &str) -> Result<(Who, Scope), Unknown> {
-        let (hash, audience) = (tokens::hash(credential), self.sources.audience.as_deref());
-        match self.known.get().own.get(&hash) {
-            Some(own) => own.scoped(),
-            None => self.signers.get().find(credential, hash, audience),
+        let hash = tokens::hash(credential);
+        if let Some(own) = self.known.get().own.get(&hash) {
+            return own.scoped();
         }
+        if let Some(database) = database_of_token(credential) {
+            let (who, scope, _) = self.keyrings.find(database, |key| key.hash == hash)?;
+            return Ok((who, scope));
+        }
+        let (who, scope, issued) = self.find_signed(credential, hash)?;
+        let scope = scope.retaining(|name| self.keyrings.admits_jwt(name, issued) == Some(true));
+        Ok((who, scope.ok_or(Unknown::Wrong)?))
+    }
+
+    fn find_signed(
+        &self,
+        credential: &str,
+        hash: Hash,
+    ) -> Result<(Who, Scope, Option<i64>), Unknown> {
+        self.signers
+            .get()
+            .find(credential, hash, self.sources.audience.as_deref())
+    }
+
+    /// Returns what this node has heard of tenants' tokens.
+    pub fn keyrings(&self) -> &Keyrings {
+        &self.keyrings
+    }
+
+    /// Returns the databases whose keyrings a JWT waits for, and whether it is useless without them.
+    fn awaited_by_jwt(&self, credential: &str, selected: Option<&str>) -> (Vec<String>, bool) {
+        if credential.len() <= CREDENTIAL_BYTES_MAX
+            && credential.contains('.')
+            && let Ok((_, scope, _)) = self.find_signed(credential, tokens::hash(credential))
+        {
+            let selected = selected.filter(|it| *it != DEFAULT);
+            let names = scope.names().filter(|name| {
+                selected.is_none_or(|it| it == *name) && self.keyrings.jwt_waits(name)
+            });
+            let names = names.map(str::to_owned).collect();
+            return (names, selected.is_some() || scope.names().count() == 1);
+        }
+        (Vec::new(), false)
+    }
+
+    /// Waits for the keyrings that judge a credential. Returns false if a needed one does not come.
+    pub async fn prepare(&self, credential: &str, selected: Option<&str>) -> bool {
+        if let Some(database) = database_of_token(credential) {
+            return self
+                .keyrings
+                .prepare(database, Some(tokens::hash(credential)))
+                .await;
+        }
+        let (names, is_needed) = self.awaited_by_jwt(credential, selected);
+        for name in names {
+            if !self.keyrings.prepare_jwt(&name, is_needed).await {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns whether [`Self::prepare`] has nothing to wait for.
+    pub fn is_prepared(&self, credential: &str, selected: Option<&str>) -> bool {
+        match database_of_token(credential) {
+            Some(database) => self.keyrings.has_token(database, tokens::hash(credential)),
+            None => self.awaited_by_jwt(credential, selected).0.is_empty(),
+        }
+    }
+
+    /// Returns whether a refusal may be due only to a missing keyring.
+    pub fn is_in_doubt(&self, credential: &str, selected: Option<&str>) -> bool {
+        if let Some(database) = database_of_token(credential) {
+            return !self.keyrings.is_believed(database);
+        }
+        let (names, _) = self.awaited_by_jwt(credential, selected);
+        names
+            .iter()
+            .any(|name| self.keyrings.admits_jwt(name, None).is_none())
+    }
+
+    /// Identifies the holder of a tenant's token, in a protocol that does not send the token itself.
+    pub fn identify_tenant(
+        &self,
+        database: &str,
+        is_proven: impl Fn(&Key) -> bool,
+    ) -> Result<(Who, Scope, Hash), Unknown> {
+        let found = self.keyrings.find(database, is_proven);
+        self.count(&found);
+        found
     }
 
     /// Whose own token has this name, if `proves` finds it proven: it is given the token's hash. For protocols in

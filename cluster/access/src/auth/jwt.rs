@@ -207,6 +207,12 @@ impl Payload {
     }
 }
 
+/// Returns the `iat` of a token whose signature has been checked.
+pub(super) fn issued_at(token: &str) -> Option<i64> {
+    let payload: serde_json::Value = json(token.split('.').nth(1)?)?;
+    payload["iat"].as_f64().map(|iat| iat as i64)
+}
+
 fn json<T: serde::de::DeserializeOwned>(part: &str) -> Option<T> {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(part).ok()?).ok()
 }

@@ -33,7 +33,7 @@ enum Extent {
     Listed(Arc<[Grant]>),
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Grant {
     name: String,
     is_prefix: bool,
@@ -94,6 +94,31 @@ impl Scope {
             role_max,
         };
         Self::of(Extent::Listed(names.into_iter().map(grant).collect()))
+    }
+
+    fn grants(&self) -> &[Grant] {
+        match &self.extent {
+            Extent::Listed(grants) => grants,
+            Extent::All | Extent::Default => &[],
+        }
+    }
+
+    /// Returns the names that a JWT lists.
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.grants().iter().map(|it| it.name.as_str())
+    }
+
+    /// Returns a JWT's scope with only the names that pass, or `None` if all fail.
+    pub(super) fn retaining(mut self, passes: impl Fn(&str) -> bool) -> Option<Self> {
+        if !self.names().all(&passes) {
+            let kept = self.grants().iter().filter(|it| passes(&it.name));
+            let kept: Arc<[Grant]> = kept.cloned().collect();
+            if kept.is_empty() {
+                return None;
+            }
+            self.extent = Extent::Listed(kept);
+        }
+        Some(self)
     }
 
     /// True if the database may at least be read.

@@ -45,9 +45,13 @@ pub struct Entry {
 
 /// A token that nobody has seen yet.
 pub fn fresh() -> Result<String, String> {
+    Ok(format!("{PREFIX}{}", secret()?))
+}
+
+pub(super) fn secret() -> Result<String, String> {
     let mut secret = [0; SECRET_BYTES];
     getrandom::fill(&mut secret).map_err(|error| error.to_string())?;
-    Ok(format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(secret)))
+    Ok(URL_SAFE_NO_PAD.encode(secret))
 }
 
 /// What the file holds of a token.

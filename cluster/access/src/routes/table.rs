@@ -260,6 +260,26 @@ pub static ROUTES: &[Route] = &[
         post("erase_database", "Lists the ids of a dropped database, or erases them")
             .takes(Json("EraseDatabase")).gives(Json("Erasure")),
     ]),
+    row("/admin/v1/databases/signup", ADMIN, Catalog, &[
+        post("sign_up", "Creates a database with its first token")
+            .takes(Json("Signup")).gives(Json("IssuedToken")),
+    ]),
+    row("/admin/v1/databases/tokens", ADMIN, Catalog, &[
+        get("list_tokens", "Lists the tokens of a database")
+            .with(&["only_name"]).gives(Json("TokenList")),
+    ]),
+    row("/admin/v1/databases/tokens/create", ADMIN, Catalog, &[
+        post("create_token", "Creates a token for a database")
+            .takes(Json("CreateToken")).gives(Json("IssuedToken")),
+    ]),
+    row("/admin/v1/databases/tokens/revoke", ADMIN, Catalog, &[
+        post("revoke_tokens", "Revokes tokens or JWTs of a database")
+            .takes(Json("RevokeTokens")).gives(Json("TokenList")),
+    ]),
+    row("/admin/v1/databases/tokens/confirm", ADMIN, Catalog, &[
+        post("confirm_tokens", "Enables the tokens that a restore or a loss has disabled")
+            .takes(Json("ConfirmTokens")).gives(Json("TokenList")),
+    ]),
     row("/admin/v1/databases/access", ADMIN, Catalog, &[
         post("set_database_access", "Suspends or resumes a database")
             .takes(Json("SetAccess")).gives(Json("Done")),

@@ -5,6 +5,7 @@ mod api;
 mod billing;
 mod control;
 mod erasure;
+mod tokens;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

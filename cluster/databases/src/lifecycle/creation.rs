@@ -36,6 +36,13 @@ pub(crate) struct New {
     pub replaces: Option<Id>,
 }
 
+/// A sign-up gives a fork these, which it does not take from its original.
+#[derive(Default)]
+pub(crate) struct Extras {
+    pub size_limit: Option<u64>,
+    pub account: Option<Account>,
+}
+
 impl Lifecycle {
     pub(crate) async fn create_empty(
         &self,
@@ -203,7 +210,11 @@ impl Lifecycle {
                 created_ms: Some(clock::now_ms()),
                 ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
             };
-            let account = account.map(|it| Entry::Account(row.name.clone(), it));
+            // A suspension and a revocation of JWTs stay with the name.
+            let account = account.map(|Account { tokens, .. }| {
+                let kept = view.accounts.get(&row.name).cloned().unwrap_or_default();
+                Entry::Account(row.name.clone(), Account { tokens, ..kept })
+            });
             let rows = std::iter::once(row).chain(replaced);
             Ok(rows.map(Entry::from).chain(account).collect())
         };

@@ -4,7 +4,8 @@ use tidegate_front::error::WireError;
 
 use super::Lifecycle;
 use super::creation::{check_room, dropped};
-use crate::model::error::{Result, unknown};
+use crate::model::entry::Entry;
+use crate::model::error::{Result, not_ready, unknown};
 use crate::model::name::{Id, Name};
 use crate::model::records::{Row, State};
 use crate::model::rules::check_home;
@@ -66,20 +67,27 @@ impl Lifecycle {
         name: Name,
         stranded: Option<Id>,
     ) -> Result<Row> {
-        self.catalog
-            .change(term, move |view| {
+        let change = move |view: &View| -> Result<Vec<Entry>> {
+            let row = match view.incoming(&name).filter(|row| stranded == Some(row.id)) {
                 // One that cannot arrive has no files here. Its archive can bring it back.
-                if let Some(row) = view.incoming(&name).filter(|row| stranded == Some(row.id)) {
-                    return Ok(vec![Row {
-                        state: State::Gone,
-                        ..dropped(row)
-                    }]);
+                Some(row) => Row {
+                    state: State::Gone,
+                    ..dropped(row)
+                },
+                None => {
+                    check_home(view, &name)?;
+                    dropped(view.named(&name).ok_or_else(|| unknown(&name))?)
                 }
-                check_home(view, &name)?;
-                Ok(vec![dropped(
-                    view.named(&name).ok_or_else(|| unknown(&name))?,
-                )])
-            })
-            .await
+            };
+            let mut entries = vec![Entry::from(row)];
+            if let Some(mut account) = view.accounts.get(&name).cloned() {
+                account.tokens.clear();
+                entries.push(Entry::Account(name, account));
+            }
+            Ok(entries)
+        };
+        let entries = self.catalog.enter(term, change).await?;
+        let row = entries.first().and_then(Entry::row).cloned();
+        Ok(row.ok_or_else(|| not_ready("the catalog has changed meanwhile"))?)
     }
 }

@@ -18,10 +18,11 @@ use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::EngineSlot;
 use tokio::sync::Semaphore;
 
-use super::Lifecycle;
 use super::creation::New;
+use super::{Extras, Lifecycle};
 use crate::archive::offline::{resolve, warnings};
 use crate::local::demand::Hold;
+use crate::model::account::Account;
 use crate::model::error::{Result, not_ready, refused, unknown};
 use crate::model::name::{Id, Name};
 use crate::model::records::State;
@@ -94,15 +95,16 @@ impl Lifecycle {
         from: Name,
         name: Name,
         at: Option<String>,
+        extras: Extras,
     ) -> Result<Done> {
         self.catalog.refresh().await?;
         let original = self.original(&from, at).await?;
         let new = New {
             name,
-            size_limit: original.size_limit,
+            size_limit: extras.size_limit.or(original.size_limit),
             replaces: None,
         };
-        self.create_from(term, new, original).await
+        self.create_from(term, new, extras.account, original).await
     }
 
     /// Finds the state that a fork copies.
@@ -170,10 +172,19 @@ impl Lifecycle {
         self.host.sound_mark(id).is_none()
     }
 
-    async fn create_from(&self, term: &Term, new: New, original: Original) -> Result<Done> {
+    async fn create_from(
+        &self,
+        term: &Term,
+        new: New,
+        account: Option<Account>,
+        original: Original,
+    ) -> Result<Done> {
         let what = original.what.clone();
         let build = |dir, progress| original.build(dir, progress);
-        Ok(done(self.create(term, new, build).await?, &what))
+        Ok(done(
+            self.create_with(term, new, account, build).await?,
+            &what,
+        ))
     }
 
     /// Waits a while for the archive of `default` to cover the target. Gives the epoch and position before the wait.

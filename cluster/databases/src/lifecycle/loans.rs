@@ -10,7 +10,7 @@ use tidegate_engine::progress::{Progress, Step};
 use tidegate_node::blocking::blocking;
 
 use super::Lifecycle;
-use super::creation::New;
+use super::creation::{Extras, New};
 use crate::host::files::Staged;
 use crate::model::error::{Result, not_ready, too_many};
 use crate::model::locks::lock;
@@ -72,10 +72,16 @@ impl Lifecycle {
     }
 
     /// Creates a database of the files that another shard lends.
-    pub(crate) async fn fork_of_loan(&self, term: &Term, name: Name, loan: &Loan) -> Result<Done> {
+    pub(crate) async fn fork_of_loan(
+        &self,
+        term: &Term,
+        name: Name,
+        loan: &Loan,
+        extras: Extras,
+    ) -> Result<Done> {
         let new = New {
             name,
-            size_limit: loan.size_limit,
+            size_limit: extras.size_limit.or(loan.size_limit),
             replaces: None,
         };
         let build = |dir: PathBuf, progress: Arc<Progress>| async move {
@@ -84,6 +90,9 @@ impl Lifecycle {
                 .fetch_parcel(Shelf::Loan(loan.id), &loan.parcel, &dir)
                 .await
         };
-        Ok(done(self.create(term, new, build).await?, &loan.what))
+        Ok(done(
+            self.create_with(term, new, extras.account, build).await?,
+            &loan.what,
+        ))
     }
 }

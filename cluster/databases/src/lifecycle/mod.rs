@@ -15,7 +15,10 @@ mod loans;
 mod reservations;
 mod settings;
 mod suspension;
+mod tokens;
 pub(crate) mod uploads;
+
+pub(crate) use creation::Extras;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;

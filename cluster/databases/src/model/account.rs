@@ -1,6 +1,9 @@
 //! An account says who may use the database of a name.
 
 use serde::{Deserialize, Serialize};
+use tidegate_access::auth::tenants::Key;
+
+use super::term::Term;
 
 /// A name without an account behaves as one with the default account.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,7 +18,49 @@ pub(crate) struct Account {
 /// A token gives access to one database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Token {
-    pub label: String,
+    pub key: Key,
+    pub seal: Option<Seal>,
+}
+
+/// A seal names the history in which a token is known not to be revoked. Whatever may lose a revocation changes the
+/// seal of the name, and so disables its tokens without a commit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Seal {
+    forced_epoch: u64,
+    /// The number of the name's home.
+    home: u64,
+}
+
+impl Seal {
+    pub(crate) fn new(term: &Term, home: u64) -> Self {
+        let forced_epoch = term.leading.as_ref().map_or(u64::MAX, |it| it.forced_epoch);
+        Self { forced_epoch, home }
+    }
+}
+
+impl Token {
+    pub(crate) fn is_enabled(&self, now: Seal) -> bool {
+        self.seal
+            .is_some_and(|it| it.home == now.home && it.forced_epoch >= now.forced_epoch)
+    }
+}
+
+impl Account {
+    /// Returns whether an order to create this token has already been carried out.
+    pub(crate) fn has(&self, key: &Key, now: Seal) -> bool {
+        self.tokens.iter().any(|it| {
+            it.is_enabled(now)
+                && it.key.hash == key.hash
+                && it.key.label == key.label
+                && it.key.role == key.role
+        })
+    }
+
+    pub(crate) fn reseal(&mut self, seal: impl Fn(&Token) -> Option<Seal>) {
+        for token in &mut self.tokens {
+            token.seal = seal(token);
+        }
+    }
 }
 
 /// The access limits what every client of a database may do.

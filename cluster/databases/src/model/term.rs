@@ -23,6 +23,8 @@ pub(crate) struct Leading {
     pub is_proven: bool,
     /// The latest epoch that may have begun without some acknowledged commits.
     pub loss_epoch: u64,
+    /// The same, but without the restarts and switchovers of a static cluster.
+    pub forced_epoch: u64,
 }
 
 impl Term {

@@ -6,6 +6,8 @@ use futures_util::future::try_join_all;
 
 use super::Moves;
 use crate::local::building::Building;
+use crate::model::account::{Account, Seal};
+use crate::model::entry::Entry;
 use crate::model::error::{Result, full, not_ready};
 use crate::model::name::{Id, Name};
 use crate::model::rules::{self, Deed, Sender, sender};
@@ -58,14 +60,36 @@ impl Moves {
     }
 
     /// Records a deed, and waits until its database is live.
-    pub(crate) async fn accept(&self, term: &Term, from: Sender, deed: Deed) -> Result<Sender> {
+    pub(crate) async fn accept(
+        &self,
+        term: &Term,
+        from: Sender,
+        deed: Deed,
+        mut account: Option<Account>,
+    ) -> Result<Sender> {
+        if let Some(account) = &mut account {
+            self.replication.check_reads_entries().await?;
+            let seal = Seal::new(term, deed.home.number);
+            account.reseal(|token| token.seal.and(Some(seal)));
+        }
         self.membership.note_heard(&from);
         let (name, now) = (deed.name.clone(), term.now());
         self.catalog
-            .record(term, move |view| {
+            .enter(term, move |view| {
                 view.check_trusted()?;
                 rules::check_sender(view, &from)?;
-                Ok(rules::learn(view, deed, now))
+                let name = deed.name.clone();
+                let records = rules::learn(view, deed, now);
+                // A repeated deed must not undo what has changed here since.
+                let is_news = !records.is_empty() || !view.accounts.contains_key(&name);
+                let account = account
+                    .filter(|_| is_news)
+                    .map(|it| Entry::Account(name, it));
+                Ok(records
+                    .into_iter()
+                    .map(Entry::from)
+                    .chain(account)
+                    .collect())
             })
             .await?;
         self.await_arrival(&name).await;

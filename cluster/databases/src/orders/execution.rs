@@ -1,6 +1,7 @@
 //! The shard that an order concerns hands it to the owner that carries it out.
 
 use super::Orders;
+use crate::lifecycle::Extras;
 use crate::model::error::{Result, refused};
 use crate::model::map::FIRST;
 use crate::model::records::Row;
@@ -38,7 +39,7 @@ impl Orders {
             }
             Order::Fork { from, name, at } => {
                 self.lifecycle.check_forkable(&from)?;
-                return Box::pin(self.fork(term, from, name, at)).await;
+                return Box::pin(self.fork(term, from, name, at, Extras::default())).await;
             }
             Order::Restore(name, at) => return self.lifecycle.restore(term, name, Some(at)).await,
             Order::Import {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::Orders;
+use crate::lifecycle::Extras;
 use crate::model::error::{Result, refused};
 use crate::model::map::FIRST;
 use crate::model::name::Name;
@@ -50,13 +51,14 @@ impl Orders {
         from: Name,
         name: Name,
         at: Option<String>,
+        extras: Extras,
     ) -> Result<Done> {
         let Some(route) = self.routing.route_to_home(&from).await? else {
-            return self.lifecycle.fork(term, from, name, at).await;
+            return self.lifecycle.fork(term, from, name, at, extras).await;
         };
         let lend = Call::Files(FileCall::Lend(from, at));
         let loan: Loan = self.routing.call_at(&route, lend, ORDER_MAX).await?;
-        let done = self.lifecycle.fork_of_loan(term, name, &loan).await;
+        let done = self.lifecycle.fork_of_loan(term, name, &loan, extras).await;
         let release = Call::Files(FileCall::Release(loan.id));
         self.routing
             .call_at::<()>(&route, release, ANSWER_MAX)

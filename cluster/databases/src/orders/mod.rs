@@ -6,6 +6,7 @@ mod dispatch;
 mod erasure;
 mod execution;
 mod forks;
+mod signup;
 mod tenant_execution;
 mod tenant_way;
 mod upload;

@@ -10,7 +10,10 @@ use crate::peers::tenant_orders::TenantOrder;
 
 impl Orders {
     /// Chooses the shard that carries out an order.
-    pub(super) async fn shard_for(&self, name: &Name, _order: &TenantOrder) -> Result<Name> {
+    pub(super) async fn shard_for(&self, name: &Name, order: &TenantOrder) -> Result<Name> {
+        if let TenantOrder::Signup(signup) = order {
+            return self.place_signup(name, signup).await;
+        }
         Ok(self.routing.home_of(name).await?.home.shard)
     }
 
@@ -32,6 +35,8 @@ impl Orders {
             TenantOrder::FinishErasure(ids) => {
                 Ok(Value::from(self.lifecycle.finish_erasure(&ids).await))
             }
+            TenantOrder::Signup(signup) => Box::pin(self.sign_up(term, name, signup)).await,
+            TenantOrder::Tokens(order) => self.lifecycle.obey_tokens(term, name, order).await,
             TenantOrder::Access(access) => self.lifecycle.set_access(term, name, access).await,
         }
     }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::parcels::FileCall;
+use crate::model::account::Account;
 use crate::model::ledger::Mark;
 use crate::model::load::Load;
 use crate::model::map::{Home, Shard};
@@ -73,6 +74,10 @@ pub(crate) enum Call {
     Cede(Name, Name),
     /// Answered when the deed is recorded, and its database is live.
     Deliver(Sender, Box<Deed>),
+    /// Delivers a deed with the name's account. Releases up to 0.3.0 do not know it.
+    DeliverAccount(Sender, Box<Deed>, Account),
+    /// The home of a name answers with its keyring. Releases up to 0.3.0 do not know it.
+    Keyring(Name),
     /// A page of deeds for this reader, after this name.
     Deeds(Name, Option<Name>),
     /// Its record of one name's home, unless it is reclaiming a database.

@@ -1,10 +1,13 @@
 //! These orders concern one name, and are carried out by the primary of its home.
 
 use serde::{Deserialize, Serialize};
+use tidegate_access::auth::tenants::Key;
 
 /// Each order is answered with JSON. Releases up to 0.3.0 know none of them.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum TenantOrder {
+    Signup(Signup),
+    Tokens(TokenOrder),
     /// Lists or erases the ids of a dropped database.
     Erase(crate::model::erasure::Request),
     /// The home asks each shard for its rows of the name.
@@ -15,4 +18,30 @@ pub(crate) enum TenantOrder {
     FinishErasure(Vec<crate::model::name::Id>),
     /// Suspends or resumes the database.
     Access(crate::model::account::Access),
+}
+
+/// A database to create, and its first token.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Signup {
+    pub template: Option<crate::model::name::Name>,
+    pub size_limit: Option<u64>,
+    pub key: Key,
+}
+
+/// An order about the tokens of one database. Each may be repeated.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum TokenOrder {
+    /// Changes nothing.
+    List,
+    /// Adds a token.
+    Create(Key),
+    /// Removes the token with this label.
+    Revoke(String),
+    /// Removes all tokens.
+    RevokeAll,
+    /// Refuses the JWTs that were issued until now.
+    RevokeJwts,
+    /// Enables the disabled tokens.
+    Confirm,
 }

@@ -69,16 +69,18 @@ impl Replication {
             engine.own_fence(),
             self.host.is_enabled(),
         );
-        let (epoch, loss_epoch) = blocking(move || {
+        let (epoch, loss_epoch, forced_epoch) = blocking(move || {
             // A restore, or an interrupted `db enable`, leaves a catalog beside an unmarked `default`.
             if is_enabled {
                 engine.enable_databases()?;
             }
             let all = openings(&mut *engine.store().kept_reader()?)?;
             let loss = all.iter().rfind(|it| !is_lossless(&it.why));
+            let forced = all.iter().rfind(|it| is_forced(&it.why));
             Ok((
                 all.last().map_or(0, |it| it.epoch),
                 loss.map_or(0, |it| it.epoch),
+                forced.map_or(0, |it| it.epoch),
             ))
         })
         .await?;
@@ -118,6 +120,7 @@ impl Replication {
         ledger.set_leading(true, Instant::now());
         drop(ledger);
         self.term.send_replace(Term::new(Some(Leading {
+            forced_epoch,
             epoch,
             ack,
             fence,
@@ -155,4 +158,11 @@ impl Replication {
             self.host.until(is_level).await;
         }
     }
+}
+
+/// Returns whether the reason in an epoch record is anything but an election, a restart or a switchover.
+fn is_forced(why: &str) -> bool {
+    !(is_lossless(why)
+        || matches!(why, "start" | "a switchover was refused")
+        || why.starts_with("switchover from "))
 }

@@ -2,6 +2,7 @@
 //! moving databases. It may call `host`, `local` and `catalog`. Its rule is that everything it remembers is a hint,
 //! which a restart may lose: only the home of a name decides about it.
 
+pub(crate) mod keyrings;
 mod lists;
 pub(crate) mod locations;
 pub(crate) mod pauses;

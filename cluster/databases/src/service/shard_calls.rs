@@ -65,9 +65,15 @@ impl Service {
                 .map(encode),
             Call::Deliver(sender, deed) => self
                 .moves
-                .accept(&self.catalog.settled().await?, sender, *deed)
+                .accept(&self.catalog.settled().await?, sender, *deed, None)
                 .await
                 .map(encode),
+            Call::DeliverAccount(sender, deed, account) => self
+                .moves
+                .accept(&self.catalog.settled().await?, sender, *deed, Some(account))
+                .await
+                .map(encode),
+            Call::Keyring(name) => self.routing.own_keyring(&name).await.map(encode),
             Call::Deeds(reader, after) => self
                 .membership
                 .deeds(&self.catalog.settled().await?, &reader, after)

@@ -212,7 +212,7 @@ impl Connection {
                         break (GOING_AWAY, "named databases were enabled: connect again".into());
                     }
                     let handled = match &message {
-                        Message::Text(text) => self.take(text.as_bytes()),
+                        Message::Text(text) => self.take(text.as_bytes()).await,
                         Message::Binary(caller) if self.caller.is_relayed() => {
                             let Ok(caller) = request::parse(caller) else { return };
                             self.caller = Caller::relayed(&caller);
@@ -285,16 +285,18 @@ impl Connection {
     }
 
     /// Handles a message: an immediate reply, or `None` when a stream will answer.
-    fn take(&mut self, text: &[u8]) -> Result<Option<Vec<u8>>, Malformed> {
+    async fn take(&mut self, text: &[u8]) -> Result<Option<Vec<u8>>, Malformed> {
         let message: WireMessage<'_> = request::parse(text)?;
         match (message.r#type.as_ref(), message.request_id, message.request) {
             ("hello", _, _) => {
                 self.caller.says(message.jwt);
+                self.caller.prepare().await;
                 let known = self.caller.identify();
                 self.greeted = known.is_ok();
                 Ok(Some(greeting(known.err())))
             }
             ("request", Some(id), Some(request)) if self.greeted => {
+                self.caller.prepare().await;
                 let kind = request.r#type.clone().into_owned();
                 let held = self.frontend.bodies.hold(text.len());
                 let queued = held.map_err(Failure::from).and_then(|held| {

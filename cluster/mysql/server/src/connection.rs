@@ -197,6 +197,11 @@ impl Connection {
         self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
+        self.session
+            .client
+            .credential
+            .prepare(&self.session.root)
+            .await?;
         self.session.admit()?;
         self.packets = Packets::from(self.wire.sequence);
         if matches!(command, Command::LongData { .. }) {

@@ -192,7 +192,7 @@ impl Connection {
                 frame = visit.next() => break frame,
                 begins = self.wire.begins() => return Some(begins),
                 () = sleep(TOKEN_CHECK_EVERY) => {
-                    if self.session.identify().is_err() || visit.principal != self.session.principal() {
+                    if self.session.identify_anew().await.is_err() || visit.principal != self.session.principal() {
                         return Some(false);
                     }
                 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use tidegate_access::auth::tenants::database_of_user;
 use tidegate_access::auth::tokens::Hash;
 use tidegate_access::auth::{Scope, Unknown, Who};
 use tidegate_access::enforcement::Enforcement;
@@ -87,6 +88,8 @@ pub enum Credential {
     Said(String),
     /// The hash of the client's token.
     Proven(Hash),
+    /// The database of a tenant's token, and the token's hash.
+    Tenant(String, Hash),
     /// A node of another shard has it, and checks it.
     Vouched(Who, Scope),
 }
@@ -251,6 +254,7 @@ impl Proof<'_> {
         if self.is_secret {
             wire.send(|out| out.extend(SAY_IT)).await?;
             let said = login::said(&wire.login_packet().await?).unwrap_or_default();
+            check_prepared(authenticator.prepare(&said, None).await)?;
             return Ok(match authenticator.identify_scoped(Some(&said)) {
                 Ok((_, scope))
                     if self.server.enabled().is_none()
@@ -263,11 +267,23 @@ impl Proof<'_> {
                 Err(why) => Err(why),
             });
         }
-        let known = authenticator.identify_by(&login.user, |hash| proves(proof, hash, self.nonce));
+        let known = match database_of_user(&login.user) {
+            Some(database) => {
+                check_prepared(authenticator.keyrings().prepare(database, None).await)?;
+                authenticator
+                    .identify_tenant(database, |key| {
+                        key.user(database) == login.user && proves(proof, &key.hash, self.nonce)
+                    })
+                    .map(|(who, _, hash)| (who, Credential::Tenant(database.to_owned(), hash)))
+            }
+            None => authenticator
+                .identify_by(&login.user, |hash| proves(proof, hash, self.nonce))
+                .map(|(who, hash)| (who, Credential::Proven(hash))),
+        };
         if known.is_ok() {
             wire.send(|out| out.extend(PROVEN)).await?;
         }
-        Ok(known.map(|(who, hash)| (who, Credential::Proven(hash))))
+        Ok(known)
     }
 }
 
@@ -277,7 +293,30 @@ fn is_called(who: &Who, user: &str) -> bool {
     name.is_some_and(|name| name == user || name.strip_prefix("jwt:") == Some(user))
 }
 
+fn check_prepared(is_prepared: bool) -> Result<(), MysqlError> {
+    match is_prepared {
+        true => Ok(()),
+        false => Err(super::error::closing(
+            "the token cannot be checked, because its database has no primary that answers",
+        )),
+    }
+}
+
 impl Credential {
+    /// Waits until this node can judge the credential.
+    pub async fn prepare(&self, server: &MysqlServer) -> Result<(), MysqlError> {
+        check_prepared(match (server.guards.desk, self) {
+            (Some(authenticator), Self::Said(token)) => authenticator.prepare(token, None).await,
+            (Some(authenticator), Self::Tenant(database, hash)) => {
+                authenticator
+                    .keyrings()
+                    .prepare(database, Some(*hash))
+                    .await
+            }
+            _ => true,
+        })
+    }
+
     /// Who has it now.
     pub fn identify(&self, server: &MysqlServer) -> Result<(Who, Scope), MysqlError> {
         let known = match (server.guards.desk, self) {
@@ -285,6 +324,9 @@ impl Credential {
             (None, _) => return Ok((Who::ANYBODY, Scope::ALL)),
             (Some(authenticator), Self::Nothing) => authenticator.identify_scoped(None),
             (Some(authenticator), Self::Said(token)) => authenticator.identify_scoped(Some(token)),
+            (Some(authenticator), Self::Tenant(database, hash)) => authenticator
+                .identify_tenant(database, |key| key.hash == *hash)
+                .map(|(who, scope, _)| (who, scope)),
             (Some(authenticator), Self::Proven(hash)) => authenticator
                 .identify_hash(hash)
                 .map(|who| (who, authenticator.scope_of_hash(hash))),

@@ -36,6 +36,12 @@ pub(super) enum Found {
 }
 
 impl Session {
+    /// Does the same as [`Self::identify`] for a client that may have been idle.
+    pub async fn identify_anew(&mut self) -> Result<(), MysqlError> {
+        self.client.credential.prepare(&self.root).await?;
+        self.identify()
+    }
+
     /// Asks again who the client is, before each command.
     pub fn identify(&mut self) -> Result<(), MysqlError> {
         let (who, scope) = self.client.credential.identify(&self.root)?;
@@ -308,6 +314,9 @@ impl Session {
     /// Error 1044 unless the token has this role in the database that its client calls so.
     pub(super) fn require(&self, name: &str, needed: Role) -> Result<(), MysqlError> {
         let why = match self.selection.role_in(self.root.proper_name(name)) {
+            Some(_) if needed >= Role::Schema && self.client.who.is_tenant() => {
+                "a tenant's token cannot create or drop databases"
+            }
             Some(role) if role >= needed => return Ok(()),
             Some(_) => "this needs a token with the role `schema`",
             None => "the token is for other databases",

@@ -20,6 +20,7 @@ use tidegate_engine::progress::{Progress, Step};
 
 use crate::catalog;
 use crate::host::files::{DATABASES_DIR, Files};
+use crate::model::entry::Entry;
 use crate::model::map::{Home, Map};
 use crate::model::name::{Id, Name};
 use crate::model::records::{Record, Row, State};
@@ -293,10 +294,28 @@ impl Archived {
             );
             told.push(format!("this is shard {name}: it serves no named database until `tidegate shard add {name} PEER_URL --replace`"));
         }
-        catalog::found(data_dir, &rows)
+        let mut entries = Vec::from_iter(rows.into_iter().map(Entry::from));
+        entries.extend(self.accounts(told)?);
+        catalog::table::found_entries(data_dir, &entries)
             .await
             .map_err(Error::failed)?;
         Ok(restored)
+    }
+
+    /// Returns the latest accounts, whatever the target. Their tokens are disabled, as the archive may lack a revocation.
+    fn accounts(&self, told: &mut Vec<String>) -> Result<Vec<Entry>, Error> {
+        let (mut entries, mut disabled) = (Vec::new(), 0);
+        for (name, mut account) in past::view(&self.catalog, u64::MAX)?.accounts {
+            account.reseal(|_| None);
+            disabled += account.tokens.len();
+            entries.push(Entry::Account(name, account));
+        }
+        if disabled > 0 {
+            told.push(
+                "tenants' tokens are disabled until `tidegate db token confirm NAME`".to_owned(),
+            );
+        }
+        Ok(entries)
     }
 
     /// Restores the small databases in parallel, and then each large one. The result has the order of the plans.

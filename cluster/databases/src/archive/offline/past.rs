@@ -98,9 +98,8 @@ fn has_base(folder: &Folder, epoch: u64) -> Result<bool, Error> {
         .any(|it| it.epoch.get() <= epoch))
 }
 
-/// Every database that had been live by the end of this epoch, the oldest first.
-/// With the shards and the homes of names.
-pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<(Vec<Row>, Map), Error> {
+/// Reads the catalog as it was at the end of this epoch.
+pub(super) fn view(catalog: &Folder, epoch: u64) -> Result<View, Error> {
     let scratch = Scratch::temporary()?;
     let staged = Plan::within(catalog, Target::End, epoch)
         .and_then(|plan| restore::in_node(catalog, &plan, scratch.dir(), Ok));
@@ -108,12 +107,19 @@ pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<(Vec<Row>, Map), Erro
     let rows = copy
         .store()
         .reader()
-        .and_then(|mut it| catalog::read(&mut it, 0))
+        .and_then(|mut it| catalog::table::read_entries(&mut it, 0))
         .map_err(Error::failed)?;
     let mut view = View::default();
-    for (revision, record) in rows {
-        view.put(revision, record);
+    for (revision, entry) in rows {
+        view.enter(revision, entry);
     }
+    Ok(view)
+}
+
+/// Every database that had been live by the end of this epoch, the oldest first.
+/// With the shards and the homes of names.
+pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<(Vec<Row>, Map), Error> {
+    let view = view(catalog, epoch)?;
     let mut rows: Vec<Row> = view
         .rows
         .into_values()

@@ -146,6 +146,7 @@ impl Relay {
                 Ok(_) => break malformed("a message must be `hello`, or a request with its id"),
                 Err(why) => break malformed(&why.to_string()),
             };
+            caller.prepare().await;
             let now = match caller.principal() {
                 Ok(now) => now,
                 Err(error) => {

@@ -1,0 +1,46 @@
+//! These public methods sign tenants up, and manage their tokens.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use tidegate_access::auth::tenants::{Directory, Key};
+
+use super::Databases;
+use crate::model::error::{ForClient, Result};
+use crate::model::name::Name;
+use crate::peers::tenant_orders::{Signup, TenantOrder, TokenOrder};
+use crate::routing::keyrings::Homes;
+
+impl Databases {
+    /// Returns the directory in which an authenticator finds tenants' tokens.
+    #[doc(hidden)]
+    pub fn token_directory(&self) -> Box<dyn Directory> {
+        Box::new(Homes(Arc::downgrade(&self.routing)))
+    }
+
+    /// Creates a database with its first token. Check the caller's rights first.
+    #[doc(hidden)]
+    pub async fn sign_up(
+        &self,
+        name: Name,
+        template: Option<Name>,
+        size_limit: Option<u64>,
+        key: Key,
+    ) -> Result<Value> {
+        let order = TenantOrder::Signup(Signup {
+            template,
+            size_limit,
+            key,
+        });
+        self.orders.order_tenant(name, order).await.for_client()
+    }
+
+    /// Lists or changes the tokens of a database. Check the caller's rights first.
+    #[doc(hidden)]
+    pub async fn order_tokens(&self, name: Name, order: TokenOrder) -> Result<Value> {
+        self.orders
+            .order_tenant(name, TenantOrder::Tokens(order))
+            .await
+            .for_client()
+    }
+}

@@ -1,0 +1,94 @@
+"""Tenants' tokens work through every node, and stay revoked (G73)."""
+
+import base64
+import json
+import tempfile
+import unittest
+from pathlib import Path
+
+import pymysql
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from harness.servers import single_node
+from harness.waiting import wait_for
+from tenancy import node, two_shards
+
+
+def encoded(data: bytes) -> str:
+    return base64.urlsafe_b64encode(data).decode().rstrip("=")
+
+
+def signed(key: Ed25519PrivateKey, **claims: object) -> str:
+    text = ".".join(encoded(json.dumps(part).encode()) for part in ({"alg": "EdDSA"}, claims))
+    return f"{text}.{encoded(key.sign(text.encode()))}"
+
+
+class Tokens(unittest.TestCase):
+    def test_a_token_follows_a_move_and_ends_everywhere(self) -> None:
+        with two_shards(tokens=True) as c:
+            c.create("seed")
+            c.sql("seed", "CREATE TABLE t (a INTEGER PRIMARY KEY)")
+            body = {"name": "shop", "template": "seed", "token": {"role": "schema", "secret": "s" * 32}}
+            made = c.admin("databases/signup", body, c.replica("s2"))
+            token = made["token"]
+            self.assertEqual(c.admin("databases/signup", body)["token"], token)
+            self.assertIn("already exists", c.command("db", "signup", "shop", code=1))
+            c.move("shop", "s2" if made["shard"] == "s1" else "s1")
+            nodes = c.nodes["s1"] + c.nodes["s2"]
+            for at in nodes:
+                self.assertEqual(c.sql("shop", "SELECT count(*) FROM t", at, token), [("0",)])
+            self.assertEqual(c.execute("seed", "SELECT 1", token=token).status, 403)
+            for route in ("create", "drop", "set", "access", "tokens/create"):
+                self.assertEqual(c.call(f"/admin/v1/databases/{route}", {"name": "shop"}, token=token).status, 403)
+            port = c.replica(made["shard"]).mysql_port
+            with pymysql.connect(host="127.0.0.1", port=port, user=made["user"], password=token, database="shop") as my:
+                my.cursor().execute("SELECT * FROM t")
+                my.commit()
+                with self.assertRaisesRegex(pymysql.Error, "cannot create or drop"):
+                    my.cursor().execute("DROP DATABASE shop")
+                c.command("db", "token", "revoke", "shop", "--label=app")
+                wait_for("refusals", lambda: {c.execute("shop", "SELECT 1", at, token).status for at in nodes} == {401})
+                with self.assertRaises(pymysql.Error):
+                    my.cursor().execute("SELECT * FROM t")
+
+    def test_a_restart_keeps_tokens_and_a_restore_disables_them(self) -> None:
+        with node(tokens=True, archive=True) as c:
+            kept = c.command("db", "signup", "shop").strip()
+            revoked = c.command("db", "token", "create", "shop", "--label=old").strip()
+            c.admin("databases/tokens/revoke", {"name": "shop", "label": "old"})
+            first = c.primary()
+            first.stop()
+            first.start()
+            first.wait_ready()
+            self.assertEqual(c.sql("shop", "SELECT 1", token=kept), [("1",)])
+            first.stop()
+            data = c.directory / "restored"
+            c.run("restore", str(c.archive), f"--data-dir={data}")
+            with single_node(f"--tokens-file={c.tokens_file}", data=data) as restored:
+                c.nodes = {"s1": [restored]}
+                self.assertEqual(c.execute("shop", "SELECT 1", token=kept).status, 401)
+                self.assertIn("disabled", c.command("db", "token", "list", "shop"))
+                c.command("db", "token", "confirm", "shop")
+                self.assertEqual(c.sql("shop", "SELECT 1", token=kept), [("1",)])
+                self.assertEqual(c.execute("shop", "SELECT 1", token=revoked).status, 401)
+                c.command("db", "fork", "shop", "copy")
+                c.command("db", "drop", "shop")
+                c.command("db", "restore", "shop")
+                for name in ("shop", "copy"):
+                    self.assertEqual(c.admin(f"databases/tokens?name={name}")["tokens"], [])
+
+    def test_jwts_are_revoked_for_one_database(self) -> None:
+        key = Ed25519PrivateKey.generate()
+        with tempfile.TemporaryDirectory() as directory:
+            public = Path(directory, "key")
+            public.write_text(encoded(key.public_key().public_bytes_raw()))
+            with node(f"--jwt-key-file={public}", tokens=True) as c:
+                c.create("shop")
+                c.create("blog")
+                both = signed(key, p={"rw": {"ns": ["shop", "blog"]}})
+                self.assertEqual(c.sql("shop", "SELECT 1", token=both), [("1",)])
+                first = c.admin("databases/tokens/revoke", {"name": "shop", "jwts": True})["jwt_not_before"]
+                wait_for("a refusal", lambda: c.execute("shop", "SELECT 1", token=both).status == 403)
+                self.assertEqual(c.sql("blog", "SELECT 1", token=both), [("1",)])
+                for iat, status in ((first - 1, 401), (first, 200)):
+                    token = signed(key, id="shop", iat=iat)
+                    self.assertEqual(c.execute("shop", "SELECT 1", token=token).status, status)
