@@ -64,7 +64,7 @@ impl Mirror {
         )?;
 
         // An erasure recognises the mirrors of a database by this prefix.
-        let id = tidegate_engine::log::meta::cluster_id(&mut *engine.store().kept_reader()?)?;
+        let id = meta::cluster_id(&mut *engine.store().kept_reader()?)?;
         let prefix = id.map(|id| format!("{id}-")).unwrap_or_default();
         let dir = tempfile::Builder::new()
             .prefix(&prefix)

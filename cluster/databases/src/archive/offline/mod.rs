@@ -295,17 +295,19 @@ impl Archived {
             told.push(format!("this is shard {name}: it serves no named database until `tidegate shard add {name} PEER_URL --replace`"));
         }
         let mut entries = Vec::from_iter(rows.into_iter().map(Entry::from));
-        entries.extend(self.accounts(told)?);
+        entries.extend(self.latest_entries(told)?);
         catalog::table::found_entries(data_dir, &entries)
             .await
             .map_err(Error::failed)?;
         Ok(restored)
     }
 
-    /// Returns the latest accounts, whatever the target. Their tokens are disabled, as the archive may lack a revocation.
-    fn accounts(&self, told: &mut Vec<String>) -> Result<Vec<Entry>, Error> {
+    /// Returns the latest erasures and accounts, whatever the target. Tokens are disabled, as the archive may lack a revocation.
+    fn latest_entries(&self, told: &mut Vec<String>) -> Result<Vec<Entry>, Error> {
         let (mut entries, mut disabled) = (Vec::new(), 0);
-        for (name, mut account) in past::view(&self.catalog, u64::MAX)?.accounts {
+        let view = past::view(&self.catalog, u64::MAX)?;
+        entries.extend(view.erasures.into_values().map(Entry::Erasure));
+        for (name, mut account) in view.accounts {
             account.reseal(|_| None);
             disabled += account.tokens.len();
             entries.push(Entry::Account(name, account));
