@@ -1,0 +1,82 @@
+//! A session without a connection, in which the node itself runs the statements of a file.
+
+use std::sync::Arc;
+
+use tidegate_access::auth::{Scope, Who};
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::bulk;
+use tidegate_mysql_wire::literals::{Rules, next};
+use tidegate_mysql_wire::sql_mode::check_dates;
+
+use super::handshake::Credential;
+use super::session::{Client, Session};
+use super::{MysqlServer, write_memory};
+
+/// Runs statements with the rights of a caller whose token has been checked.
+pub struct Script(Box<Session>);
+
+impl Script {
+    /// Splits a text into its statements.
+    pub fn split(text: &str) -> Result<Vec<String>, MysqlError> {
+        let (text, mut all, mut start, mut at) = (text.as_bytes(), Vec::new(), 0, 0);
+        while next(text, &mut at, Rules::default())?.is_some() {
+            all.push(String::from_utf8_lossy(text[start..at].trim_ascii()).into_owned());
+            start = at;
+        }
+        Ok(all)
+    }
+
+    /// Opens a session in a database of this shard.
+    pub async fn open(
+        server: Arc<MysqlServer>,
+        who: Who,
+        scope: Scope,
+        database: &str,
+    ) -> Result<Self, MysqlError> {
+        let client = Client {
+            credential: Credential::Vouched(who.clone(), scope),
+            who,
+            user: "migration@localhost".to_owned(),
+            can: 0,
+            connection: 0,
+        };
+        let mut session = Box::new(Session::new(server, client));
+        session.identify()?;
+        Box::pin(session.choose(database)).await?;
+        Ok(Self(session))
+    }
+
+    /// Runs a statement, and discards its rows.
+    pub async fn run(&mut self, sql: &str) -> Result<(), MysqlError> {
+        let (session, mut at) = (&mut *self.0, 0);
+        while let Some(statement) = next(sql.as_bytes(), &mut at, session.rules())? {
+            bulk::check_size(&statement, || session.server.sql_bytes_max())?;
+            check_dates(session.rules(), &statement, &[])?;
+            let _memory = write_memory::reserve(&statement, &[])?;
+            Box::pin(session.route(&statement, &[], None)).await?;
+            let running = session.begin_statement(sql.as_bytes(), &statement);
+            let answer = Box::pin(session.answer(&statement, &[])).await;
+            if session.streamed.is_some() {
+                session.end_streaming(Ok(0)).await;
+            }
+            session.end_statement(running, &answer);
+            drop(session.take_result_memory());
+            session.rest();
+            answer?;
+        }
+        Ok(())
+    }
+
+    /// Tells whether everything that has run is committed.
+    pub fn is_committed(&self) -> bool {
+        !self.0.is_in_transaction() && !self.0.is_locked
+    }
+
+    /// Ends the session, and rolls back what is open.
+    pub async fn close(mut self) {
+        Box::pin(self.0.leave()).await;
+        if let Some(rows) = self.0.rows.take() {
+            rows.close().await;
+        }
+    }
+}
