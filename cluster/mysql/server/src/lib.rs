@@ -19,6 +19,7 @@
 //! | `surveying` | the catalogue of several databases in one query |
 //! | `sharding`, `packing` | when a session goes to another shard, and what goes along |
 //! | `crossing`, `forwarding`, `hosting` | what is said in a tunnel; the entry node's side; the owner's |
+//! | `script` | a session without a connection, for migrations |
 //! | `processes` | PROCESSLIST, KILL and time limits |
 //! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
@@ -59,6 +60,7 @@ mod reading;
 mod restoring;
 mod routing;
 mod run;
+mod script;
 mod selection;
 mod session;
 mod set;
@@ -85,6 +87,8 @@ pub use tidegate_mysql_dialect as sql;
 pub use tidegate_mysql_wire::fuzzing;
 
 pub use listener::serve;
+#[doc(hidden)]
+pub use script::Script;
 pub use temporary::sweep;
 
 use plans::Plans;
