@@ -227,6 +227,7 @@ struct Node {
     followers: Arc<Followers>,
     sightings: watch::Sender<Sightings>,
     settings: Settings,
+    mysql: crate::databases::migrations::MysqlSlot,
     guards: Guards,
     bounds: LagBounds,
     /// Connections to the control plane of other nodes.
@@ -302,6 +303,7 @@ impl Node {
             followers: Arc::default(),
             sightings,
             settings,
+            mysql: Arc::default(),
             guards,
             links: Arc::new(links),
             lease,
@@ -623,6 +625,11 @@ impl Node {
         let orders = admin::router(admin.clone()).layer(Extension(databases.clone()));
         let gateway = Gateway::new(databases.clone(), self.tunnels.clone());
         let managing = crate::databases::router(databases).layer(Extension(gateway.clone()));
+        let managing = managing.merge(crate::databases::migrations::router(
+            databases.clone(),
+            gateway.clone(),
+            self.mysql.clone(),
+        ));
         let managing = managing.merge(orders).layer(Extension(repairs));
         let sync = tidegate_sync::Routes::start(databases.clone(), gateway.clone(), &self.tasks);
         health.metrics.watch_mirrors(sync.mirrors.clone());
