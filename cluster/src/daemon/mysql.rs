@@ -58,6 +58,7 @@ impl Node {
             Some(databases) => server.with_databases(databases.clone(), self.tunnels.clone()),
             None => server,
         });
+        self.mysql.set(Arc::downgrade(&server)).ok();
         server.serve_tunnels();
         if sockets.port.is_none() && sockets.socket.is_none() {
             return;
