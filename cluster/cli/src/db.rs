@@ -1,9 +1,13 @@
 //! `tidegate db`: the named databases of a cluster.
 
 mod copies;
+mod each;
 mod erase;
+mod folder;
 pub(super) mod list;
+mod migrate;
 mod relocate;
+mod sweep;
 mod tokens;
 mod usage;
 
@@ -42,6 +46,10 @@ pub enum DbCommand {
         #[arg(long, value_name = "SHARD", value_parser = name)]
         shard: Option<Name>,
     },
+    /// Applies a folder of SQL files to each database that lacks them
+    Migrate(migrate::MigrateArgs),
+    /// Runs a program once for each database
+    Each(each::EachArgs),
     /// Moves a database to another shard while it serves
     Move(relocate::MoveArgs),
     /// Drops a database and ends its sessions; its files are kept for databases.keep_dropped
@@ -135,6 +143,8 @@ pub struct Via {
 pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
     let (via, action, body, hint) = match command {
         DbCommand::List(args) => return list::run(args, output).await,
+        DbCommand::Migrate(args) => return migrate::run(args, output).await,
+        DbCommand::Each(args) => return each::run(args, output).await,
         DbCommand::Move(args) => return relocate::run(args, output).await,
         DbCommand::Import { target, file } => {
             let done = judge(copies::import(&target.via.node()?, &target.name, &file).await?)?;
