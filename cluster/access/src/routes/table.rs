@@ -252,6 +252,14 @@ pub static ROUTES: &[Route] = &[
         post("fork_database", "Creates a database as a copy of another")
             .takes(Json("ForkDatabase")).gives(Json("Done")),
     ]),
+    row("/admin/v1/databases/migrate", SCHEMA, Catalog, &[
+        post("migrate_database", "Applies the SQL files that a database lacks")
+            .takes(Json("MigrateDatabase")).gives(Json("Migrated")),
+    ]),
+    row("/admin/v1/databases/migrations", READ, Catalog, &[
+        get("list_migrations", "Lists the files that the database with this name has recorded")
+            .with(&["only_name"]).gives(Json("Migrations")),
+    ]),
     row("/admin/v1/databases/set", ADMIN, Catalog, &[
         post("set_database", "Changes one setting of a database")
             .takes(Json("SetDatabase")).gives(Json("Done")),
