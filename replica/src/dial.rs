@@ -40,6 +40,8 @@ pub(crate) const EPOCH_METADATA: &str = "tidegate-epoch";
 
 /// Metadata of a Follow request: this replica takes [offers](tidegate_engine::overlap).
 pub(crate) const OVERLAP_METADATA: &str = "tidegate-overlap";
+/// The follower of a named database asks for this interval of heartbeats, in milliseconds. Releases up to 0.3.0 ignore it.
+pub(crate) const HEARTBEAT_METADATA: &str = "tidegate-heartbeat-ms";
 
 /// A peer address with this path, and an id behind it, is that of a named database. Earlier releases serve nothing there.
 pub const DATABASES_PATH: &str = "/databases/";

@@ -81,6 +81,8 @@ pub struct Sink<'a> {
     pending: Option<Work>,
     /// When a batch was applied last, until the time after it was used.
     busy: Option<Instant>,
+    /// This node sends heartbeats so often.
+    interval: Duration,
     silence_max: Duration,
     takes_offers: bool,
     /// The last batch was an offer that ends here. It is undone if this is dropped.
@@ -103,6 +105,7 @@ pub async fn open<'a>(
         let engine = engine.clone();
         blocking(move || engine.expect_offers()).await.is_ok()
     };
+    let is_named = engine.tenant().is_some();
     let opened = Instant::now();
     out.try_send(hello.encode()).expect("the queue is empty");
     let greeting = async {
@@ -113,6 +116,11 @@ pub async fn open<'a>(
             request
                 .metadata_mut()
                 .insert(dial::OVERLAP_METADATA, 1.into());
+        }
+        if is_named && let Ok(ms) = u16::try_from(settings.heartbeat_interval.as_millis()) {
+            request
+                .metadata_mut()
+                .insert(dial::HEARTBEAT_METADATA, u32::from(ms).into());
         }
         let response = client.follow(request).await?;
         let has_databases = response.metadata().contains_key(dial::DATABASES_METADATA);
@@ -153,6 +161,10 @@ pub async fn open<'a>(
         spool: None,
         pending: None,
         busy: Some(Instant::now()),
+        interval: match is_named {
+            true => interval.min(settings.heartbeat_interval),
+            false => settings.heartbeat_interval,
+        },
         silence_max: interval * settings.silent_intervals_max,
         takes_offers,
         unconfirmed: None,
@@ -202,8 +214,7 @@ impl Sink<'_> {
     }
 
     async fn run(&mut self, stop: &CancellationToken) -> Result<(), Ended> {
-        let interval = self.follower.settings().heartbeat_interval;
-        let mut ticks = tokio::time::interval(interval);
+        let mut ticks = tokio::time::interval(self.interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let work = self.applying.work.clone();
         loop {

@@ -206,9 +206,17 @@ impl Replication for PeerService {
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let stop = self.stop.child_token();
         let takes_offers = request.metadata().contains_key(dial::OVERLAP_METADATA);
+        let mut peer = self.peer.clone();
+        let asked = request.metadata().get(dial::HEARTBEAT_METADATA);
+        if engine.tenant().is_some()
+            && let Some(ms) = asked.and_then(|it| it.to_str().ok()?.parse::<u16>().ok())
+        {
+            let asked = Duration::from_millis(u64::from(ms));
+            peer.settings.heartbeat_interval = asked.max(peer.settings.heartbeat_interval);
+        }
         let stream = greeting::Incoming {
             caller: Caller::of(&request),
-            peer: self.peer.clone(),
+            peer,
             engine,
             messages: request.into_inner(),
             outbound: sender,

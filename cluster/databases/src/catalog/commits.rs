@@ -69,7 +69,9 @@ impl Catalog {
                         outcome = this.commit(&term, decide) => outcome,
                         () = this.host.ended(&term) => Err(in_doubt("this node is no longer the primary")),
                     };
-                    if this.view.send_if_modified(|view| view.barred.take().is_some()) { this.host.stir().raise(); }
+                    let barred = this.host.view().barred;
+                    this.view.send_if_modified(|view| view.barred.take().is_some());
+                    this.local.wake(barred.as_slice());
                     outcome
                 }
             };

@@ -6,6 +6,7 @@ pub(crate) mod building;
 pub(crate) mod database;
 pub(crate) mod demand;
 mod leftovers;
+mod pace;
 mod places;
 mod scheduler;
 mod threads;
@@ -16,6 +17,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use self::database::{ArchivedPosition, Database};
+use self::pace::Pace;
 use self::scheduler::Scheduler;
 use crate::host::Host;
 use crate::model::locks::lock;
@@ -52,7 +54,9 @@ impl LocalCopies {
 
     /// The database of this id, whether or not it exists.
     pub(crate) fn get(&self, id: Id) -> Arc<Database> {
-        lock(&self.resident)
+        let mut resident = lock(&self.resident);
+        let pace = Pace::of(id, resident.len());
+        resident
             .entry(id)
             .or_insert_with(|| {
                 Database::new(
@@ -60,6 +64,7 @@ impl LocalCopies {
                     self.scheduler.clone(),
                     self.archived.clone(),
                     id,
+                    pace,
                 )
             })
             .clone()

@@ -35,6 +35,7 @@ use tokio::sync::watch;
 use tokio::time::timeout_at;
 
 use super::demand::{Demand, Hold, Purpose};
+use super::pace::Pace;
 use super::scheduler::Scheduler;
 use crate::host::Host;
 use crate::model::error::{ForClient, Result, not_ready};
@@ -60,6 +61,7 @@ pub struct Database {
     host: Arc<Host>,
     scheduler: Arc<Scheduler>,
     archived: ArchivedPosition,
+    pace: Pace,
     tenant: Arc<Tenant>,
     mount: Arc<Mount>,
     status: StatusSender,
@@ -80,6 +82,7 @@ impl Database {
         scheduler: Arc<Scheduler>,
         archived: ArchivedPosition,
         id: Id,
+        pace: Pace,
     ) -> Arc<Self> {
         let (parts, node) = (host.parts(), &host.parts().frontend);
         let cluster = id.cluster_id(&node.status.borrow().cluster_id);
@@ -92,6 +95,7 @@ impl Database {
         host.meter(id, &tenant);
         let options = Options {
             data_dir: host.files().dir(id),
+            checkpoint_idle: pace.checkpoint_idle(parts.mount.options().checkpoint_idle),
             ..parts.mount.options().clone()
         };
         let counted = host.clone();
@@ -159,6 +163,7 @@ impl Database {
                 host: host.clone(),
                 scheduler,
                 archived,
+                pace,
                 tenant,
                 mount,
                 status,

@@ -23,6 +23,7 @@ use super::Database;
 use super::task::TICK;
 use crate::host::files::{contains, read_mark};
 use crate::local::demand::Purpose;
+use crate::local::pace::SLOW_HEARTBEAT;
 use crate::model::error::{Result, not_ready};
 use crate::model::ledger::{Fault, Mark, member_of};
 use crate::model::locks::lock;
@@ -404,8 +405,17 @@ impl Database {
     }
 
     fn show_replicas(&self, open: &Open) {
-        let (register, bounds) = (self.followers.status(), LagBounds::default());
+        let (register, of_default) = (
+            self.followers.status(),
+            self.host.parts().followers.status(),
+        );
         let see = |(node, stream): (&NodeId, _)| {
+            let mut bounds = LagBounds::default();
+            // A replica that is heard on the stream of `default` may have asked for slow heartbeats on this one.
+            let heard = of_default.borrow().get(node).map(|it| it.heard);
+            if heard.is_some_and(|at| at.elapsed() <= bounds.silence) {
+                bounds.silence += SLOW_HEARTBEAT;
+            }
             of_replica(
                 node.as_str(),
                 stream,

@@ -1,5 +1,6 @@
 //! An open database on a replica. Its follower has a source only while there is something to copy or to compare.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -19,6 +20,7 @@ use super::Database;
 use super::task::TICK;
 use crate::host::files::read_mark;
 use crate::local::demand::Purpose;
+use crate::local::pace::Pace;
 use crate::model::ledger::{Fault, Mark, stops};
 use crate::model::term::Term;
 
@@ -94,7 +96,7 @@ impl Database {
             node: parts.node.clone(),
             boot: parts.boot,
             source: source.subscribe(),
-            settings: parts.settings,
+            settings: self.pace.settings(parts.settings),
             member: parts.member,
             promise: parts.promise.clone(),
         };
@@ -265,21 +267,34 @@ impl Database {
         }
     }
 
-    /// Without a stream it is as current as the inventory is, and so as the node.
+    /// Without a stream it is as current as the inventory is, and so as the node. The same holds between slow
+    /// heartbeats, up to the time at which the inventory showed a commit that it lacks.
     fn show_following(&self, state: &FollowerState, source: Option<&str>) {
         let (bounds, now) = (LagBounds::default(), Instant::now());
-        let is_near = self
-            .host
-            .ledger()
-            .upstream
-            .behind
-            .since(self.id)
-            .is_none_or(|since| now - since <= bounds.leave);
+        let (behind, listed) = {
+            let upstream = &self.host.ledger().upstream;
+            (
+                upstream.behind.since(self.id),
+                upstream.heard.filter(|_| upstream.feeds(self.id)),
+            )
+        };
+        let is_near = behind.is_none_or(|since| now - since <= bounds.leave);
         self.show(|status| {
             let node = (status.state, status.link.clone(), status.lag);
+            let mut state = Cow::Borrowed(state);
+            if self.pace == Pace::Slow
+                && let Some(listed) = listed
+                && state.is_attached()
+                && let Some(link) = &status.link
+            {
+                let heard = state
+                    .heard
+                    .max(Some(link.heartbeat.min(behind.unwrap_or(listed))));
+                state.to_mut().heard = heard;
+            }
             of_follower(
                 status,
-                state,
+                &state,
                 source.unwrap_or_default(),
                 is_near,
                 &bounds,
