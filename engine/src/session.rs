@@ -52,6 +52,8 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
 use crate::threads::transaction_link::OpenTransaction;
+#[doc(hidden)]
+pub use locks::ParkedLocks;
 use locks::SessionLocks;
 
 /// See the module's head.

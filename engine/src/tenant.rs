@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::locking::manager::parking::Bequest;
 use crate::log::meta::ClusterId;
 use crate::metering::Meter;
 
@@ -42,6 +43,7 @@ pub struct Tenant {
     /// Bytes that its results hold.
     pub(crate) results: Arc<AtomicUsize>,
     pub(crate) may_overlap: bool,
+    pub(crate) locks: Bequest,
 }
 
 impl Tenant {
@@ -56,6 +58,7 @@ impl Tenant {
             meter: Meter::default(),
             busy_until: Mutex::new(Instant::now()),
             may_overlap: true,
+            locks: Bequest::default(),
         }
     }
 

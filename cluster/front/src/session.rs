@@ -35,6 +35,8 @@ mod whole;
 
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::{ends_with_takeover, is_of_takeover};
+#[doc(hidden)]
+pub use locks::Parked;
 pub use temporary::sweep_temporary;
 #[doc(hidden)]
 pub use tidegate_replica::wire::Step;

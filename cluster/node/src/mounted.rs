@@ -21,6 +21,11 @@ pub trait OnDemand: Send + Sync {
     fn is_behind(&self) -> bool;
     /// See [`EngineSlot::tenant`].
     fn tenant(&self) -> &Arc<Tenant>;
+
+    /// See [`EngineSlot::serving_term`].
+    fn serving_term(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// While this is kept, the database is closed only for a change of role or a snapshot.
@@ -83,6 +88,11 @@ impl EngineSlot {
     /// Which named database it is, also while that is closed.
     pub fn tenant(&self) -> Option<&Arc<Tenant>> {
         self.on_demand.as_ref().map(|opener| opener.tenant())
+    }
+
+    /// Returns a number that changes with the node's role, while it serves this named database as the primary.
+    pub fn serving_term(&self) -> Option<u64> {
+        self.on_demand.as_ref()?.serving_term()
     }
 
     /// True for a named database.

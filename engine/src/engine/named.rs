@@ -9,6 +9,7 @@ use super::Engine;
 use crate::error::Result;
 use crate::fence::Fence;
 use crate::log::meta;
+use crate::session::ParkedLocks;
 use crate::tenant::Tenant;
 
 /// An engine that has found itself idle is closed within this time.
@@ -63,22 +64,35 @@ impl Engine {
         self.shared.has_panicked()
     }
 
-    /// Closing would end a write, a transaction, a lock or a compaction.
+    /// It has a write, a transaction, a lock or a compaction.
     pub fn is_busy(&self) -> bool {
+        self.must_stay_open() || self.shared.locks.is_used()
+    }
+
+    /// True if these locks are in force in this engine.
+    #[doc(hidden)]
+    pub fn has_parked(&self, locks: &ParkedLocks) -> bool {
+        locks.parking.is_in(&self.shared.locks)
+    }
+
+    /// It [is busy](Self::is_busy) with more than parked locks, which outlast an idle closing.
+    pub fn must_stay_open(&self) -> bool {
         let shared = &self.shared;
         self.owes_answers()
             || shared.transactions.len() > 0
-            || shared.locks.is_used()
+            || !shared.locks.is_at_rest()
             || self.is_compacting()
     }
 
-    /// Lets no write and no transaction begin any more. False, and nothing changes, if it [is busy](Self::is_busy).
+    /// Lets no write and no transaction begin any more. False, and nothing changes, if it [must stay open](Self::must_stay_open).
     pub fn wind_down_if_idle(&self, why: &str) -> bool {
         let fence = &self.shared.fence;
         fence.wind_down(Some((why.to_owned(), Instant::now() + CLOSING_MAX)));
-        let is_busy = self.is_busy();
+        let is_busy = self.must_stay_open();
         if is_busy {
             fence.wind_down(None);
+        } else if let Some(tenant) = self.tenant() {
+            tenant.locks.leave(&self.shared.locks);
         }
         !is_busy
     }

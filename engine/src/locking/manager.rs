@@ -3,6 +3,8 @@
 //! A suspended transaction has no thread that could time it out. Those who wait for its locks do that, so a
 //! transaction that nobody waits for is never rolled back for being idle. The same holds for a session's table locks.
 
+pub(crate) mod parking;
+
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,6 +24,7 @@ use crate::locking::{DEADLOCK, Isolation, LockWait, TransactionStats};
 use crate::memory;
 use crate::names;
 use crate::options::Options;
+use crate::tenant::Tenant;
 
 /// Journals and locks share this part of the memory limit.
 const MEMORY_DIVISOR: usize = 16;
@@ -35,8 +38,9 @@ pub(crate) const LOCK_BYTES: usize = 256;
 const SERIAL_WAIT_LOGGED: Duration = Duration::from_secs(1);
 
 /// See the module's head.
+#[derive(Clone)]
 pub(crate) struct Locks {
-    state: Mutex<State>,
+    state: Arc<Mutex<State>>,
     bytes: Arc<Account>,
 }
 
@@ -78,6 +82,8 @@ struct State {
     events: BTreeMap<&'static str, u64>,
     pinned: BTreeMap<&'static str, u64>,
     has_logged_serial_wait: bool,
+    /// So many of the table's locks are parked.
+    parked: usize,
 }
 
 struct Open {
@@ -161,10 +167,10 @@ impl Open {
 }
 
 impl Locks {
-    pub(crate) fn new(is_named: bool) -> Self {
+    pub(crate) fn new(tenant: Option<&Tenant>) -> Self {
         Self {
-            state: Mutex::default(),
-            bytes: Arc::new(JOURNALS.account(is_named)),
+            state: tenant.and_then(|it| it.locks.inherit()).unwrap_or_default(),
+            bytes: Arc::new(JOURNALS.account(tenant.is_some())),
         }
     }
 

@@ -14,6 +14,7 @@ use crate::activity::LockWait;
 use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
+use crate::locking::manager::parking::Parking;
 use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
 use crate::locking::table::{
     Claim, Mode, Name, Owner, Resource, Scope, TURN, WRITING, Wake, YieldsTo,
@@ -51,6 +52,12 @@ pub(super) struct SessionLocks {
     is_known: bool,
     /// It knows the present activity too. A forwarded session serves one client after another.
     pub(super) is_introduced: bool,
+}
+
+/// Named locks that need neither a session nor an open engine. Dropping this releases them.
+pub struct ParkedLocks {
+    held: SessionLocks,
+    pub(crate) parking: Parking,
 }
 
 /// The waits of one statement. Dropping it ends them, and gives back the locks that were granted and not taken.
@@ -138,6 +145,28 @@ impl Session {
     /// True while it holds a named lock or has locked tables.
     pub fn holds_session_locks(&self) -> bool {
         self.locks.has_tables || !self.locks.names.is_empty()
+    }
+
+    /// Takes its named locks out of it, unless it has a transaction or table locks too.
+    #[doc(hidden)]
+    pub fn park_locks(&mut self) -> Option<ParkedLocks> {
+        if self.locks.has_tables || self.locks.names.is_empty() || !self.is_autocommit() {
+            return None;
+        }
+        let held = std::mem::replace(&mut self.locks, SessionLocks::new());
+        let parking = self.shared().locks.park(held.owner, held.names.len());
+        Some(ParkedLocks { held, parking })
+    }
+
+    /// Gives parked locks to a session that has run nothing. False if they have ended.
+    #[doc(hidden)]
+    pub fn resume_locks(&mut self, parked: ParkedLocks) -> bool {
+        let lasted = parked.parking.is_in(&self.shared().locks);
+        if lasted {
+            parked.parking.resume();
+            self.locks = parked.held;
+        }
+        lasted
     }
 
     /// Before a statement that may take table locks, or runs under them.

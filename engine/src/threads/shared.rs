@@ -133,7 +133,7 @@ impl Shared {
             transactions: Transactions::new(options.transactions_max),
             lasting: Lasting::new(options.transactions_max),
             was_overtaken: AtomicBool::new(false),
-            locks: Locks::new(is_named),
+            locks: Locks::new(tenant.as_deref()),
             overlap: Overlap::of(store.dir()),
             head: watch::Sender::new(Head {
                 seq: head,

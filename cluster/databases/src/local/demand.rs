@@ -95,7 +95,9 @@ impl Demand {
     }
 
     pub fn is_busy(&self) -> bool {
-        self.engine.get().is_some_and(|engine| engine.is_busy())
+        self.engine
+            .get()
+            .is_some_and(|engine| engine.must_stay_open())
     }
 
     /// Has it give up its place, unless a client would notice.

@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use tidegate_engine::Value;
 use tidegate_engine::locking::{LOCK_TIMEOUT, LockCommand};
+use tidegate_engine::session::ParkedLocks;
+use tidegate_node::mounted::EngineSlot;
 use tidegate_replica::sessions::remote_session::RemoteSession;
 
 use super::{Forwarded, Session};
@@ -30,7 +32,48 @@ pub(super) struct Locks {
     pub(super) table_timeout: Option<Duration>,
 }
 
+/// The named locks of an idle client, which do not keep its database open. Dropping this releases them.
+pub struct Parked {
+    known: Locks,
+    held: ParkedLocks,
+    slot: EngineSlot,
+    term: u64,
+}
+
+impl Parked {
+    /// False after a change of role or a drop, and once the database has opened without them.
+    pub fn is_in_force(&self) -> bool {
+        self.slot.serving_term() == Some(self.term)
+            && self.slot.get().is_none_or(|it| it.has_parked(&self.held))
+    }
+}
+
 impl Session {
+    /// Takes its named locks out of it, if it holds nothing else and runs on the primary of a named database.
+    #[doc(hidden)]
+    pub fn park_locks(&mut self, slot: &EngineSlot) -> Option<Parked> {
+        let term = slot.serving_term()?;
+        let held = self.local.open().ok()?.park_locks()?;
+        Some(Parked {
+            known: std::mem::take(&mut self.locks),
+            held,
+            slot: slot.clone(),
+            term,
+        })
+    }
+
+    /// Gives parked locks to a session that has run nothing. False if they have ended.
+    #[doc(hidden)]
+    pub fn resume_locks(&mut self, parked: Parked) -> bool {
+        let is_in_force = parked.is_in_force();
+        let Parked { known, held, .. } = parked;
+        let lasted = is_in_force && self.local.open().is_ok_and(|it| it.resume_locks(held));
+        if lasted {
+            self.locks = known;
+        }
+        lasted
+    }
+
     /// A statement that has waited this long for locks fails. `None` leaves it to `sql.permit_wait`.
     pub fn set_lock_timeout(&mut self, limit: Option<Duration>) {
         self.locks.timeout = limit.map(|limit| limit.min(WAIT_MAX));

@@ -154,9 +154,16 @@ impl Connection {
         let patience = Duration::from_secs(self.session.wait_timeout_s()).min(WAIT_MAX);
         late.as_mut().reset(Instant::now() + patience);
         let mut engine = self.session.server.front.engine.clone();
+        let mut may_park = engine.is_on_demand() && self.session.holds_locks();
         loop {
             let held_for = self.session.rest();
             tokio::select! {
+                () = async { tokio::time::sleep(super::holding::PARK_AFTER).await }, if may_park => {
+                    may_park = false;
+                    if let Some(is_asked) = Box::pin(self.is_asked_parked(ended.as_mut(), late.as_mut())).await {
+                        return is_asked;
+                    }
+                }
                 () = async { tokio::time::sleep(held_for.unwrap_or_default()).await }, if held_for.is_some() => {
                     self.session.selection.hold = None;
                 }
@@ -170,6 +177,29 @@ impl Connection {
                 }
                 () = &mut late => return false,
             }
+        }
+    }
+
+    /// Waits for the next command with its named locks parked. `None` if they cannot be parked.
+    async fn is_asked_parked(
+        &mut self,
+        mut ended: Pin<&mut impl Future<Output = ()>>,
+        late: Pin<&mut Sleep>,
+    ) -> Option<bool> {
+        let mut parked = self.session.park()?;
+        let begins = tokio::select! {
+            begins = self.wire.begins() => begins,
+            () = super::holding::lost(&mut parked) => false,
+            () = &mut ended => false,
+            () = late => false,
+        };
+        if !begins {
+            return Some(false);
+        }
+        tokio::select! {
+            biased;
+            () = ended => Some(false),
+            lasted = self.session.unpark(parked) => Some(lasted),
         }
     }
 

@@ -3,11 +3,59 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use tidegate_front::session::Parked;
 use tidegate_mysql_dialect::MysqlError;
 
 use super::session::Session;
 
+/// A connection parks its named locks when it has been idle for this long.
+pub(super) const PARK_AFTER: Duration = Duration::from_millis(500);
+/// It then checks this often that they are in force.
+const CHECK_EVERY: Duration = Duration::from_millis(100);
+/// It waits so many times for its database to open again, and then gives them up.
+const OPENINGS_MAX: usize = 12;
+
+/// Returns when parked locks have ended.
+pub(super) async fn lost(parked: &mut Parked) {
+    while parked.is_in_force() {
+        tokio::time::sleep(CHECK_EVERY).await;
+    }
+}
+
 impl Session {
+    /// Lets go of its database, if only named locks keep that open. They count as dropped until [`Self::unpark`].
+    pub(super) fn park(&mut self) -> Option<Parked> {
+        if self.is_in_transaction()
+            || self.read_lock.is_some()
+            || self.is_locked
+            || self.streamed.is_some()
+            || self.dropped_locks
+        {
+            return None;
+        }
+        let parked = self.rows.as_mut()?.park_locks(&self.server.front.engine)?;
+        self.release();
+        (self.selection.hold, self.dropped_locks) = (None, true);
+        Some(parked)
+    }
+
+    /// Opens its database and takes its locks back. False if they have ended.
+    pub(super) async fn unpark(&mut self, parked: Parked) -> bool {
+        for _ in 0..OPENINGS_MAX {
+            if self.hold().await.is_ok() {
+                self.dropped_locks = false;
+                let lasted = self.rows().is_ok_and(|rows| rows.resume_locks(parked));
+                self.dropped_locks = !lasted;
+                return lasted;
+            }
+            if !parked.is_in_force() {
+                break;
+            }
+            tokio::time::sleep(CHECK_EVERY).await;
+        }
+        false
+    }
+
     /// Opens its database for this command.
     pub(super) async fn hold(&mut self) -> Result<(), MysqlError> {
         if !self.server.front.engine.is_on_demand() {

@@ -361,6 +361,13 @@ impl Database {
 }
 
 impl OnDemand for Opener {
+    fn serving_term(&self) -> Option<u64> {
+        let database = self.0.upgrade()?;
+        let is_served = database.host.view().refusal(database.id).is_none();
+        let term = database.host.term();
+        (is_served && term.leading.is_some()).then_some(term.number)
+    }
+
     fn tenant(&self) -> &Arc<Tenant> {
         &self.1
     }
