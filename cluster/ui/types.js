@@ -125,9 +125,11 @@
 
 /**
  * @typedef {{id: string, name: string, state: string, open: boolean, bytes: number, size_limit: number | null,
- *   position: number | null, fault: Record<string, string> | null, load: Load, shard?: string,
+ *   position: number | null, fault: Record<string, string> | null, load: Load, shard?: string, access?: string,
  *   travel?: {to: string | null}, progress?: {step: string, problem: string | null}}} Database
  */
+
+/** @typedef {{name: string, requests: number, rows_scanned: number, rows_written: number, bytes_returned: number}} Usage */
 
 /** @typedef {{statements: number, changes: number}} Load */
 

@@ -3,7 +3,7 @@
 // When that node stops answering, the page moves to another one. A request is never sent twice: only the caller
 // knows whether that is harmless.
 
-/** @import { Database, Session, Shard } from "../types.js" */
+/** @import { Database, Session, Shard, Usage } from "../types.js" */
 
 const TOKEN_KEY = "tidegate-token";
 const SESSION_MS = 4000;
@@ -145,6 +145,20 @@ export class Connection {
   /** Those that the token covers. @returns {Promise<{databases: Database[], silent_shards?: string[]}>} */
   databases() {
     return this.#get("/admin/v1/databases");
+  }
+
+  /** Gets the totals, which opens no database. @returns {Promise<{databases: Usage[], complete: boolean}>} */
+  usage() {
+    return this.#get("/admin/v1/databases/usage");
+  }
+
+  /**
+   * Gets the files that a database has recorded, the latest last.
+   * @param {string} name
+   * @returns {Promise<{files: {name: string, state: string}[]}>}
+   */
+  migrations(name) {
+    return this.#get(`/admin/v1/databases/migrations?${new URLSearchParams({ name })}`);
   }
 
   /** None for a token without `default`. @returns {Promise<Shard[]>} */

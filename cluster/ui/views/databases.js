@@ -2,24 +2,42 @@
 
 import { h } from "../lib/dom.js";
 import { bytes, compact, count, label, messageOf, plural } from "../lib/format.js";
-import { badge, bar, callout, card, empty, numeric, segments, table } from "../lib/widgets.js";
+import { badge, bar, button, callout, card, empty, numeric, segments, table } from "../lib/widgets.js";
 import { DATABASE } from "../model/connection.js";
 import { colorOf, shardCards } from "./shards.js";
 
 /** @import { App } from "../main.js" */
-/** @import { Database, Shard } from "../types.js" */
+/** @import { Child } from "../lib/dom.js" */
+/** @import { Database as Listed, Shard, Usage } from "../types.js" */
+/** @typedef {Listed & {usage?: Usage}} Database */
+/** @typedef {{name: string, of: (database: Database) => number, format: typeof bytes}} Measure */
 
 const SHOWN_MAX = 200;
 /** The list may have thousands of entries. */
 const LIST_EVERY_MS = 3000;
 /** The orders of the list: the highest weight first. @type {Record<string, (database: Database) => number>} */
-const WEIGHTS = { Name: () => 0, Size: (one) => one.bytes, Load: ({ load }) => load.statements + load.changes };
-/** The columns with bars. @type {{name: string, of: (database: Database) => number, format: typeof bytes}[]} */
+const WEIGHTS = {
+  Name: () => 0,
+  Size: (one) => one.bytes,
+  Load: ({ load }) => load.statements + load.changes,
+  Usage: ({ usage }) => (usage ? usage.rows_scanned + usage.rows_written : 0),
+};
+/** The columns with bars. @type {Measure[]} */
 const MEASURES = [
   { name: "Size", of: (one) => one.bytes, format: bytes },
   { name: "Statements/s", of: ({ load }) => load.statements, format: compact },
   { name: "Changes/s", of: ({ load }) => load.changes, format: compact },
 ];
+/** These columns replace the rates while the list is sorted by usage. @type {Measure[]} */
+const TOTALS = [
+  MEASURES[0],
+  { name: "Requests", of: ({ usage }) => usage?.requests ?? 0, format: compact },
+  { name: "Rows scanned", of: ({ usage }) => usage?.rows_scanned ?? 0, format: compact },
+  { name: "Rows written", of: ({ usage }) => usage?.rows_written ?? 0, format: compact },
+  { name: "Returned", of: ({ usage }) => usage?.bytes_returned ?? 0, format: bytes },
+];
+/** A tenant can write the record of its migrations, so long names are cut. */
+const FILE_NAME_MAX = 40;
 
 export class DatabasesView {
   /** @type {Database[] | null} */
@@ -32,6 +50,11 @@ export class DatabasesView {
   #error = "";
   #filter = "";
   #nextMs = 0;
+  /** The list has totals. */
+  #hasUsage = false;
+  #usageProblem = "";
+  /** What was read of each database's migrations, by id. @type {Map<string, {text: string, detail?: string}>} */
+  #migrations = new Map();
 
   /** @param {App} app */
   constructor(app) {
@@ -46,7 +69,11 @@ export class DatabasesView {
       this.#shards = silent_shards ? await this.app.connection.shards() : [];
       // The copy that a move leaves behind is shown only if its successor is not.
       const owned = new Set(databases.filter(({ state }) => state !== "moved").map(({ id }) => id));
-      this.#all = databases.filter(({ id, state }) => state !== "moved" || !owned.has(id));
+      const totals = this.#order === "Usage" ? await this.#totals() : null;
+      this.#all = databases
+        .filter(({ id, state }) => state !== "moved" || !owned.has(id))
+        .map((one) => ({ ...one, usage: one.state === "live" ? totals?.get(one.name) : undefined }));
+      this.#hasUsage = totals !== null;
       [this.#silent, this.#error] = [silent_shards, ""];
     } catch (error) {
       this.#error = messageOf(error);
@@ -55,16 +82,52 @@ export class DatabasesView {
     this.app.redraw();
   }
 
+  async #totals() {
+    try {
+      const { databases, complete } = await this.app.connection.usage();
+      this.#usageProblem = complete ? "" : "A node does not answer, so totals may be too low.";
+      return new Map(databases.map((one) => [one.name, one]));
+    } catch (error) {
+      this.#usageProblem = messageOf(error);
+      return null;
+    }
+  }
+
+  /** Reading opens the database, so the user must ask for it. @param {Database} database */
+  async #readMigration({ id, name }) {
+    try {
+      const last = (await this.app.connection.migrations(name)).files.at(-1);
+      const detail = last && last.state !== "applied" ? "Not finished" : undefined;
+      this.#migrations.set(id, { text: last?.name.slice(0, FILE_NAME_MAX) ?? "None", detail });
+    } catch (error) {
+      this.#migrations.set(id, { text: "Retry", detail: messageOf(error) });
+    }
+    this.app.redraw();
+  }
+
+  /** @param {Database} database */
+  #migrationCell(database) {
+    if (database.state !== "live" || database.access === "none") return h("td");
+    const { text = "Show", detail } = this.#migrations.get(database.id) ?? {};
+    const options = { kind: "quiet", name: `Migration of ${database.name}: ${text}` };
+    const read = button(text, () => this.#readMigration(database), options);
+    return h("td", null, read, detail && h("small.step", null, detail));
+  }
+
   render() {
+    const measures = this.#order === "Usage" && this.#hasUsage ? TOTALS : MEASURES;
     const all = this.#all ?? [];
     const [filter, weight] = [this.#filter.toLowerCase(), WEIGHTS[this.#order]];
     const matching = all.filter(({ name, shard }) => name.includes(filter) || shard === filter);
     const urgency = (/** @type {Database} */ one) => Number(Boolean(one.fault ?? one.progress?.problem));
     matching.sort((a, b) => urgency(b) - urgency(a) || weight(b) - weight(a));
-    const highest = MEASURES.map(({ of }) => all.reduce((most, one) => Math.max(most, of(one)), 1));
-    const rows = matching.slice(0, SHOWN_MAX).map((one) => row(one, highest, this.#shards));
+    const highest = measures.map(({ of }) => all.reduce((most, one) => Math.max(most, of(one)), 1));
+    const shown = matching.slice(0, SHOWN_MAX);
+    const rows = shown.map((one) => row(one, measures, highest, this.#shards, this.#migrationCell(one)));
     const sort = (/** @type {string} */ order) => {
       this.#order = order;
+      if (order === "Usage" && this.#nextMs < Infinity) this.#nextMs = 0;
+      void this.poll();
       this.app.redraw();
     };
     const oninput = (/** @type {Event} */ event) => {
@@ -73,12 +136,16 @@ export class DatabasesView {
     };
     const field = { type: "search", "aria-label": "Filter databases", placeholder: "Filter", initial: this.#filter };
     const place = this.#silent ? ["Shard", "State"] : [`On ${this.app.connection.session?.node}`];
-    const heads = ["Name", ...place, ...[...MEASURES.map(({ name }) => name), "Limit", "Position"].map(numeric)];
+    const numbers = [...measures.map(({ name }) => name), ...(measures === TOTALS ? [] : ["Limit", "Position"])];
+    const heads = ["Name", ...place, "Access", "Migration", ...numbers.map(numeric)];
     const replicas = this.app.members.flatMap(
       ({ role, report }) => (role === "primary" && report?.status.replicas) || [],
     );
     return [
       this.#error && callout("bad", "The databases could not be listed", h("p", null, this.#error)),
+      this.#order === "Usage" &&
+        this.#usageProblem &&
+        callout("warn", "The usage is incomplete", h("p", null, this.#usageProblem)),
       ...replicas.map(
         ({ node, databases }) =>
           databases?.faulty &&
@@ -108,10 +175,12 @@ export class DatabasesView {
 
 /**
  * @param {Database} database
+ * @param {Measure[]} measures
  * @param {number[]} highest Of each measure.
  * @param {Shard[]} shards
+ * @param {Child} migration
  */
-function row(database, highest, shards) {
+function row(database, measures, highest, shards, migration) {
   const { id, name, state, open, fault, size_limit, position, shard, travel, progress } = database;
   const isLive = state === "live";
   const [kind, detail] = Object.entries(fault ?? {})[0] ?? [];
@@ -132,10 +201,18 @@ function row(database, highest, shards) {
     h("th", { scope: "row" }, isLive ? h("a", link, name) : name),
     shard && h(`td.swatch.${colorOf(shards, shard)}`, null, shard),
     h("td", null, mark, step && h("small.step", null, step)),
-    MEASURES.map(({ name, of, format }, at) =>
+    h("td", null, isLive && accessOf(database)),
+    migration,
+    measures.map(({ name, of, format }, at) =>
       h("td.number.measure", null, format(of(database)), bar(of(database) / highest[at], name, "info")),
     ),
-    h("td.number", null, size_limit === null ? "–" : bytes(size_limit)),
-    h("td.number", null, position === null ? "–" : count(position)),
+    measures !== TOTALS && h("td.number", null, size_limit === null ? "–" : bytes(size_limit)),
+    measures !== TOTALS && h("td.number", null, position === null ? "–" : count(position)),
   );
+}
+
+/** @param {Database} database */
+function accessOf({ access }) {
+  if (access === "none") return badge("bad", "Suspended");
+  return access === "read_only" ? badge("warn", "Read-only") : h("span.muted", null, "Full");
 }

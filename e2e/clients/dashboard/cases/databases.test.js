@@ -1,6 +1,7 @@
 // Listing and selecting named databases, as an admin and as a tenant.
 
 import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 
@@ -52,6 +53,22 @@ test("an admin lists the databases, and every view follows the selection", async
   await picture(page, "databases-cluster");
   await page.goto(`${n2.url}/ui/?database=none`);
   await sees(page, "does not exist");
+});
+
+test("the list shows access, migration and usage", async (t) => {
+  const [url, folder] = [`--url=unix:${n1.dir}/local.sock`, join(cluster.dir, "migrations")];
+  mkdirSync(folder);
+  writeFileSync(join(folder, "0001_tags.sql"), "CREATE TABLE tags (v);");
+  await tidegate("db", "migrate", folder, "--database=blog", url);
+  await tidegate("db", "suspend", "blog", "--read-only", url);
+  const page = await signedIn(t, admin);
+  await goTo(page, "Databases");
+  await sees(page, "Read-only");
+  await button(page, "Migration of blog: Show").click();
+  await sees(page, "0001_tags");
+  await button(page, "Usage").click();
+  await sees(page, "Rows scanned");
+  await assertUsable(page, "databases-usage");
 });
 
 test("a tenant begins in its own database, and sees no other", async (t) => {
