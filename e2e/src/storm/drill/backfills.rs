@@ -16,6 +16,8 @@ const ALL_CHANGED: &str = " 60 rows changed";
 /// A disaster may take back the last ranges of an earlier backfill, but only together with their record.
 const WRONG_ROWS: &str = "SELECT id, times FROM backfilled WHERE times <> \
     (SELECT count(*) FROM tidegate_backfill WHERE next_key IS NULL OR next_key > backfilled.id)";
+/// Counts the rows that each backfill was the last to change. Changing a row twice is no progress.
+const PROGRESS: &str = "SELECT mark, count(*) FROM backfilled GROUP BY mark ORDER BY mark";
 /// After so many runs of the command, the rest waits until the faults have ended.
 const ATTEMPTS: usize = 3;
 /// The command is killed after this time.
@@ -68,9 +70,7 @@ impl Drill {
         };
         let outcome = if running.await? { "resumed" } else { "at once" };
         self.count(format!("Backfill: {outcome}"));
-        let primary = self.wait_until_well().await?;
-        let url = self.site.url(&primary);
-        let said = self.insist_calmly(&command(&url, &sql), &[]).await?;
+        let said = self.finish_backfill(&sql).await?;
         let wrong = self.execute(WRONG_ROWS).await?;
         if !wrong.is_empty() || !said.contains(ALL_CHANGED) {
             let what =
@@ -78,6 +78,20 @@ impl Drill {
             self.checker.violated(Rule::CommittedState, what);
         }
         Ok(())
+    }
+
+    /// Resumes the backfill for as long as it advances, however slow the machine is. Gives the command's output.
+    async fn finish_backfill(&mut self, sql: &str) -> Result<String> {
+        loop {
+            let before = self.execute(PROGRESS).await?;
+            let primary = self.wait_until_well().await?;
+            let url = self.site.url(&primary);
+            let outcome = self.insist_calmly(&command(&url, sql), &[]).await;
+            if outcome.is_ok() || self.execute(PROGRESS).await? == before {
+                return outcome;
+            }
+            self.step("the backfill is slow, but advances");
+        }
     }
 }
 
