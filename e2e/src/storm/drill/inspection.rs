@@ -42,6 +42,7 @@ impl Drill {
         self.check_stream().await?;
         self.check_backfill().await?;
         let held = self.load.hold().await;
+        self.check_customer().await?;
         let mut writes = self.load.writes.records();
         self.load
             .syncers

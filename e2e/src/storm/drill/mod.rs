@@ -66,7 +66,7 @@ use procedures::Procedure;
 use shape::Shape;
 use site::Site;
 pub use tally::Tally;
-use tenants::Tenants;
+use tenants::{Customers, Tenants};
 
 const EPISODES: u64 = 5;
 
@@ -77,6 +77,7 @@ struct Drill {
     keyed: Option<keyed::Keyed>,
     pusher: pusher::Pusher,
     tenants: Option<Arc<Tenants>>,
+    customers: Option<Customers>,
     checker: Checker,
     /// Of the present episode, so that timing in one does not change the choices of the next.
     rng: Rng,
@@ -164,6 +165,7 @@ impl Drill {
             keyed: keyed::Keyed::choose(plan.seed, shape.offer).filter(|_| shape.dense.is_none()),
             pusher: pusher::Pusher::default(),
             tenants,
+            customers: None,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
             side_seeds: Rng::new(!plan.seed),
@@ -251,6 +253,9 @@ impl Drill {
                 self.wait_for_shards().await?;
             }
             tenants.start(&self.site.targets(), &self.load.turn, seed);
+            if plan::can_sign_up(&crate::node::binary()?)? {
+                self.customers = Some(Customers::new(tenants, &self.site.dir, seed)?);
+            }
         }
         if self.site.shape.syncs {
             self.start_pusher(seed).await?;
@@ -278,6 +283,7 @@ impl Drill {
         .await;
         self.maybe_slow_down().await?;
         self.begin_long_jobs().await;
+        self.begin_customer_orders();
         for _ in 0..self.rng.below(3) {
             self.strike().await?;
             self.pause(4_000).await;

@@ -54,6 +54,12 @@ pub(super) fn can_overlap(program: &Path) -> Result<bool> {
     Ok(String::from_utf8_lossy(&help.stdout).contains("--overlap-syncs"))
 }
 
+/// Tells whether a daemon has `db signup`, and the operations that came with it.
+pub(super) fn can_sign_up(program: &Path) -> Result<bool> {
+    let help = Command::new(program).args(["db", "--help"]).output()?;
+    Ok(String::from_utf8_lossy(&help.stdout).contains("\n  signup"))
+}
+
 impl Offer {
     pub fn of(program: &Path) -> Result<Self> {
         let help = Command::new(program).arg("--help").output();

@@ -3,11 +3,13 @@
 //! | module | contents |
 //! |---|---|
 //! | `writes`, `orders` | what changes the databases |
+//! | `customers` | further databases, from sign-up to erasure |
 //! | `homes` | on which shards they are |
 //! | `probes` | what a token gets to see |
 //! | `audit` | what is read for the [checker](crate::checker::databases) when the cluster is calm |
 
 mod audit;
+mod customers;
 mod homes;
 mod orders;
 mod probes;
@@ -34,6 +36,7 @@ use crate::history::{Fate, Record};
 use crate::node::tidegate;
 use crate::paths::text;
 use crate::rng::Rng;
+pub(super) use customers::Customers;
 use homes::Homes;
 pub(super) use homes::Loss;
 

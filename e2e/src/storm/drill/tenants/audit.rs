@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
 
-use super::{LASTING, NAMES, Tenants, Visit};
+use super::{LASTING, NAMES, Tenants, Visit, customers};
 use crate::checker::databases::{Act, Found, Kind, late_owner};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer};
@@ -167,6 +167,12 @@ impl Drill {
         let url = self.site.url(node);
         let mut contents = Contents::from(NAMES.map(|name| (name, None)));
         for row in tenants.list(&url, "").await? {
+            if row["name"]
+                .as_str()
+                .is_some_and(|it| it.starts_with(customers::PREFIX))
+            {
+                continue;
+            }
             let name = NAMES.into_iter().find(|name| row["name"] == *name);
             let name = name.with_context(|| format!("nobody has created {row}"))?;
             ensure!(
@@ -230,7 +236,7 @@ impl Drill {
     }
 }
 
-async fn eventually<T>(attempt: impl AsyncFn() -> Result<T>) -> Result<T> {
+pub(super) async fn eventually<T>(attempt: impl AsyncFn() -> Result<T>) -> Result<T> {
     let deadline = Instant::now() + AGREEMENT_MAX;
     loop {
         match attempt().await {
