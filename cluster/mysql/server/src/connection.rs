@@ -51,6 +51,10 @@ const WRITE_MAX: Duration = Duration::from_secs(60);
 
 /// A longer `wait_timeout` could overflow the clock.
 const WAIT_MAX: Duration = Duration::from_secs(30 * 365 * 86_400);
+/// A connection parks its named locks when it has been idle for this long.
+const PARK_AFTER: Duration = Duration::from_millis(500);
+/// It then checks this often that they are in force.
+const CHECK_EVERY: Duration = Duration::from_millis(100);
 
 /// See the module's head.
 pub struct Connection {
@@ -158,7 +162,7 @@ impl Connection {
         loop {
             let held_for = self.session.rest();
             tokio::select! {
-                () = async { tokio::time::sleep(super::holding::PARK_AFTER).await }, if may_park => {
+                () = async { tokio::time::sleep(PARK_AFTER).await }, if may_park => {
                     may_park = false;
                     if let Some(is_asked) = Box::pin(self.is_asked_parked(ended.as_mut(), late.as_mut())).await {
                         return is_asked;
@@ -189,7 +193,7 @@ impl Connection {
         let mut parked = self.session.park()?;
         let begins = tokio::select! {
             begins = self.wire.begins() => begins,
-            () = super::holding::lost(&mut parked) => false,
+            () = lost(&mut parked) => false,
             () = &mut ended => false,
             () = late => false,
         };
@@ -575,5 +579,12 @@ fn manner(session: &Session) -> Manner<'_> {
         is_latin1: session.variables.usual().reads_latin1,
         can: session.client.can,
         database: &session.server.config.database,
+    }
+}
+
+/// Returns when parked locks have ended.
+async fn lost(parked: &mut tidegate_front::session::Parked) {
+    while parked.is_in_force() {
+        tokio::time::sleep(CHECK_EVERY).await;
     }
 }

@@ -8,19 +8,9 @@ use tidegate_mysql_dialect::MysqlError;
 
 use super::session::Session;
 
-/// A connection parks its named locks when it has been idle for this long.
-pub(super) const PARK_AFTER: Duration = Duration::from_millis(500);
-/// It then checks this often that they are in force.
-const CHECK_EVERY: Duration = Duration::from_millis(100);
-/// It waits so many times for its database to open again, and then gives them up.
+/// A connection with parked locks waits so many times for its database to open again, and then gives them up.
 const OPENINGS_MAX: usize = 12;
-
-/// Returns when parked locks have ended.
-pub(super) async fn lost(parked: &mut Parked) {
-    while parked.is_in_force() {
-        tokio::time::sleep(CHECK_EVERY).await;
-    }
-}
+const AGAIN_AFTER: Duration = Duration::from_millis(100);
 
 impl Session {
     /// Lets go of its database, if only named locks keep that open. They count as dropped until [`Self::unpark`].
@@ -51,7 +41,7 @@ impl Session {
             if !parked.is_in_force() {
                 break;
             }
-            tokio::time::sleep(CHECK_EVERY).await;
+            tokio::time::sleep(AGAIN_AFTER).await;
         }
         false
     }
