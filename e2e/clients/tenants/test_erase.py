@@ -49,7 +49,58 @@ def erase(cluster: tenancy.Cluster, **more: object) -> Any:
     return body["confirm"]
 
 
+def usage(cluster: tenancy.Cluster) -> Any:
+    (line,) = cluster.admin("databases/usage?name=shop")["databases"]
+    return line
+
+
 class Erase(unittest.TestCase):
+    def test_the_next_owner_keeps_only_its_own_usage(self) -> None:
+        with tenancy.node() as cluster:
+            fill(cluster, "shop", MARKER)
+            earlier = usage(cluster)["rows_written"]
+            self.assertGreater(earlier, 0)
+            cluster.admin("databases/drop", SHOP)
+            (erased,) = cluster.admin(ERASE, SHOP)["ids"]
+            fill(cluster, "shop", "later")
+            self.assertEqual(usage(cluster)["rows_written"], 2 * earlier)
+            node = cluster.primary()
+            file = node.data / "databases.usage"
+            stale = file.read_text()
+            erase(cluster, id=erased)
+            self.assertEqual(usage(cluster)["rows_written"], earlier)
+            node.stop()
+            file.write_text(stale)
+            node.start()
+            node.wait_ready()
+            self.assertEqual(usage(cluster)["rows_written"], earlier)
+            self.assertNotIn(erased, file.read_text())
+
+    def test_forgotten_rows_leave_the_limit_the_suspension_and_the_erasure(self) -> None:
+        with tenancy.node("--databases-keep-dropped=1s") as cluster:
+            node, copy = cluster.primary(), cluster.directory / "copy"
+            cluster.admin("databases/create", {"name": "shop", "size_limit": 1 << 24})
+            cluster.admin("databases/drop", SHOP)
+            fill(cluster, "shop", MARKER)
+            (last,) = (it["id"] for it in cluster.admin("databases")["databases"] if it["state"] == "live")
+            shutil.copytree(node.data / "databases" / last, copy)
+            cluster.admin("databases/access", SHOP | {"access": "read_only"})
+            cluster.admin("databases/drop", SHOP)
+            wait_for("the first row to go", lambda: not cluster.admin(ERASE, SHOP)["spared"])
+            wait_for("the expiry", lambda: not has_marker(node))
+            cluster.create("shop")
+            self.assertEqual([usage(cluster)[key] for key in ("size_limit", "access")], [1 << 24, "read_only"])
+            cluster.admin("databases/drop", SHOP)
+            (erased,) = erase(cluster)
+            again = {"name": "shop", "confirm": [erased]}
+            bare = [{"id": erased, "created_ms": None, "dropped_ms": None}]
+            wait_for("all rows to go", lambda: cluster.admin(ERASE, again)["history"] == bare)
+            node.stop()
+            copy.rename(node.data / "databases" / erased)
+            self.assertTrue(has_marker(node))
+            node.start()
+            wait_for("the deletion", lambda: not has_marker(node))
+
     def test_a_lineage_is_erased_on_all_shards_and_other_owners_are_spared(self) -> None:
         with tenancy.two_shards(archive=True) as cluster:
             fill(cluster, "shop", "earlier", "s1")

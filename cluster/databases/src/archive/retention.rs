@@ -86,6 +86,16 @@ impl Archives {
         off_thread(move || removal::remove(&folder, true)).await
     }
 
+    /// Returns whether a database has neither an archive nor an on-demand backup.
+    pub(crate) async fn holds_nothing(
+        self: &Arc<Self>,
+        config: &BackupConfig,
+        id: Id,
+    ) -> Result<bool, Error> {
+        let folder = self.folder(config, id).await?;
+        off_thread(move || Ok(folder.site().names(folder.cluster())?.is_empty())).await
+    }
+
     /// True if the archive has expired as a whole.
     async fn tend(self: &Arc<Self>, config: &BackupConfig, id: Id) -> Result<bool, Error> {
         if self.host.view().is_erased(id) {

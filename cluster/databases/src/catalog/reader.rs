@@ -110,12 +110,13 @@ impl Catalog {
     /// Adds rows to the view, or to a new one that replaces it.
     fn publish(&self, (rows, position): Rows, anew: Option<View>) {
         let databases = || rows.iter().filter_map(|(_, it)| it.row());
-        let mut ids: Vec<Id> = databases().map(|row| row.id).collect();
+        let mut ids: Vec<Id> = rows.iter().filter_map(|(_, it)| it.database()).collect();
         let concerns_all = rows
             .iter()
             .any(|(_, it)| matches!(it.record(), Some(Record::Own(_) | Record::Shard(_))));
         let (term, cluster) = (self.host.term(), self.host.cluster_id());
-        if anew.is_some() || databases().any(|row| !row.state.has_files()) {
+        let forgets = rows.iter().any(|(_, it)| matches!(it, Entry::Forgotten(_)));
+        if anew.is_some() || forgets || databases().any(|row| !row.state.has_files()) {
             self.local.suspect_leftovers();
         }
         self.view.send_modify(|view| {

@@ -188,6 +188,8 @@ impl Databases {
             .spawn_until_stop("database link", self.replication.clone().keep_link());
         self.host
             .spawn_until_stop("database expiry", self.lifecycle.clone().keep_expiring());
+        self.host
+            .spawn_until_stop("catalog pruning", self.lifecycle.clone().keep_forgetting());
         if self.host.parts().member == 0 {
             self.host.spawn_until_stop(
                 "static in-sync set",

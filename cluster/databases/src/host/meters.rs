@@ -71,23 +71,24 @@ impl Host {
                 }
             };
             let file = slot.insert(file);
-            for (name, counts) in host.take_counts() {
-                file.book.add(&name, file.source, counts);
+            for (name, id, counts) in host.take_counts() {
+                file.book.add(&name, (file.source, id), counts);
             }
+            file.omit_erased(&host.view());
             let answer = work(&host, &mut file.book);
             file.save().map(|()| answer)
         });
         Ok(done.await?)
     }
 
-    fn take_counts(&self) -> Vec<(Name, Counts)> {
+    fn take_counts(&self) -> Vec<(Name, Id, Counts)> {
         let mut tenants = lock(&self.meters.tenants);
         let (view, mut taken) = (self.view(), Vec::new());
         tenants.retain(|(id, tenant)| {
             let is_used = Arc::strong_count(tenant) > 1;
             let counts = tenant.meter().take();
             if let Some(row) = view.rows.get(id).filter(|_| counts != [0; 4]) {
-                taken.push((row.name.clone(), counts));
+                taken.push((row.name.clone(), *id, counts));
             }
             is_used
         });

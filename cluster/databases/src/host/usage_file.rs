@@ -11,6 +11,7 @@ use tidegate_engine::disk::sync_dir;
 
 use crate::model::name::{Name, random};
 use crate::model::usage::{Book, Cursor, Shares};
+use crate::model::view::View;
 
 /// So many appended lines are always tolerated.
 const SPARE_LINES: usize = 4096;
@@ -22,7 +23,7 @@ pub(super) struct UsageFile {
     node: String,
     path: PathBuf,
     saved: Cursor,
-    /// The number of lines is unknown while the last one may be incomplete.
+    /// The number of lines is unknown while the last one may be incomplete, or while some are erased.
     lines: Option<usize>,
 }
 
@@ -53,6 +54,15 @@ impl UsageFile {
             saved,
             lines: None,
         })
+    }
+
+    /// Removes the counts of erased databases. The next save then writes the file anew.
+    pub(super) fn omit_erased(&mut self, view: &View) {
+        for erasure in view.erasures.values().filter(|it| view.is_erased(it.id)) {
+            if self.book.erase(&erasure.name, erasure.id) {
+                self.lines = None;
+            }
+        }
     }
 
     pub(super) fn save(&mut self) -> Result<()> {

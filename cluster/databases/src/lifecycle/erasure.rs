@@ -19,8 +19,12 @@ use crate::peers::retry::WAIT_MAX;
 const POLL: Duration = Duration::from_millis(200);
 
 impl Lifecycle {
+    pub(crate) async fn check_may_erase(&self) -> Result<()> {
+        self.replication.check_reads_entries().await
+    }
+
     pub(crate) async fn record_erasure(&self, term: &Term, name: &Name, ids: &[Id]) -> Result<()> {
-        self.replication.check_reads_entries().await?;
+        self.check_may_erase().await?;
         for part in ids.chunks(ROWS_MAX / 2) {
             let (name, part) = (name.clone(), part.to_vec());
             self.catalog
@@ -53,7 +57,7 @@ impl Lifecycle {
     }
 
     /// A node that does not answer counts as having files.
-    async fn nodes_with_remains(&self, ids: &[Id]) -> Vec<String> {
+    pub(super) async fn nodes_with_remains(&self, ids: &[Id]) -> Vec<String> {
         let others = self.host.other_nodes();
         let mut nodes: Vec<String> = self
             .host

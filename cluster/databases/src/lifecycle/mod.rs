@@ -8,6 +8,7 @@ mod creation;
 mod drops;
 mod erasure;
 mod expiry;
+mod forgetting;
 mod forks;
 mod founding;
 mod import;

@@ -33,6 +33,7 @@ impl LocalCopies {
                 .filter(|(id, _)| upstream.mirror.get(*id).mark.is_none());
             unlisted
                 .filter_map(|(id, _)| match view.state(id) {
+                    _ if view.is_erased(id) => Some((id, true)),
                     None => Some((id, false)),
                     // With `ack = 0`, an earlier primary may have served one that its successor takes for unfinished.
                     Some(State::Gone | State::Left) => Some((

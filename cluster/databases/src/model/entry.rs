@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::account::Account;
 use super::erasure::Erasure;
-use super::name::Name;
+use super::name::{Id, Name};
 use super::records::{Record, Row};
 
 /// Releases up to 0.3.0 can read only [`Entry::Record`].
@@ -13,6 +13,8 @@ use super::records::{Record, Row};
 pub(crate) enum Entry {
     Account(Name, Account),
     Erasure(Erasure),
+    /// This replaces the row of a database, so that a reader of new revisions sees the deletion.
+    Forgotten(Id),
     #[serde(untagged)]
     Record(Record),
 }
@@ -48,11 +50,20 @@ impl Entry {
         self.record()?.row()
     }
 
+    /// Returns the database whose row this entry writes or deletes.
+    pub(crate) fn database(&self) -> Option<Id> {
+        match self {
+            Self::Forgotten(id) => Some(*id),
+            _ => self.row().map(|row| row.id),
+        }
+    }
+
     /// An entry replaces the one with the same key.
     pub(crate) fn key(&self) -> String {
         match self {
             Self::Account(name, _) => format!("account {name}"),
             Self::Erasure(erasure) => format!("erasure {}", erasure.id),
+            Self::Forgotten(id) => id.to_string(),
             Self::Record(record) => record.key(),
         }
     }

@@ -7,12 +7,29 @@ use serde::{Deserialize, Serialize};
 use super::error::{Result, refused};
 use super::name::{Id, Name};
 use super::records::{Row, State};
+use super::travel::Travel;
 
 /// The catalog has at most one erasure for each database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Erasure {
     pub id: Id,
     pub name: Name,
+}
+
+impl Erasure {
+    /// Stands in for a forgotten row, so that a confirmation can be repeated.
+    pub(crate) fn to_row(&self) -> Row {
+        Row {
+            id: self.id,
+            name: self.name.clone(),
+            state: State::Gone,
+            size_limit: None,
+            sync: None,
+            created_ms: None,
+            dropped_ms: None,
+            travel: Travel::default(),
+        }
+    }
 }
 
 /// This is an operator's request. It changes nothing without `confirm`.

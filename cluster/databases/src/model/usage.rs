@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::name::{Name, random};
+use super::name::{Id, Name, random};
 
 /// An answer to another node holds at most so many names.
 pub(crate) const PAGE_NAMES: usize = 500;
@@ -13,8 +13,10 @@ pub(crate) const PAGE_NAMES: usize = 500;
 /// These are the requests, scanned rows, written rows and returned bytes.
 pub(crate) type Counts = [u64; 4];
 
-/// Each data directory that has counted for a name appears under its random number.
-pub(crate) type Shares = Vec<(u64, Counts)>;
+/// A source is the random number of a data directory, and the database for which that has counted.
+pub(crate) type Source = (u64, Id);
+
+pub(crate) type Shares = Vec<(Source, Counts)>;
 
 /// A reader has seen a book up to this change.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +63,7 @@ impl Book {
         self.shares(name).iter().map(|it| it.1).fold([0; 4], sum)
     }
 
-    pub(crate) fn add(&mut self, name: &Name, source: u64, more: Counts) {
+    pub(crate) fn add(&mut self, name: &Name, source: Source, more: Counts) {
         let known = self.shares(name).iter().find(|it| it.0 == source);
         let counts = known.map_or(more, |it| sum(it.1, more));
         self.merge(name, vec![(source, counts)]);
@@ -79,6 +81,22 @@ impl Book {
         if *known != before {
             self.touch(name);
         }
+    }
+
+    /// Removes the counts of a database. Returns whether it had any.
+    pub(crate) fn erase(&mut self, name: &Name, id: Id) -> bool {
+        let Some(line) = self.lines.get_mut(name) else {
+            return false;
+        };
+        let before = line.shares.len();
+        line.shares.retain(|((_, counted), _)| *counted != id);
+        let had_counts = line.shares.len() < before;
+        if line.shares.is_empty() {
+            self.by_change.remove(&line.change);
+            self.lines.remove(name);
+        }
+        self.end.change += u64::from(had_counts);
+        had_counts
     }
 
     /// Records the shard of each name that has left. A new shard counts as a change, so that it gets the counts.
@@ -120,7 +138,7 @@ impl Book {
         (page, self.end)
     }
 
-    fn shares(&self, name: &Name) -> &[(u64, Counts)] {
+    fn shares(&self, name: &Name) -> &[(Source, Counts)] {
         self.lines
             .get(name)
             .map(|line| line.shares.as_slice())

@@ -177,6 +177,7 @@ impl View {
         match entry {
             Entry::Account(name, account) => self.accounts.extend([(name, account)]),
             Entry::Erasure(erasure) => self.erasures.extend([(erasure.id, erasure)]),
+            Entry::Forgotten(id) => self.remove_row(id),
             Entry::Record(record) => self.put(revision, record),
         }
     }
@@ -186,8 +187,8 @@ impl View {
         !self.accounts.is_empty() || !self.erasures.is_empty()
     }
 
-    fn put_row(&mut self, row: Row) {
-        if let Some(old) = self.rows.remove(&row.id) {
+    fn remove_row(&mut self, id: Id) {
+        if let Some(old) = self.rows.remove(&id) {
             for names in [&mut self.live, &mut self.arriving] {
                 if names.get(&old.name) == Some(&old.id) {
                     names.remove(&old.name);
@@ -197,7 +198,12 @@ impl View {
             self.moved.remove(&(old.travel.left_ms, old.id));
             self.creating.remove(&old.id);
             self.dropped.remove(&(old.dropped_ms, old.id));
+            self.by_name.remove(&(old.name, id));
         }
+    }
+
+    fn put_row(&mut self, row: Row) {
+        self.remove_row(row.id);
         match row.state {
             State::Creating => self.creating.extend([row.id]),
             State::Live => self.live.extend([(row.name.clone(), row.id)]),

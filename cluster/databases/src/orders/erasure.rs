@@ -6,10 +6,10 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::Orders;
-use crate::model::erasure::{Request, joined};
+use crate::model::erasure::{Erasure, Request, joined};
 use crate::model::error::Result;
 use crate::model::name::{Id, Name};
-use crate::model::records::Row;
+use crate::model::records::{Row, State};
 use crate::model::rules::check_home;
 use crate::model::term::Term;
 use crate::peers::messages::Question;
@@ -27,15 +27,21 @@ impl Orders {
         check_home(&self.host.view(), name)?;
         let others = self.host.view().map.others();
         let mut rows = self.rows_here(name);
+        let mut keepers = Vec::new();
         for shard in &others {
             let theirs: Vec<Row> = self.ask_for_erasure(shard, name, TenantOrder::Rows).await?;
+            let dropped = theirs.iter().filter(|row| row.state == State::Dropped);
+            keepers.extend(dropped.map(|row| (shard.clone(), row.id)));
             rows.extend(theirs);
         }
         let found = request.select(name, &rows)?;
         let mut pending = Vec::new();
         let message = if request.confirm.is_some() {
             let ids: Vec<Id> = found.ids.iter().copied().collect();
-            pending = self.erase_everywhere(term, name, &others, &ids).await?;
+            keepers.retain(|(_, id)| found.ids.contains(id));
+            pending = self
+                .erase_everywhere(term, name, &others, &keepers, &ids)
+                .await?;
             let state = if pending.is_empty() {
                 "was"
             } else {
@@ -62,16 +68,23 @@ impl Orders {
         }))
     }
 
-    /// Returns what remains. The home records first, because only it can bring the database back.
+    /// Returns what remains. A shard that keeps dropped files could take the name back and serve them, so it must
+    /// give them up before any other shard may remove their archive.
     async fn erase_everywhere(
         &self,
         term: &Term,
         name: &Name,
         others: &[Name],
+        keepers: &[(Name, Id)],
         ids: &[Id],
     ) -> Result<Vec<String>> {
         for shard in others {
             self.routing.check_reads_entries(shard).await?;
+        }
+        self.lifecycle.check_may_erase().await?;
+        for (shard, id) in keepers {
+            self.ask_for_erasure::<()>(shard, name, TenantOrder::RecordErasure(vec![*id]))
+                .await?;
         }
         check_home(&self.host.view(), name)?;
         self.lifecycle.record_erasure(term, name, ids).await?;
@@ -97,7 +110,15 @@ impl Orders {
     }
 
     pub(super) fn rows_here(&self, name: &Name) -> Vec<Row> {
-        self.host.view().rows_named(name).cloned().collect()
+        let view = self.host.view();
+        let forgotten = view
+            .erasures
+            .values()
+            .filter(|it| it.name == *name && !view.rows.contains_key(&it.id));
+        view.rows_named(name)
+            .cloned()
+            .chain(forgotten.map(Erasure::to_row))
+            .collect()
     }
 
     async fn ask_for_erasure<T: DeserializeOwned>(
@@ -114,7 +135,7 @@ impl Orders {
 
 /// Describes each id once, as its own shard knows it.
 fn history(mut rows: Vec<Row>) -> Vec<Value> {
-    rows.sort_by_key(|row| (row.created_ms, row.state.is_elsewhere()));
+    rows.sort_by_key(|row| (row.created_ms.unwrap_or(i64::MAX), row.state.is_elsewhere()));
     let mut seen = BTreeSet::new();
     rows.retain(|row| seen.insert(row.id));
     rows.iter()
