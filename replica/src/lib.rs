@@ -43,6 +43,8 @@ pub mod promise;
 pub mod proof;
 pub mod resolver;
 pub mod retransmission;
+#[doc(hidden)]
+pub mod rounds;
 pub mod sessions;
 pub mod settings;
 pub mod source;

@@ -12,6 +12,9 @@ use axum::http::{HeaderMap, header};
 use http_body_util::BodyExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+#[doc(hidden)]
+pub use tidegate_replica::rounds;
+
 use crate::error::WireError;
 use crate::retained::Retained;
 
@@ -99,7 +102,11 @@ impl BodyBudget {
             return Err(self.too_large());
         }
         match tokio::time::timeout(self.time_max, self.collect(body)).await {
-            Ok(read) => read,
+            Ok(read) => {
+                let body = read?;
+                rounds::enter(body.len()).await;
+                Ok(body)
+            }
             Err(_) => Err(WireError::new(
                 "TIDEGATE_MALFORMED",
                 format!("the body did not arrive within {:?}", self.time_max),

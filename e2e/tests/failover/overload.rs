@@ -63,10 +63,6 @@ async fn overload_by_clients_causes_no_election_and_loses_nothing() -> Result<()
 
     cluster.wait_ready().await?;
     run_soon(&cluster.nodes[primary], "INSERT INTO probe (id) VALUES (1)").await?;
-    for node in &mut cluster.nodes {
-        let lost = &seen.acknowledged - &stored(node).await?;
-        ensure!(lost.is_empty(), "{} lacks {lost:?}", node.options().id);
-    }
     let leader = cluster.primary().await?;
     let after = epoch(&cluster.nodes[leader]).await?;
     let account = cluster.account().await;
@@ -74,6 +70,10 @@ async fn overload_by_clients_causes_no_election_and_loses_nothing() -> Result<()
         (leader, after) == (primary, before),
         "epoch {before} became {after}\n{account}"
     );
+    for node in &mut cluster.nodes {
+        let lost = &seen.acknowledged - &stored(node).await?;
+        ensure!(lost.is_empty(), "{} lacks {lost:?}", node.options().id);
+    }
     println!(
         "the epoch is still {after}, and every member has all {} acknowledged writes",
         seen.acknowledged.len()

@@ -214,6 +214,12 @@ async fn serve(
     request: SessionCall,
     memory: &mut Reservation,
 ) -> Option<(Option<Seq>, Answer)> {
+    let bytes = match &request.call {
+        Call::Execute { sql, .. } | Call::Script(sql) | Call::Describe(sql) => sql.len(),
+        Call::Batch(steps) => steps.iter().map(|step| step.sql.len()).sum(),
+        _ => 0,
+    };
+    crate::rounds::enter(bytes).await;
     if let Some(state) = request.state {
         session.restore(state);
     }

@@ -211,6 +211,7 @@ impl Connection {
                     if let Some(NameIgnored(Lookup(find))) = &outset.ignored && find().await.is_err() {
                         break (GOING_AWAY, "named databases were enabled: connect again".into());
                     }
+                    tidegate_replica::rounds::enter(message.len()).await;
                     let handled = match &message {
                         Message::Text(text) => self.take(text.as_bytes()).await,
                         Message::Binary(caller) if self.caller.is_relayed() => {

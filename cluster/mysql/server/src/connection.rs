@@ -228,6 +228,7 @@ impl Connection {
     /// Reads one command and answers it.
     async fn serve(&mut self) -> Result<(), Broken> {
         let (packet, mut held) = self.read(self.server.config.packet_max).await?;
+        tidegate_front::body::rounds::enter(packet.len()).await;
         self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
