@@ -76,6 +76,23 @@ class Tokens(unittest.TestCase):
                 for name in ("shop", "copy"):
                     self.assertEqual(c.admin(f"databases/tokens?name={name}")["tokens"], [])
 
+    def test_a_reused_name_keeps_its_suspension_and_no_token(self) -> None:
+        with node(tokens=True) as c:
+            old = c.command("db", "signup", "shop").strip()
+            c.command("db", "suspend", "shop", "--read-only")
+            self.assertEqual(c.sql("shop", "SELECT 1", token=old), [("1",)])
+            c.command("db", "drop", "shop")
+            c.command("db", "signup", "shop")
+            self.assertEqual(c.execute("shop", "SELECT 1", token=old).status, 401)
+            c.create("blog")
+            (c.directory / "1.sql").write_text("CREATE TABLE t (v)")
+            migrate = ("db", "migrate", str(c.directory), "--output=json")
+            report = json.loads(c.command(*migrate))
+            self.assertEqual((report["migrated"], report["suspended"]), (1, ["shop"]))
+            c.command("db", "resume", "shop")
+            report = json.loads(c.command(*migrate))
+            self.assertEqual((report["migrated"], report["suspended"]), (1, []))
+
     def test_jwts_are_revoked_for_one_database(self) -> None:
         key = Ed25519PrivateKey.generate()
         with tempfile.TemporaryDirectory() as directory:

@@ -27,6 +27,8 @@ use crate::peers::retry::WAIT_MAX;
 
 /// With so many dropped databases on the disks, no new one is created.
 const DROPPED_MAX: usize = 20_000;
+/// Every node refuses a revoked token after this time.
+const REVOCATION_MAX: Duration = Duration::from_secs(5);
 
 /// A database to create.
 pub(crate) struct New {
@@ -179,6 +181,13 @@ impl Lifecycle {
             Ok(vec![listed.into()])
         };
         self.catalog.enter_grouped(term, list).await?;
+        // Nodes may still believe the former owner's tokens. The time of the drop is of no use, as clocks differ.
+        let is_reused = replaces.is_none() && self.host.view().accounts.contains_key(&row.name);
+        if is_reused {
+            tokio::time::sleep(REVOCATION_MAX).await;
+        }
+        // A loss may have left disabled tokens, which a new owner must not be able to confirm.
+        let account = account.or_else(|| (is_reused && origin.is_none()).then(Account::default));
 
         let files = self.host.files().clone();
         let staged = blocking(move || files.stage(id)).await?;
