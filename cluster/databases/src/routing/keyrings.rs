@@ -41,7 +41,8 @@ impl Directory for Homes {
             .accounts
             .get(&name)
             .is_some_and(|it| it.jwt_not_before.is_some());
-        (has_revoked || view.named(&name).is_some()).then_some(has_revoked)
+        let has_all_names = view.revision > 0 && view.map.own.is_none();
+        (has_revoked || has_all_names || view.named(&name).is_some()).then_some(has_revoked)
     }
 }
 
