@@ -38,6 +38,7 @@ pub struct MigrateArgs {
 
 pub(super) async fn run(mut args: MigrateArgs, output: Output) -> Result<Exit, Failure> {
     let (files, node) = (folder::read(&args.dir, args.encoding)?, args.via.node()?);
+    args.sweep.skips_suspended = true;
     let only_looks = args.status || args.dry_run;
     if only_looks {
         args.sweep.failures_max = 0;
@@ -64,9 +65,13 @@ pub(super) async fn run(mut args: MigrateArgs, output: Output) -> Result<Exit, F
         let all = json!({
             "migrated": migrated, "current": current, "pending": pending, "versions": versions,
             "failed": report.failed, "remaining": report.remaining, "complete": report.is_complete,
+            "suspended": report.suspended,
         });
         println!("{all}");
     } else {
+        for name in &report.suspended {
+            println!("{name} is suspended and was skipped: migrate it after `tidegate db resume`");
+        }
         if args.status {
             for (version, count) in &versions {
                 println!("{count:>7}  {version}");

@@ -1,6 +1,6 @@
 //! Visits every matching database once: the template, then one other, then the rest on all shards at once.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -32,12 +32,15 @@ pub(super) struct Sweep {
     /// Begins no more databases once so many have failed; 0 means no limit
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub failures_max: usize,
+    #[arg(skip)]
+    pub skips_suspended: bool,
 }
 
 #[derive(Default)]
 pub(super) struct Report {
     pub done: BTreeMap<String, Value>,
     pub failed: BTreeMap<String, String>,
+    pub suspended: BTreeSet<String>,
     pub remaining: usize,
     /// The last list had all databases of all shards.
     pub is_complete: bool,
@@ -90,6 +93,7 @@ impl Sweep {
     fn queues(&self, list: &Value, report: &mut Report) -> Vec<VecDeque<String>> {
         let mut shards = BTreeMap::new();
         report.is_complete = list["current"] == true;
+        report.suspended.clear();
         for row in list["databases"].as_array().into_iter().flatten() {
             let name = row["name"].as_str().unwrap_or_default();
             let is_wanted = self.database.is_empty()
@@ -100,7 +104,11 @@ impl Sweep {
             if !is_wanted || report.done.contains_key(name) || report.failed.contains_key(name) {
                 continue;
             }
+            let is_suspended = matches!(row["access"].as_str(), Some("read_only" | "none"));
             match row["state"].as_str() {
+                Some("live") if is_suspended && self.skips_suspended => {
+                    report.suspended.insert(name.to_owned());
+                }
                 Some("live") => {
                     shards.insert(name, row["shard"].as_str());
                 }
@@ -182,7 +190,7 @@ impl Sweep {
                 .await
                 .unwrap_or_default();
         }
-        if report.is_complete && report.visited() == 0 {
+        if report.is_complete && report.visited() == 0 && report.suspended.is_empty() {
             return Err(Failure::failed(
                 "no database matches; `tidegate db list` shows the names",
             ));
