@@ -1,12 +1,13 @@
 //! Brings the cluster to rest as the manual says, and reads it and its archive for the checker.
 
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use rusqlite::Connection;
 use serde_json::Value;
 
+use super::clock::unix_time;
 use super::faults::Kind;
 use super::plan::Offer;
 use super::{Drill, canaries, load, receipts};
@@ -465,10 +466,4 @@ fn epochs(history: &str) -> Result<Vec<Epoch>> {
 /// What a command has printed before any message.
 fn first_json(said: &str) -> Result<Value> {
     serde_json::from_str(said.lines().next().unwrap_or_default()).with_context(|| said.to_owned())
-}
-
-pub(super) fn unix_time() -> Duration {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default()
 }

@@ -22,6 +22,7 @@
 mod backfills;
 mod brake;
 mod canaries;
+mod clock;
 mod consumer;
 mod damage;
 mod dense;
@@ -193,7 +194,7 @@ impl Drill {
         // The nodes' logs have the time of day.
         self.step(format!(
             "the time is @{:.1}",
-            inspection::unix_time().as_secs_f64()
+            clock::unix_time().as_secs_f64()
         ));
         for sql in receipts::SETUP.iter().filter(|_| shape.has_receipts()) {
             self.over_mysql(None, async |wire| wire.run(sql).await)

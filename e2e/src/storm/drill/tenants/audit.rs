@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
@@ -16,10 +15,9 @@ use crate::node::tidegate;
 use crate::paths::text;
 use crate::rng::Rng;
 use crate::storm::drill::Drill;
+use crate::storm::drill::clock::{AGREEMENT_MAX, eventually};
 use crate::storm::drill::site::SHARDS;
 
-const AGREEMENT_MAX: Duration = Duration::from_secs(45);
-const PERIOD: Duration = Duration::from_millis(500);
 const KEYS: &str = "SELECT id FROM items";
 
 type Contents = BTreeMap<&'static str, Option<Found>>;
@@ -233,15 +231,5 @@ impl Drill {
             &keys - live
         );
         Ok(())
-    }
-}
-
-pub(super) async fn eventually<T>(attempt: impl AsyncFn() -> Result<T>) -> Result<T> {
-    let deadline = Instant::now() + AGREEMENT_MAX;
-    loop {
-        match attempt().await {
-            Err(_) if Instant::now() < deadline => tokio::time::sleep(PERIOD).await,
-            result => return result,
-        }
     }
 }

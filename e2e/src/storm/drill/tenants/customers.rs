@@ -10,7 +10,6 @@ use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use super::audit::eventually;
 use super::{NAMES, PATIENCE, Tenants, pipeline, send};
 use crate::checker::guarantees::Rule;
 use crate::client::{Outcome, integer, outcome_of};
@@ -18,7 +17,7 @@ use crate::node::tidegate;
 use crate::paths::{files, text};
 use crate::rng::Rng;
 use crate::storm::drill::Drill;
-use crate::storm::drill::inspection::unix_time;
+use crate::storm::drill::clock::{eventually, unix_time};
 
 /// The name of each customer's database begins with this.
 pub(super) const PREFIX: &str = "customer_";
