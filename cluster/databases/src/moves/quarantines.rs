@@ -111,7 +111,7 @@ pub(super) fn inherit(earlier: &Path, incoming: &Path) -> tidegate_engine::Resul
     }
 }
 
-/// Moves files into the quarantine of a data directory. Different files of the same name are both kept.
+/// Adds files to the quarantine of a data directory. Different files of the same name are both kept.
 fn merge(from: &Path, data_dir: &Path) -> tidegate_engine::Result<()> {
     static MERGING: std::sync::Mutex<()> = std::sync::Mutex::new(());
     let _alone = lock(&MERGING);
@@ -132,7 +132,8 @@ fn merge(from: &Path, data_dir: &Path) -> tidegate_engine::Result<()> {
         let path = to.join(name);
         let folder = path.with_file_name("");
         create_dir(&folder)?;
-        std::fs::rename(original, path)?;
+        // The original stays where possible, because an incoming copy is deleted if its move is cancelled.
+        std::fs::hard_link(&original, &path).or_else(|_| std::fs::rename(&original, &path))?;
         sync_dir(&folder)?;
     }
     sync_dir(&to)?;
