@@ -144,6 +144,9 @@ impl Lifecycle {
             return Err(exists(&name));
         }
         check_limit(size_limit)?;
+        let keeps_owner =
+            replaces.is_some_and(|old| origin.is_none_or(|it| it.shares_lineage(old)));
+        let changes_owner = replaces.is_some() && !keeps_owner;
         let (id, max) = (
             origin.map_or_else(Id::random, Id::descendant)?,
             self.host.parts().extra.databases.max,
@@ -165,6 +168,9 @@ impl Lifecycle {
             if origin.is_some_and(|id| view.is_erased(id)) {
                 return Err(refused("the database was erased meanwhile"));
             }
+            if changes_owner {
+                check_no_tokens(view, &listed.name)?;
+            }
             // Unfinished databases count, so that none is built only to be refused.
             let unfinished = view
                 .creating
@@ -182,7 +188,7 @@ impl Lifecycle {
         };
         self.catalog.enter_grouped(term, list).await?;
         // Nodes may still believe the former owner's tokens. The time of the drop is of no use, as clocks differ.
-        let is_reused = replaces.is_none() && self.host.view().accounts.contains_key(&row.name);
+        let is_reused = !keeps_owner && self.host.view().accounts.contains_key(&row.name);
         if is_reused {
             tokio::time::sleep(REVOCATION_MAX).await;
         }
@@ -213,6 +219,9 @@ impl Lifecycle {
 
         let finish = move |view: &View, ahead: &[Entry]| -> Result<Vec<Entry>> {
             check_room_beside(view, &row.name, replaces, max, count(ahead, State::Live))?;
+            if changes_owner {
+                check_no_tokens(view, &row.name)?;
+            }
             let replaced = view.named(&row.name).map(dropped);
             let row = Row {
                 state: State::Live,
@@ -245,6 +254,20 @@ impl Lifecycle {
             .ok();
         Ok(row)
     }
+}
+
+/// The present owner's tokens must not open the data of an earlier one.
+fn check_no_tokens(view: &View, name: &Name) -> Result<()> {
+    if view
+        .accounts
+        .get(name)
+        .is_none_or(|it| it.tokens.is_empty())
+    {
+        return Ok(());
+    }
+    Err(refused(format!(
+        "another database had the name `{name}` at that time: fork it under a new name, or revoke all tokens first"
+    )))
 }
 
 pub(super) fn dropped(row: &Row) -> Row {

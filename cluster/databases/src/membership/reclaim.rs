@@ -1,9 +1,13 @@
 //! A reclaim takes a database back from a lost shard, as it was when it moved there.
 
 use tidegate_backup::clock::utc;
+use tidegate_backup::copy::off_thread;
 use tokio::sync::RwLockReadGuard;
 
 use super::Membership;
+use crate::archive::offline::Archived;
+use crate::model::account::Account;
+use crate::model::entry::Entry;
 use crate::model::error::{Result, not_ready, refused};
 use crate::model::map::Home;
 use crate::model::name::{Id, Name};
@@ -101,13 +105,23 @@ impl Membership {
             }
             false => "",
         };
+        let archived = self.archived_account(&holder, name.clone()).await;
+        if archived.is_some() {
+            self.routing.check_reads_entries(&own).await?;
+        }
         self.forget_stay(id);
         let recorded = self
             .catalog
-            .record(term, move |view| {
+            .enter(term, move |view| {
                 let mut records = rules::reclaim(view, &taken, &newest, now)?;
                 records.extend(later.into_iter().map(Record::from));
-                Ok(records)
+                let mut entries: Vec<Entry> = records.into_iter().map(Entry::from).collect();
+                if let Some(archived) = archived {
+                    let mut account = view.accounts.get(&taken).cloned().unwrap_or_default();
+                    account.restrict_as(&archived);
+                    entries.push(Entry::Account(taken, account));
+                }
+                Ok(entries)
             })
             .await;
         // A commit that outlasts its caller's patience is decided before another shard may ask.
@@ -118,6 +132,30 @@ impl Membership {
             utc(left_ms.unwrap_or_default()),
             mark.seq
         ))
+    }
+
+    /// Returns the account of a name in the archived catalog of a lost shard.
+    async fn archived_account(&self, shard: &Name, name: Name) -> Option<Account> {
+        let cluster = self
+            .host
+            .view()
+            .map
+            .shards
+            .get(shard)?
+            .cluster
+            .value
+            .clone();
+        let config = self.host.parts().config.backup.clone()?;
+        let archives = self.archives.clone();
+        let read = off_thread(move || {
+            Archived::read(&archives.destination(&config)?, &cluster)?
+                .map_or(Ok(None), |it| it.account(&name))
+        })
+        .await;
+        if let Err(error) = &read {
+            tracing::warn!(%shard, %error, "its archived accounts cannot be read: repeat suspensions and revocations");
+        }
+        read.ok().flatten()
     }
 
     /// Also says whether all have answered.

@@ -56,6 +56,14 @@ impl Account {
         })
     }
 
+    /// Takes the stricter suspension and the later revocation of JWTs.
+    pub(crate) fn restrict_as(&mut self, other: &Self) {
+        self.jwt_not_before = self.jwt_not_before.max(other.jwt_not_before);
+        if self.access == Access::Full || other.access == Access::None {
+            self.access = other.access;
+        }
+    }
+
     pub(crate) fn reseal(&mut self, seal: impl Fn(&Token) -> Option<Seal>) {
         for token in &mut self.tokens {
             token.seal = seal(token);

@@ -13,11 +13,18 @@ use tidegate_backup::{Error, catch_up, restore};
 
 use super::Archived;
 use crate::catalog;
+use crate::model::account::Account;
 use crate::model::map::Map;
+use crate::model::name::Name;
 use crate::model::records::{Row, State};
 use crate::model::view::View;
 
 impl Archived {
+    /// Returns the latest archived account of a name.
+    pub(crate) fn account(&self, name: &Name) -> Result<Option<Account>, Error> {
+        Ok(view(&self.catalog, u64::MAX)?.accounts.remove(name))
+    }
+
     /// Turns the latest catalog into the one for a restore with this `--at` and `--epoch`.
     pub fn rewind(mut self, at: Option<&At>, epoch: Option<u64>) -> Result<Self, Error> {
         let time = at
