@@ -8,7 +8,7 @@
 //!   <id>.abstains empty: the copy may lack acknowledged writes
 //!   <id>.staged/  a directory that is being built or deleted; removed at startup
 //!   incoming/     a data directory for each database that is being copied from another shard
-//!   quarantine/   directories that the catalog does not know
+//!   quarantine/   directories that the catalog does not know, and quarantined files that outlived their directory
 //! ```
 //!
 //! A mark that matches its file spares opening the database. It lies outside the directory, so that it tells when that
@@ -24,6 +24,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
 use tidegate_engine::log::{meta, openings};
+use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_engine::store::high_water::HighWater;
 use tidegate_engine::{ReadView, Result, Seq, Store, clock, damage};
 
@@ -338,11 +339,29 @@ impl Files {
 
     /// Gives the new place of the directory.
     pub(crate) fn quarantine(&self, id: Id) -> Result<PathBuf> {
-        let dir = self.root.join("quarantine");
-        create_dir(&dir)?;
-        let to = dir.join(format!("{id}-{}", clock::now_ms()));
+        let to = self.place_in_quarantine(id)?;
         self.move_away(id, &to)?;
         Ok(to)
+    }
+
+    /// Takes the quarantined files out of a data directory that is about to be deleted.
+    pub(crate) fn rescue_quarantine(&self, id: Id, data_dir: &Path) -> Result<()> {
+        let from = data_dir.join(QUARANTINE_DIR);
+        if !from.try_exists()? || names_below(&from)?.is_empty() {
+            return Ok(());
+        }
+        let to = self.place_in_quarantine(id)?;
+        sync_dir(&self.root)?;
+        std::fs::rename(from, &to)?;
+        tracing::warn!(dir = %to.display(), "quarantined files that did not follow their database were kept");
+        sync_dir(&to.with_file_name(""))?;
+        sync_dir(data_dir)
+    }
+
+    fn place_in_quarantine(&self, id: Id) -> Result<PathBuf> {
+        let dir = self.root.join("quarantine");
+        create_dir(&dir)?;
+        Ok(dir.join(format!("{id}-{}", clock::now_ms())))
     }
 
     /// How many directories are quarantined.
@@ -440,6 +459,26 @@ pub(crate) fn mark_of(view: &mut ReadView<'_>) -> Result<Option<Mark>> {
         (it.epoch, u128::from_le_bytes(it.nonce) as u64)
     });
     Ok((seq > 0).then_some(Mark { epoch, seq, nonce }))
+}
+
+/// Returns the relative paths of the regular files below a directory. It blocks.
+pub(crate) fn names_below(dir: &Path) -> Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(dir)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let kind = entry.file_type()?;
+        if kind.is_dir() {
+            names.extend(
+                names_below(&entry.path())?
+                    .iter()
+                    .map(|it| format!("{name}/{it}")),
+            );
+        } else if kind.is_file() {
+            names.push(name);
+        }
+    }
+    Ok(names)
 }
 
 fn unless_absent(outcome: std::io::Result<()>) -> Result<()> {

@@ -12,6 +12,7 @@ use tidegate_node::blocking::blocking;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::Host;
+use super::files::names_below;
 use crate::model::error::{Result, not_ready, refused};
 use crate::peers::messages::Question;
 use crate::peers::parcels::{FileCall, Packed, Parcel, Shelf};
@@ -111,26 +112,6 @@ pub(crate) async fn read_piece(dir: &Path, name: &str, offset: u64) -> Result<St
         Ok(STANDARD.encode(piece))
     })
     .await?)
-}
-
-/// Returns the relative paths of the regular files below a directory. It blocks.
-pub(crate) fn names_below(dir: &Path) -> tidegate_engine::Result<Vec<String>> {
-    let mut names = Vec::new();
-    for entry in std::fs::read_dir(dir)? {
-        let entry = entry?;
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let kind = entry.file_type()?;
-        if kind.is_dir() {
-            names.extend(
-                names_below(&entry.path())?
-                    .iter()
-                    .map(|it| format!("{name}/{it}")),
-            );
-        } else if kind.is_file() {
-            names.push(name);
-        }
-    }
-    Ok(names)
 }
 
 /// Reads a whole file for its length and digest. It blocks.

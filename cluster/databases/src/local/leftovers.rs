@@ -64,6 +64,10 @@ impl LocalCopies {
                 return Ok(());
             }
             if deletes {
+                let has_left = host.view().state(id) == Some(State::Left);
+                if has_left && !host.view().is_erased(id) {
+                    host.files().rescue_quarantine(id, &host.files().dir(id))?;
+                }
                 host.files().delete(id)?;
             } else {
                 let dir = host.files().quarantine(id)?;

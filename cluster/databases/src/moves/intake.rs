@@ -206,7 +206,7 @@ impl Moves {
                 return Ok(false);
             }
             if is_installed(host, id, end)? {
-                return host.files().delete_incoming(id).map(|()| true);
+                return delete_incoming(host, id).map(|()| true);
             }
             if !is_proven_at(&dir, end) {
                 return Ok(false);
@@ -267,7 +267,7 @@ impl Moves {
             if copies.contains_key(&id) {
                 Ok(())
             } else {
-                host.files().delete_incoming(id)
+                delete_incoming(&host, id)
             }
         })
         .await?)
@@ -315,6 +315,15 @@ async fn stop(copies: &mut std::collections::HashMap<Id, Copying>, id: Id) -> Op
     }
     let state = copies.remove(&id)?.follower.state.borrow().clone();
     fault(&state).is_none().then(|| state.applied.get())
+}
+
+/// After an interrupted installation, the copy alone has the quarantine of an earlier stay. This blocks.
+fn delete_incoming(host: &Host, id: Id) -> tidegate_engine::Result<()> {
+    let files = host.files();
+    if !host.view().is_erased(id) {
+        files.rescue_quarantine(id, &files.incoming(id))?;
+    }
+    files.delete_incoming(id)
 }
 
 fn is_proven_at(dir: &Path, end: Mark) -> bool {

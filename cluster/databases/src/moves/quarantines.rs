@@ -12,7 +12,8 @@ use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_node::blocking::blocking;
 
 use super::Moves;
-use crate::host::parcels::{describe, names_below};
+use crate::host::files::names_below;
+use crate::host::parcels::describe;
 use crate::model::error::{Result, not_ready};
 use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
