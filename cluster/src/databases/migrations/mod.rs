@@ -134,7 +134,14 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
 async fn read_history(frontend: &Frontend, who: &Who, files: &[File]) -> Result<History> {
     let mut session = frontend.open_session(who)?;
     session.set_freshness(Freshness::Linearizable);
-    History::read(&mut session, files).await
+    match History::read(&mut session, files).await {
+        // Only the primary knows whether it offers that level. Any other refusal comes again.
+        Err(error) if error.code == "TIDEGATE_REFUSED" => {
+            session.set_freshness(Freshness::WithinMs(0));
+            History::read(&mut session, files).await
+        }
+        outcome => outcome,
+    }
 }
 
 impl Order {
