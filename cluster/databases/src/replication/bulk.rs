@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use tidegate_engine::{Result, keys_fingerprint};
@@ -18,12 +18,13 @@ use crate::model::ledger::{Fault, Ledger, Mark};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{PARCEL_BYTES_MAX, Parcel, Question};
-use crate::peers::retry::WAIT_MAX;
 
 /// So many databases are put in place together, and the others wait for the next batch.
 pub(super) const BATCH_MAX: usize = 32;
 /// So many databases of a batch are in memory at once.
 const TOGETHER_MAX: usize = 3;
+/// A busy primary gets so long to pack a database, because the stream that follows a failure costs it more.
+const FETCH_MAX: Duration = Duration::from_secs(15);
 
 struct Fetched {
     database: Arc<Database>,
@@ -71,9 +72,12 @@ impl Replication {
         let asked = self.host.peers().ask::<Option<Parcel>>(
             &url,
             Question::File(id, keys_fingerprint()),
-            WAIT_MAX,
+            FETCH_MAX,
         );
-        let parcel = asked.await.ok()??;
+        let answer = asked.await.inspect_err(|error| {
+            tracing::info!(%id, "a database did not arrive as a file: {}", error.message);
+        });
+        let parcel = answer.ok()??;
         let database = self.local.get(id);
         let unpacked = database.unpack(parcel).await;
         let (staged, print) = unpacked
