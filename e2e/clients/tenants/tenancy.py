@@ -50,6 +50,12 @@ class Cluster(Shards):
         assert ran.returncode == code, (arguments, ran.returncode, ran.stdout, ran.stderr)
         return ran.stdout + (ran.stderr if code else "")
 
+    def restore(self, data: Path, *flags: str) -> None:
+        """Restores the archive. Digests are taken at a limited pace, so the last state may have none."""
+        words = [DAEMON, "restore", str(self.archive), f"--data-dir={data}", *flags]
+        ran = subprocess.run(words, capture_output=True, text=True, check=False, timeout=120)
+        assert ran.returncode == (2 if "no digests" in ran.stdout + ran.stderr else 0), ran
+
     def command(self, *arguments: str, at: Node | None = None, code: int = 0) -> str:
         return self.run(*arguments, f"--url={(at or self.primary()).url}", code=code)
 

@@ -55,7 +55,7 @@ class Bulk(unittest.TestCase):
             names = fill(cluster, 6)
             cluster.primary().stop()
             data = cluster.directory / "restored"
-            cluster.run("restore", str(cluster.archive), f"--data-dir={data}")
+            cluster.restore(data)
             with single_node(data=data) as restored:
                 for name in names:
                     self.assertEqual(cluster.sql(name, "SELECT v FROM t", restored), [(name,)])

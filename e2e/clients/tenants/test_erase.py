@@ -1,8 +1,10 @@
 """An erasure deletes one lineage everywhere, and nothing else."""
 
 import shutil
+import stat
 import time
 import unittest
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -28,14 +30,19 @@ def moment() -> str:
     return f"@{second}"
 
 
+def holds_marker(path: Path) -> bool:
+    mode = path.lstat().st_mode
+    if stat.S_ISDIR(mode):
+        return any(holds_marker(it) for it in path.iterdir())
+    return stat.S_ISREG(mode) and MARKER.encode() in path.read_bytes()
+
+
 def has_marker(node: Node) -> bool:
-    for path in node.data.rglob("*"):
-        try:
-            if path.is_file() and MARKER.encode() in path.read_bytes():
-                return True
-        except FileNotFoundError:
-            continue
-    return False
+    """Searches again if a name vanishes, because its file may only have been renamed."""
+    while True:
+        with suppress(FileNotFoundError):
+            return holds_marker(node.data)
+        assert node.data.is_dir()
 
 
 def objects(cluster: tenancy.Cluster, ids: list[str]) -> list[Path]:
@@ -149,7 +156,7 @@ class Erase(unittest.TestCase):
             erase(cluster)
             cluster.primary().stop()
             data = cluster.directory / "restored"
-            cluster.run("restore", str(cluster.archive), f"--data-dir={data}", f"--at={before}")
+            cluster.restore(data, f"--at={before}")
             with single_node(*cluster.flags, data=data) as restored:
                 cluster.nodes = {"s1": [restored]}
                 self.assertFalse(has_marker(restored))

@@ -62,7 +62,7 @@ class Tokens(unittest.TestCase):
             self.assertEqual(c.sql("shop", "SELECT 1", token=kept), [("1",)])
             first.stop()
             data = c.directory / "restored"
-            c.run("restore", str(c.archive), f"--data-dir={data}")
+            c.restore(data)
             with single_node(f"--tokens-file={c.tokens_file}", data=data) as restored:
                 c.nodes = {"s1": [restored]}
                 self.assertEqual(c.execute("shop", "SELECT 1", token=kept).status, 401)
