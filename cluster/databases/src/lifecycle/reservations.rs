@@ -1,17 +1,14 @@
 //! Only one database at a time is built for a name.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
-use crate::model::error::{Result, not_ready};
+use crate::model::error::{Result, being_created};
 use crate::model::name::Name;
 use crate::model::term::Term;
-
-/// A second caller waits so long for the first.
-const PATIENCE: Duration = Duration::from_secs(60);
+use crate::peers::retry::RIVAL_MAX;
 
 /// Names are reserved within a term, because the work of an earlier term cannot commit.
 pub(super) struct Reservations(watch::Sender<BTreeSet<(u64, Name)>>);
@@ -25,11 +22,11 @@ impl Reservations {
     }
 
     pub(super) async fn reserve(&self, term: &Term, name: &Name) -> Result<Reservation<'_>> {
-        let (key, deadline) = ((term.number, name.clone()), Instant::now() + PATIENCE);
+        let (key, deadline) = ((term.number, name.clone()), Instant::now() + RIVAL_MAX);
         let mut changes = self.0.subscribe();
         while !self.0.send_if_modified(|all| all.insert(key.clone())) {
             if timeout_at(deadline, changes.changed()).await.is_err() {
-                return Err(not_ready(format!("database `{name}` is being created")).into());
+                return Err(being_created(name));
             }
         }
         Ok(Reservation(self, key))

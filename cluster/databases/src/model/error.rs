@@ -100,6 +100,13 @@ pub(super) fn elsewhere(name: impl Display) -> Unavailable {
     not_ready(format!("database `{name}` has moved to another shard"))
 }
 
+/// Other nodes recognize [`being_created`] by these words.
+pub(crate) const BEING_CREATED: &str = "` is being created";
+
+pub(crate) fn being_created(name: &Name) -> WireError {
+    not_ready(format!("database `{name}{BEING_CREATED}")).into()
+}
+
 pub(crate) fn exists(name: impl Display) -> WireError {
     WireError::new(
         "TIDEGATE_DATABASE_EXISTS",

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_control::control::recovery::generation_after;
 use tidegate_front::error::WireError;
 
-use super::error::{Result, elsewhere, exists, not_ready, refused};
+use super::error::{Result, being_created, elsewhere, exists, not_ready, refused};
 use super::ledger::Mark;
 use super::map::{FIRST, Home, NAMES_MAX, Shard, Standing};
 use super::name::{Id, Name};
@@ -114,7 +114,7 @@ pub fn cede(view: &View, name: &Name, to: &Name) -> Result<Vec<Record>> {
         .rows_named(name)
         .any(|row| row.state == State::Creating)
     {
-        return Err(not_ready(format!("database `{name}` is being created")).into());
+        return Err(being_created(name));
     }
     Ok(vec![pass_on(view, name, to, None)?])
 }

@@ -5,10 +5,12 @@ use std::time::{Duration, Instant};
 use tidegate_front::error::WireError;
 use tidegate_front::retry::{Repeat, Retry, Setback};
 
-use crate::model::error::{NOT_LEADING, NOT_READY, Result, not_ready};
+use crate::model::error::{BEING_CREATED, NOT_LEADING, NOT_READY, Result, not_ready};
 
 /// A client waits so long for a database to open.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
+/// A second creation of a name waits so long for the first.
+pub(crate) const RIVAL_MAX: Duration = Duration::from_secs(60);
 
 /// The attempts of one order, which must not be carried out twice.
 pub(crate) struct Patience(Retry);
@@ -19,14 +21,20 @@ impl Default for Patience {
     }
 }
 
-/// Repeats an order for a while if it was not run, because its name may be changing its shard.
+/// Repeats an order for a while if it was not run, because its name may be changing its shard, or
+/// another shard may be creating it.
 pub(crate) async fn follow_name<T, F: Future<Output = Result<T>>>(
     attempt: impl Fn() -> F,
 ) -> Result<T> {
-    let (began, mut patience) = (Instant::now(), Patience::default());
+    let began = Instant::now();
+    let mut patience = Patience(Retry::new(RIVAL_MAX, Repeat::IfNotRun));
+    let limit = |error: &WireError| match error.message.contains(BEING_CREATED) {
+        true => RIVAL_MAX,
+        false => WAIT_MAX,
+    };
     loop {
         match attempt().await {
-            Err(error) if error.code == NOT_READY && began.elapsed() < WAIT_MAX => {
+            Err(error) if error.code == NOT_READY && began.elapsed() < limit(&error) => {
                 patience.bear(error).await?
             }
             outcome => return outcome,
