@@ -35,7 +35,7 @@ impl Engine {
     /// Makes triggers of earlier versions again, and gives their names. Others go on as they are, and a warning
     /// names them.
     pub async fn renew_triggers(self: &Arc<Self>) -> Result<Vec<String>> {
-        let mut session = self.session();
+        let mut session = self.internal_session();
         let mut triggers = self.stored_triggers(&mut session).await?;
         let has_old = triggers.iter().any(|trigger| trigger.state == State::Old);
         if has_old {
