@@ -53,6 +53,35 @@ class Migrations(unittest.TestCase):
             self.assertIn("1 migrated", c.command("db", "migrate", str(c.directory)))
             self.assertEqual(c.sql("a", "SELECT p FROM c"), [("1",)])
 
+    def test_doubtful_files_and_histories_are_refused(self) -> None:
+        with node() as c:
+            c.create("a")
+            migrate = ("db", "migrate", str(c.directory))
+            for name in ("1_a_up", "1_a_down", "U1__a", "1.undo.a", "down"):
+                (c.directory / f"{name}.sql").write_text("SELECT wrong")
+            c.sql("a", "CREATE TABLE schema_migrations AS SELECT 1 version, 1 dirty")
+            self.assertIn("is dirty", c.command(*migrate, code=1))
+            c.sql("a", "UPDATE schema_migrations SET dirty = 0")
+            self.assertIn("1 already current", c.command(*migrate))
+            (c.directory / "2.sql").write_text(
+                "PRAGMA foreign_keys = OFF; CREATE TABLE t (id INTEGER PRIMARY KEY, p REFERENCES t);"
+                "INSERT INTO t VALUES (1, 2); PRAGMA foreign_key_check;"
+            )
+            self.assertIn("without its parent", c.command(*migrate, code=1))
+            c.sql("a", "CREATE TABLE __drizzle_migrations AS SELECT 1 id, '' hash, 2000 created_at")
+            body = {"name": "a", "files": [{"name": "b", "sql": "SELECT 1", "drizzle_time": 1000}]}
+            self.assertIn("later files", c.admin("databases/migrate", body, status=400)["message"])
+            c.sql("a", "CREATE TABLE goose_db_version AS SELECT 1 id")
+            self.assertIn("goose_db_version", c.command(*migrate, code=1))
+            (c.directory / "meta").mkdir(exist_ok=True)
+            for name, why in (
+                ("2 - Copy.sql", "same version"),
+                ("3_rollback_b.sql", "may be an undo file"),
+                ("meta/_journal.json", "is not in meta"),
+            ):
+                (c.directory / name).write_text('{"entries": []}')
+                self.assertIn(why, c.command(*migrate, code=64))
+
     def test_a_mysql_file_resumes_at_its_failed_statement(self) -> None:
         with node() as c:
             c.create("a")

@@ -1,5 +1,6 @@
 //! Reads a folder of migrations, in the order in which they apply.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use encoding_rs::Encoding;
@@ -32,9 +33,28 @@ pub(super) fn read(dir: &Path, encoding: Option<&'static Encoding>) -> Result<Ve
         )
     };
     let (journal, mut found) = (dir.join("meta/_journal.json"), Vec::new());
+    let mut stems = BTreeSet::new();
+    for entry in std::fs::read_dir(dir).map_err(|it| wrong(&it))? {
+        let name = entry.map_err(|it| wrong(&it))?.file_name();
+        let lower = name.to_string_lossy().to_ascii_lowercase();
+        if !lower.starts_with('.') {
+            stems.extend(lower.strip_suffix(".sql").map(str::to_owned));
+        }
+    }
     if journal.exists() {
         let journal: Journal = serde_json::from_str(&read(&journal)?)
             .map_err(|it| wrong(&format!("meta/_journal.json: {it}")))?;
+        for stem in &stems {
+            let is_listed = journal
+                .entries
+                .iter()
+                .any(|it| it.tag.eq_ignore_ascii_case(stem));
+            if !is_listed && !is_undo(stem, &stems) {
+                return Err(wrong(&format!(
+                    "{stem}.sql is not in meta/_journal.json: add it there, or move it out of the folder"
+                )));
+            }
+        }
         for Entry { tag, when } in journal.entries {
             found.push((dir.join(format!("{tag}.sql")), tag, Some(when)));
         }
@@ -46,17 +66,36 @@ pub(super) fn read(dir: &Path, encoding: Option<&'static Encoding>) -> Result<Ve
                 name.to_ascii_lowercase(),
                 entry.path().join("migration.sql"),
             );
-            if name.starts_with('.') || lower.ends_with(".down.sql") {
+            if name.starts_with('.') {
                 continue;
             }
             if inner.exists() {
                 let time = time_of(&name);
                 found.push((inner, name, time));
             } else if let Some(stem) = lower.strip_suffix(".sql") {
+                if is_undo(stem, &stems) {
+                    continue;
+                }
+                if may_be_undo(stem) {
+                    return Err(wrong(&format!(
+                        "{name} may be an undo file: end its name in .down.sql to skip it, or in .up.sql to run it"
+                    )));
+                }
                 found.push((entry.path(), name[..stem.len()].to_owned(), None));
             }
         }
         found.sort_by_cached_key(|it| (padded(&it.1), it.1.clone()));
+        let mut versions = BTreeMap::new();
+        for (_, name, _) in &found {
+            let version = version_of(name);
+            if !version.is_empty()
+                && let Some(other) = versions.insert(version, name)
+            {
+                return Err(wrong(&format!(
+                    "`{other}` and `{name}` have the same version: remove or renumber the one that has not run"
+                )));
+            }
+        }
     }
     if found.is_empty() {
         return Err(wrong(&"the folder has no .sql files"));
@@ -67,6 +106,38 @@ pub(super) fn read(dir: &Path, encoding: Option<&'static Encoding>) -> Result<Ve
         files.push(json!({"name": name, "sql": sql, "drizzle_time": time}));
     }
     Ok(files)
+}
+
+const UNDO_WORDS: [&str; 5] = ["down", "downgrade", "undo", "rollback", "revert"];
+
+/// Tells whether a name in lower case follows a tool's convention for undo files, or has a forward twin.
+fn is_undo(stem: &str, stems: &BTreeSet<String>) -> bool {
+    let is_flyway = stem.strip_prefix('u').is_some_and(|rest| {
+        rest.starts_with(|it: char| it.is_ascii_digit()) && rest.contains("__")
+    });
+    let has_twin = stem.rsplit_once(['_', '-']).is_some_and(|(base, word)| {
+        UNDO_WORDS.contains(&word)
+            && ["", "_up", "-up"]
+                .iter()
+                .any(|end| stems.contains(&format!("{base}{end}")))
+    });
+    is_flyway || has_twin || stem.split('.').any(|it| UNDO_WORDS.contains(&it))
+}
+
+fn may_be_undo(stem: &str) -> bool {
+    let mut words = stem
+        .split(|it: char| !it.is_alphabetic())
+        .filter(|it| !it.is_empty());
+    let ends = [words.next(), words.next_back()];
+    ends[1] != Some("up") && ends.iter().flatten().any(|it| UNDO_WORDS.contains(it))
+}
+
+/// Returns the leading numbers of a name, such as 1 and 2 for `V1.2__a`.
+fn version_of(name: &str) -> Vec<u64> {
+    name.trim_start_matches(['V', 'v'])
+        .split(['_', '.', '-', ' ', '('])
+        .map_while(|it| it.parse().ok())
+        .collect()
 }
 
 /// Pads each number, so that 2 sorts before 10. An underscore sorts first, so that `1_a` precedes `1.1_a`.

@@ -18,7 +18,7 @@ impl Worker {
     async fn run(&mut self, plan: &Plan, index: usize) -> Result<()> {
         let sql = &plan.statements[index];
         let outcome = match self {
-            Self::Sqlite(session) => Box::pin(session.execute_script(sql)).await,
+            Self::Sqlite(session) => execute(session, sql).await,
             // Only these classes of SQLSTATE show that the statement had no effect.
             Self::Mysql(script) => {
                 script
@@ -159,6 +159,24 @@ impl Worker {
     }
 }
 
+/// Runs a statement of a file. A check of foreign keys reports its failures as rows.
+async fn execute(session: &mut Session, sql: &str) -> Result<()> {
+    let words = first_words(sql);
+    let is_check = words.first().is_some_and(|it| it == "pragma")
+        && words.iter().any(|it| it == "foreign_key_check");
+    if !is_check {
+        return Box::pin(session.execute_script(sql)).await;
+    }
+    let rows = query(session, sql).await?;
+    let Some(row) = rows.first() else {
+        return Ok(());
+    };
+    Err(refused(format!(
+        "foreign_key_check found a row of `{}` without its parent: correct the file or the data",
+        row[0].as_text().unwrap_or_default()
+    )))
+}
+
 /// The record comes first, so that its primary key excludes a second runner.
 async fn atomically(session: &mut Session, file: &File, plan: &Plan) -> Result<()> {
     query(session, "BEGIN IMMEDIATE").await?;
@@ -171,7 +189,7 @@ async fn atomically(session: &mut Session, file: &File, plan: &Plan) -> Result<(
     )
     .await?;
     for (index, sql) in plan.statements.iter().enumerate() {
-        let outcome = Box::pin(session.execute_script(sql)).await;
+        let outcome = execute(session, sql).await;
         outcome.map_err(|error| about(&format!("statement {}", index + 1), error))?;
     }
     query(session, "COMMIT").await.map(drop)

@@ -31,7 +31,11 @@ pub(super) struct Plan {
 
 /// Line ends do not count, because Git converts them.
 pub(super) fn checksum(text: &str) -> String {
-    let hash = tidegate_access::auth::tokens::hash(text.replace("\r\n", "\n").trim());
+    digest(text.replace("\r\n", "\n").trim())
+}
+
+fn digest(text: &str) -> String {
+    let hash = tidegate_access::auth::tokens::hash(text);
     hash.map(|byte| format!("{byte:02x}")).concat()
 }
 
@@ -73,6 +77,21 @@ impl File {
 
     pub fn checksum(&self) -> String {
         checksum(self.text())
+    }
+
+    /// Drizzle hashes a file with the line ends that it had then.
+    pub fn drizzle_hashes(&self) -> [String; 2] {
+        let unix = self.text().replace("\r\n", "\n");
+        [digest(&unix), digest(&unix.replace('\n', "\r\n"))]
+    }
+
+    /// golang-migrate knows its files by their leading number.
+    pub fn number(&self) -> Option<i64> {
+        self.name
+            .split(|it: char| !it.is_ascii_digit())
+            .next()?
+            .parse()
+            .ok()
     }
 
     /// dbmate knows its files by their leading digits.
