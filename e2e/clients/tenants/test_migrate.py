@@ -80,7 +80,7 @@ class Migrations(unittest.TestCase):
                 ("meta/_journal.json", "is not in meta"),
             ):
                 (c.directory / name).write_text('{"entries": []}')
-                self.assertIn(why, c.command(*migrate, code=64))
+                self.assertIn(why, c.command(*migrate, code=3))
 
     def test_a_mysql_file_resumes_at_its_failed_statement(self) -> None:
         with node() as c:
