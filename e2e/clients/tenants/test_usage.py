@@ -66,6 +66,7 @@ class Usage(unittest.TestCase):
             self.assertTrue(c.call(config).body["block_reads"])
             self.assertEqual(c.call("/db/shop/v1/changes").status, 403)
             c.admin("databases/fork", {"from": "shop", "name": "copy"}, status=403)
+            c.admin("databases/signup", {"template": "shop", "name": "copy"}, status=403)
 
             c.admin("databases/drop", {"name": "shop"})
             c.create("shop")

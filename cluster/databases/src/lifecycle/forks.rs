@@ -97,6 +97,7 @@ impl Lifecycle {
         at: Option<String>,
         extras: Extras,
     ) -> Result<Done> {
+        self.check_forkable(&from)?;
         self.catalog.refresh().await?;
         let original = self.original(&from, at).await?;
         let new = New {

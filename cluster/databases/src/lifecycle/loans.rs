@@ -31,6 +31,7 @@ impl Lifecycle {
     pub(crate) async fn lend(&self, from: &Name, at: Option<String>) -> Result<Loan> {
         self.host.leading()?;
         self.catalog.refresh().await?;
+        self.check_forkable(from)?;
         if lock(&self.loans).len() >= LOANS_MAX {
             return Err(too_many());
         }

@@ -38,7 +38,6 @@ impl Orders {
                 )
             }
             Order::Fork { from, name, at } => {
-                self.lifecycle.check_forkable(&from)?;
                 return Box::pin(self.fork(term, from, name, at, Extras::default())).await;
             }
             Order::Restore(name, at) => return self.lifecycle.restore(term, name, Some(at)).await,
