@@ -97,8 +97,8 @@ impl Lifecycle {
         at: Option<String>,
         extras: Extras,
     ) -> Result<Done> {
-        self.check_forkable(&from)?;
         self.catalog.refresh().await?;
+        self.check_forkable(&from)?;
         let original = self.original(&from, at).await?;
         let new = New {
             name,
