@@ -310,10 +310,9 @@ impl Database {
     }
 
     fn no_place(&self) -> Unavailable {
-        let config = &self.host.parts().extra.databases;
-        let is_primary = self.host.term().leading.is_some();
-        let max = tidegate_node::capacity::databases_max(config.configured_open_max(), is_primary);
-        let limit = if max < config.open_max {
+        let configured = self.host.parts().extra.databases.open_max;
+        let max = tidegate_node::capacity::databases_max(configured);
+        let limit = if max < configured {
             "its limit of open files or threads allows no more; see its log"
         } else {
             "databases.open_max"

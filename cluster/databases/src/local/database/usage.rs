@@ -78,8 +78,7 @@ impl Database {
 
     /// Waits until it has a place among the open databases. The caller holds a request.
     pub(crate) async fn seat(&self) {
-        let is_primary = self.host.term().leading.is_some();
-        self.scheduler.places(is_primary).seat(&self.demand).await;
+        self.scheduler.places().seat(&self.demand).await;
     }
 
     /// Gives up its place, unless a client would notice.
