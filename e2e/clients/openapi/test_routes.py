@@ -48,6 +48,11 @@ BODIES = {
     "recover": {"dry_run": True},
     "drain": {"off": True},
     "set_database": {"name": "far", "size_limit": None},
+    "set_database_access": {"name": "far", "access": "full"},
+    "set_namespace_config": {"block_reads": False, "block_writes": False},
+    "migrate_database": {"name": "far", "files": [{"name": "1", "sql": "CREATE TABLE migrated (a)"}]},
+    "revoke_tokens": {"name": "far", "label": "absent"},
+    "confirm_tokens": {"name": "far"},
     "move_database": {"name": "far", "to": "s2"},
     "add_shard": {"name": "s1", "url": "none"},
     "remove_shard": {"name": "s2"},
@@ -208,18 +213,22 @@ class Routes(unittest.TestCase):
         new, query, body = next(self.names), {}, BODIES.get(name, {})
         values = {"name": new, "generation": 1, "from": 1, "to": 2, "check": "disk", "file": "main.js"}
         values |= {"node": f"{place.shard}a", "call": "report"}
-        if will_run and name in ("drop_database", "delete_namespace", "restore_database"):
+        if will_run and name in ("drop_database", "delete_namespace", "restore_database", "erase_database"):
             self.shards.create(new, "s1")
-            if name == "restore_database":
+            if name in ("restore_database", "erase_database"):
                 self.shards.order("databases/drop", name=new)
         match name:
-            case "create_database" | "drop_database" | "restore_database":
+            case "create_database" | "drop_database" | "restore_database" | "erase_database" | "sign_up":
                 body = {"name": new}
+            case "create_token":
+                body = {"name": "far", "token": {"label": new}}
+            case "list_tokens" | "list_migrations" | "get_usage":
+                query = {"name": "far"}
             case "repair_from":
                 body = {"node": self.shards.primary(place.shard).name}
             case "fork_database":
                 body = {"name": new, "from": "far"}
-            case "fork_namespace" | "get_namespace_stats":
+            case "fork_namespace" | "get_namespace_stats" | "get_namespace_config" | "set_namespace_config":
                 values |= {"name": "far", "to": new}
             case "import_database":
                 query, body = {"name": new}, sqlite_file()
