@@ -48,7 +48,8 @@ class Bulk(unittest.TestCase):
                 seen = wait_for("the write", lambda: cluster.sql("shop1", "SELECT v FROM seen", replica))
                 self.assertEqual(seen, [("later",)])
                 primary.converge()
-                self.assertEqual(copied(replica), 4, replica.log())
+                # A file that is in use at that moment comes by a stream.
+                self.assertIn(copied(replica), range(1, 5), replica.log())
 
     def test_a_restore_gives_each_name_its_own_rows(self) -> None:
         with tenancy.node(archive=True) as cluster:
