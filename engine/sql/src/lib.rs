@@ -18,6 +18,7 @@ pub mod columns;
 pub mod constraints;
 pub mod ddl;
 pub mod defaults;
+pub mod duties;
 pub mod error;
 pub mod forms;
 pub mod markers;
