@@ -93,6 +93,18 @@ class Tokens(unittest.TestCase):
             report = json.loads(c.command(*migrate))
             self.assertEqual((report["migrated"], report["suspended"]), (1, []))
 
+    def test_a_removed_shard_leaves_its_suspensions_and_revocations(self) -> None:
+        with two_shards(tokens=True) as c:
+            c.create("shop", "s2")
+            c.command("db", "suspend", "shop")
+            first = c.admin("databases/tokens/revoke", {"name": "shop", "jwts": True})["jwt_not_before"]
+            c.command("db", "drop", "shop")
+            removal = {"name": "s2", "accept_loss": True}
+            wait_for("the removal", lambda: c.call("/admin/v1/shards/remove", removal).status == 200)
+            self.assertEqual(c.admin("databases/tokens?name=shop")["jwt_not_before"], first)
+            c.create("shop")
+            self.assertIn("suspended", str(c.execute("shop", "SELECT 1").body))
+
     def test_jwts_are_revoked_for_one_database(self) -> None:
         key = Ed25519PrivateKey.generate()
         with tempfile.TemporaryDirectory() as directory:

@@ -74,6 +74,16 @@ impl Membership {
                 }
             }
         }
+        // These come first, because a repeated comparison skips the names that it has taken.
+        for shard in [removed.clone(), vec![own.clone()]].concat() {
+            let names = newest
+                .values()
+                .filter(|it| it.home.shard == shard)
+                .map(|it| it.name.clone())
+                .collect();
+            self.inherit_restrictions(term, names, &routes, (shard != own).then_some(&shard))
+                .await?;
+        }
         let mut deeds = newest.into_values().peekable();
         while deeds.peek().is_some() {
             let (part, removed, now) = (page(&mut deeds, ROWS_MAX), removed.clone(), term.now());

@@ -9,6 +9,7 @@ mod joins;
 pub(crate) mod rebalance;
 mod reclaim;
 mod removal;
+mod restrictions;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};

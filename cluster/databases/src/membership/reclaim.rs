@@ -1,12 +1,9 @@
 //! A reclaim takes a database back from a lost shard, as it was when it moved there.
 
 use tidegate_backup::clock::utc;
-use tidegate_backup::copy::off_thread;
 use tokio::sync::RwLockReadGuard;
 
 use super::Membership;
-use crate::archive::offline::Archived;
-use crate::model::account::Account;
 use crate::model::entry::Entry;
 use crate::model::error::{Result, not_ready, refused};
 use crate::model::map::Home;
@@ -105,7 +102,7 @@ impl Membership {
             }
             false => "",
         };
-        let archived = self.archived_account(&holder, name.clone()).await;
+        let archived = self.archived_accounts(&holder).await.remove(&name);
         if archived.is_some() {
             self.routing.check_reads_entries(&own).await?;
         }
@@ -132,30 +129,6 @@ impl Membership {
             utc(left_ms.unwrap_or_default()),
             mark.seq
         ))
-    }
-
-    /// Returns the account of a name in the archived catalog of a lost shard.
-    async fn archived_account(&self, shard: &Name, name: Name) -> Option<Account> {
-        let cluster = self
-            .host
-            .view()
-            .map
-            .shards
-            .get(shard)?
-            .cluster
-            .value
-            .clone();
-        let config = self.host.parts().config.backup.clone()?;
-        let archives = self.archives.clone();
-        let read = off_thread(move || {
-            Archived::read(&archives.destination(&config)?, &cluster)?
-                .map_or(Ok(None), |it| it.account(&name))
-        })
-        .await;
-        if let Err(error) = &read {
-            tracing::warn!(%shard, %error, "its archived accounts cannot be read: repeat suspensions and revocations");
-        }
-        read.ok().flatten()
     }
 
     /// Also says whether all have answered.

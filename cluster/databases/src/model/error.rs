@@ -132,3 +132,8 @@ pub(crate) fn full(shard: &Name, max: usize) -> tidegate_front::error::WireError
         "shard {shard} has reached its limit of {max} databases (databases.max): choose another"
     ))
 }
+
+/// Returns whether the other node runs a release that does not know the question.
+pub(crate) fn is_unknown_call(error: &WireError) -> bool {
+    error.code == "TIDEGATE_REFUSED" && error.message.ends_with("upgrade it")
+}

@@ -78,6 +78,8 @@ pub(crate) enum Call {
     DeliverAccount(Sender, Box<Deed>, Account),
     /// The home of a name answers with its keyring. Releases up to 0.3.0 do not know it.
     Keyring(Name),
+    /// A shard answers with its accounts of these names, without tokens. Releases up to 0.3.0 do not know it.
+    Restrictions(Vec<Name>),
     /// A page of deeds for this reader, after this name.
     Deeds(Name, Option<Name>),
     /// Its record of one name's home, unless it is reclaiming a database.

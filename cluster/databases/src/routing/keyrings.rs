@@ -6,7 +6,7 @@ use tidegate_access::auth::tenants::{Directory, Keyring, Lookup};
 
 use super::Routing;
 use crate::model::account::Seal;
-use crate::model::error::{Result, not_ready};
+use crate::model::error::{Result, is_unknown_call, not_ready};
 use crate::model::name::Name;
 use crate::peers::messages::ANSWER_MAX;
 use crate::peers::shard_messages::Call;
@@ -59,11 +59,7 @@ impl Routing {
             .await
         {
             // A release that does not know the call has no accounts.
-            Err(error)
-                if error.code == "TIDEGATE_REFUSED" && error.message.ends_with("upgrade it") =>
-            {
-                Ok(Keyring::default())
-            }
+            Err(error) if is_unknown_call(&error) => Ok(Keyring::default()),
             answer => answer,
         }
     }

@@ -74,6 +74,10 @@ impl Service {
                 .await
                 .map(encode),
             Call::Keyring(name) => self.routing.own_keyring(&name).await.map(encode),
+            Call::Restrictions(names) => self
+                .membership
+                .restrictions(&self.catalog.settled().await?, names)
+                .map(encode),
             Call::Deeds(reader, after) => self
                 .membership
                 .deeds(&self.catalog.settled().await?, &reader, after)

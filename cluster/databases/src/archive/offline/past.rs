@@ -3,7 +3,7 @@
 //! A change reaches the catalog's archive a little late, possibly in the next epoch. So the catalog is read at the end of
 //! its epoch and completed from later ones, and the times in its rows decide what was live.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use tidegate_backup::at::At;
 use tidegate_backup::folder::{BASES, Folder};
@@ -20,9 +20,9 @@ use crate::model::records::{Row, State};
 use crate::model::view::View;
 
 impl Archived {
-    /// Returns the latest archived account of a name.
-    pub(crate) fn account(&self, name: &Name) -> Result<Option<Account>, Error> {
-        Ok(view(&self.catalog, u64::MAX)?.accounts.remove(name))
+    /// Returns the latest archived accounts.
+    pub(crate) fn accounts(&self) -> Result<BTreeMap<Name, Account>, Error> {
+        Ok(view(&self.catalog, u64::MAX)?.accounts)
     }
 
     /// Turns the latest catalog into the one for a restore with this `--at` and `--epoch`.
