@@ -147,6 +147,22 @@ class Erase(unittest.TestCase):
             away.start()
             wait_for("the deletion", lambda: not any(has_marker(node) for node in cluster.nodes["s1"]))
 
+    def test_a_replica_erases_a_quarantine_only_on_the_word_of_a_primary(self) -> None:
+        with tenancy.trio() as cluster:
+            cluster.create("shop")
+            cluster.admin("databases/drop", SHOP)
+            (erased,), alone = erase(cluster), cluster.replica()
+            others = [node for node in cluster.nodes["s1"] if node is not alone]
+            for node in others:
+                node.kill()
+            copy = alone.data / "databases" / "quarantine" / f"{erased}-1"
+            copy.mkdir(parents=True)
+            wait_for("a decision", lambda: "confirms the erasure" in alone.log() or not copy.exists())
+            self.assertTrue(copy.exists())
+            for node in others:
+                node.start()
+            wait_for("the deletion", lambda: not copy.exists())
+
     def test_a_restored_cluster_omits_the_erased_and_keeps_the_past_of_others(self) -> None:
         with tenancy.node(archive=True) as cluster:
             fill(cluster, "shop", MARKER)

@@ -10,6 +10,8 @@ use tidegate_node::blocking::blocking;
 use super::Host;
 use super::files::Files;
 use crate::model::name::Id;
+use crate::model::records::ROWS_MAX;
+use crate::peers::messages::{ANSWER_MAX, Question};
 
 impl Host {
     /// Returns whether this node has a directory of any of these databases.
@@ -30,6 +32,25 @@ impl Host {
         .await
     }
 
+    /// Returns the ids whose erasure no failover takes back. Only a primary with an acknowledged catalog can tell.
+    pub(crate) fn acknowledged_erasures(&self, mut ids: Vec<Id>) -> Option<Vec<Id>> {
+        let (term, leads) = (self.term(), self.leads());
+        let view = self.view();
+        ids.retain(|id| view.is_erased(*id));
+        (leads && view.term == Some(term.number) && view.is_settled).then_some(ids)
+    }
+
+    async fn confirm_erasures(&self, ids: Vec<Id>) -> Option<Vec<Id>> {
+        if self.leads() {
+            return self.acknowledged_erasures(ids);
+        }
+        let url = self.primary_url().ok()?;
+        self.peers()
+            .ask::<Option<Vec<Id>>>(&url, Question::Erased(ids), ANSWER_MAX)
+            .await
+            .ok()?
+    }
+
     /// Deletes the quarantined and incoming copies of erased databases.
     pub(crate) async fn delete_erased_strays(&self) -> Result<()> {
         if self.view().erasures.is_empty() {
@@ -38,6 +59,17 @@ impl Host {
         let files = self.files().clone();
         let mut found = blocking(move || strays(&files)).await?;
         found.retain(|(id, _)| self.view().is_erased(*id));
+        if found.is_empty() {
+            return Ok(());
+        }
+        let ids = found.iter().take(ROWS_MAX).map(|(id, _)| *id).collect();
+        let Some(erased) = self.confirm_erasures(ids).await else {
+            tracing::info!(
+                "copies of an erased database are kept until the primary confirms the erasure"
+            );
+            return Ok(());
+        };
+        found.retain(|(id, _)| erased.contains(id));
         blocking(move || {
             for (_, dir) in found {
                 std::fs::remove_dir_all(&dir)?;

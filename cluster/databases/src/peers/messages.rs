@@ -85,6 +85,8 @@ pub(crate) struct Envelope {
 pub(crate) enum Question {
     /// Any node answers whether it still has files of these databases.
     HasRemains(Vec<Id>),
+    /// The primary answers which of these databases have an acknowledged erasure.
+    Erased(Vec<Id>),
     /// For any node: the [`Page`] of its inventory after this version.
     Inventory(u64),
     /// For any node: named databases may be enabled from now on, by the attempt of this number.

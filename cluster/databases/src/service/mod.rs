@@ -205,6 +205,7 @@ impl Service {
             Question::ObeyTenant(name, order) => {
                 encode(self.orders.take_tenant_order(name, *order, true).await?)
             }
+            Question::Erased(ids) => encode(self.host.acknowledged_erasures(ids)),
             Question::HasRemains(ids) => encode(self.host.has_remains(ids).await?),
             Question::Usage(call) => Box::pin(self.reports.answer_usage(call)).await?,
             Question::Shards(call) => Box::pin(self.answer_shard(call)).await?,
