@@ -9,6 +9,9 @@ use crate::value::Value;
 pub const SUSPENDED: &str =
     "this database is suspended: an operator can lift that with `tidegate db resume`";
 
+/// A node sends this statement only to carry a position, so it is not counted.
+pub const PROBE: &str = "SELECT 1 AS position_probe";
+
 const NO_WRITES: u8 = 1;
 const NOTHING: u8 = 2;
 

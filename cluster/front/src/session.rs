@@ -114,7 +114,7 @@ pub struct Session {
     pub(crate) is_for_cursor: bool,
     /// The primary has no time limit for the forwarded transaction.
     is_untimed: bool,
-    /// The rows scanned since this was set to zero. It is unknown after a call to the primary.
+    /// The rows scanned since this was set to zero. A primary of release 0.3.0 leaves them unknown.
     pub(crate) rows_scanned: Option<u64>,
 }
 
@@ -247,9 +247,10 @@ impl Session {
                 let local = self.local.open()?;
                 local.set_key(key);
                 local.expect_schema(self.schema_read_at);
+                let before = local.rows_scanned();
                 let outcome = local.execute(sql, params, wants_rows).await;
                 if let (Ok(_), Some(rows)) = (&outcome, &mut self.rows_scanned) {
-                    *rows += local.rows_scanned();
+                    *rows += local.rows_scanned() - before;
                 }
                 self.result_memory.merge(local.take_result_memory());
                 return outcome.map_err(|error| self.failed_here(error));
@@ -529,7 +530,6 @@ impl Session {
     ) -> Pin<Box<dyn Future<Output = Result<Answer, WireError>> + Send + '_>> {
         Box::pin(async move {
             self.cause = None;
-            self.rows_scanned = None;
             let answer = self.ask_primary(call, stake).await;
             self.note_returned(answer.as_ref().err());
             answer
@@ -604,6 +604,7 @@ impl Session {
             self.locks.timeout.map(|limit| limit.as_millis() as u64);
         remote.extension_mut().table_lock_timeout_ms =
             (self.locks.table_timeout).map(|limit| limit.as_millis() as u64);
+        remote.extension_mut().wants_rows_scanned = self.rows_scanned.is_some();
         remote.expect_schema(self.schema_read_at);
         remote.extension_mut().client = self.activity.as_ref().map(describe);
         let asking = remote.ask(state, call, deadline);
@@ -612,6 +613,8 @@ impl Session {
             Ok(answer) => answer,
             Err(error) => return Err(self.failed(error, (of, remote), stake, inside)),
         };
+        let scanned = self.rows_scanned.zip(remote.reply_extension().rows_scanned);
+        self.rows_scanned = scanned.map(|(before, more)| before.saturating_add(more));
         self.cause = remote.cause_of(&answer.answer);
         if self.cause == Some(Cause::Handover) && !remote.takes_batches() {
             forwarder.leave_alone(&of);

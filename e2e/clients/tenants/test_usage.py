@@ -5,10 +5,10 @@ import unittest
 from contextlib import closing
 from typing import Any
 
-from harness.hrana import execute
+from harness.hrana import Client, execute
 from harness.mysql import MySql
 from harness.waiting import wait_for
-from tenancy import Cluster, node, two_shards
+from tenancy import Cluster, node, trio, two_shards
 
 SCAN = "SELECT count(*) FROM t WHERE v LIKE '%x%'"
 INSERT = "INSERT INTO t VALUES ('y')"
@@ -47,6 +47,29 @@ class Usage(unittest.TestCase):
                 self.assertEqual(totals(c), (3, scanned + 200, 200))
             self.assertEqual(c.call("/v1/namespaces/shop/stats").body["rows_read_count"], scanned + 200)
             self.assertIn("shop", c.command("db", "usage"))
+
+    def test_every_result_has_its_scanned_rows_and_probes_are_free(self) -> None:
+        with trio() as c:
+            fill(c)
+            texts = ("BEGIN IMMEDIATE", SCAN, "UPDATE t SET v = 'x' WHERE v LIKE 'z%'", "COMMIT")
+            batch = {"steps": [{"stmt": {"sql": sql}} for sql in texts]}
+            for at in (c.primary(), c.replica()):
+                result = c.execute("shop", texts[2], at).body["results"][0]["response"]["result"]
+                self.assertEqual(result["rows_scanned"], 200)
+                reply = c.call("/db/shop/v2/pipeline", {"requests": [{"type": "batch", "batch": batch}]}, at)
+                steps = reply.body["results"][0]["response"]["result"]["step_results"]
+                self.assertEqual(sum(it["rows_scanned"] for it in steps), 400)
+                with Client(at.client_port) as client:
+                    client.connection.request("POST", "/db/shop/v3/cursor", json.dumps({"batch": batch}))
+                    entries = [json.loads(line) for line in client.connection.getresponse()]
+                ends = [it["rows_scanned"] for it in entries if it.get("type") == "step_end"]
+                self.assertEqual(ends, [0, 200, 200, 0])
+            with closing(MySql(c.replica().mysql_port, database="shop")) as mysql:
+                mysql.run(SCAN)
+                before = totals(c)
+                # The replica asks its primary whether the table has been created meanwhile.
+                self.assertRaisesRegex(Exception, "missing", mysql.run, "INSERT INTO missing VALUES (1)")
+                self.assertEqual(totals(c), before)
 
     def test_a_suspension_holds_for_open_sessions_and_the_next_database(self) -> None:
         with node() as c:

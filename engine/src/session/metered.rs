@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::Session;
 use crate::error::{Error, Result};
-use crate::metering::{Meter, SUSPENDED};
+use crate::metering::{Meter, PROBE, SUSPENDED};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
 use crate::streaming;
@@ -14,7 +14,7 @@ const READ_ONLY: &str =
     "this database is suspended for writes: an operator can lift that with `tidegate db resume`";
 
 impl Session {
-    /// Returns the rows that the engine has visited for the last call of [`Self::execute`].
+    /// Returns the rows that the engine has visited for all of this session's successful statements.
     #[doc(hidden)]
     pub fn rows_scanned(&self) -> u64 {
         self.rows_scanned
@@ -61,21 +61,25 @@ impl Session {
             Err(error) => error.code().starts_with("SQLITE_CONSTRAINT"),
         };
         self.has_written = self.transaction.is_some() && (self.has_written || wrote);
-        self.rows_scanned = self.scanned.swap(0, Relaxed);
+        let mut scanned = self.scanned.swap(0, Relaxed);
         let Ok(result) = outcome else {
             return;
         };
         // What a COMMIT or a SAVEPOINT has scanned is a replay of earlier statements.
         if !wrote && result.columns.is_empty() {
-            self.rows_scanned = 0;
+            scanned = 0;
         }
-        if let Some(meter) = self.meter().filter(|_| !result.replayed) {
-            meter.count(sql != streaming::NEXT, self.rows_scanned, result);
+        self.rows_scanned += scanned;
+        if let Some(meter) = self.meter().filter(|_| !result.replayed && sql != PROBE) {
+            meter.count(sql != streaming::NEXT, scanned, result);
         }
     }
 
-    pub(super) fn note_whole(&self, outcomes: &[Result<ResultSet>]) {
+    pub(super) fn note_whole(&mut self, outcomes: &[Result<ResultSet>]) {
         let mut scanned = self.scanned.swap(0, Relaxed);
+        if outcomes.iter().any(Result::is_ok) {
+            self.rows_scanned += scanned;
+        }
         if let Some(meter) = self.meter() {
             for result in outcomes.iter().flatten() {
                 meter.count(true, std::mem::take(&mut scanned), result);

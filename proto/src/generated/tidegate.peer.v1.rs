@@ -978,6 +978,9 @@ pub struct SessionRequestExtension {
     /// With SessionOpen: every reply that reports a failure is to carry its `cause`.
     #[prost(bool, tag = "80")]
     pub wants_causes: bool,
+    /// The reply to this call is to carry `rows_scanned`.
+    #[prost(bool, tag = "90")]
+    pub wants_rows_scanned: bool,
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.
@@ -996,6 +999,9 @@ pub struct SessionReplyExtension {
     /// With a SessionError. Releases up to 0.3.0 do not send it.
     #[prost(enumeration = "SessionCause", optional, tag = "80")]
     pub cause: ::core::option::Option<i32>,
+    /// The rows that the engine has visited for the call. Releases up to 0.3.0 do not send it.
+    #[prost(uint64, optional, tag = "90")]
+    pub rows_scanned: ::core::option::Option<u64>,
 }
 /// The client behind a forwarded call, for the primary's list of running statements.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -89,6 +89,7 @@ impl IncomingSession {
                 served.kill(kill);
                 reply.took_kill = true;
             }
+            let scanned = session.rows_scanned();
             let gone = self.outbound.clone();
             // Until the answer is sent.
             let mut memory = Reservation::default();
@@ -99,6 +100,9 @@ impl IncomingSession {
             let Some((position, mut answer)) = answer else {
                 return;
             };
+            reply.rows_scanned = extension
+                .wants_rows_scanned
+                .then_some(session.rows_scanned() - scanned);
             causes::attach(&session, &mut answer, &mut reply, asked.wants_causes);
             let answer = self.answer(&session, position, answer);
             if !self.send(answer, &reply).await {

@@ -92,6 +92,7 @@ impl CursorRun {
                 Some(row) => write_row_entry(&mut reply.out, &row, reply.dialect),
                 None => {
                     write_step_end(&mut reply.out, &current.result, reply.dialect);
+                    super::response::add_scanned(&mut reply.out, stream.rows_scanned());
                     self.current = None;
                 }
             }

@@ -45,6 +45,11 @@ pub(crate) fn write_scanned_result(
     dialect: Dialect,
 ) {
     write_result(out, result, dialect);
+    add_scanned(out, scanned);
+}
+
+/// Adds `rows_scanned` to the object that was written last.
+pub(super) fn add_scanned(out: &mut Vec<u8>, scanned: Option<u64>) {
     if let Some(rows) = scanned {
         out.pop();
         out.extend_from_slice(br#","rows_scanned":"#);

@@ -468,6 +468,7 @@ impl Stream {
         let forbidden = self.forbidden(&batch.steps);
         let mut ahead = VecDeque::new();
         if forbidden.is_none() && reply.check_size().is_ok() {
+            self.session.rows_scanned = Some(0);
             ahead = self.run_whole(&batch.steps).await.into();
         }
         let mut steps: VecDeque<Step> = batch.steps.into();
@@ -484,9 +485,9 @@ impl Stream {
                     .is_none_or(|c| c.holds(&succeeded, self.is_autocommit()));
             if runs && ahead.is_empty() && reply.check_size().is_ok() {
                 let run = self.run_from(index, &step.statement, &steps);
+                self.session.rows_scanned = Some(0);
                 ahead = self.session.execute_ahead(run).await.into();
             }
-            self.session.rows_scanned = None;
             let outcome = match (runs, ahead.pop_front()) {
                 (_, Some(outcome)) => Some(self.note(outcome, reply)),
                 (true, None) => Some(self.execute(step.statement, reply).await),
@@ -495,10 +496,13 @@ impl Stream {
             succeeded.push(matches!(outcome, Some(Ok(_))));
             match &outcome {
                 Some(Ok(result)) => {
+                    // Steps that have run together report their sum with the last result.
+                    let is_last = !matches!(ahead.front(), Some(Ok(_)));
                     response::write_scanned_result(
                         &mut reply.out,
                         result,
-                        self.rows_scanned(),
+                        self.rows_scanned()
+                            .map(|rows| if is_last { rows } else { 0 }),
                         reply.dialect,
                     );
                 }
@@ -544,7 +548,7 @@ impl Stream {
         reply.out.push(b'}');
     }
 
-    /// Returns the rows that the last statement has scanned, if it ran by itself on this node.
+    /// Returns the rows that the last statement has scanned, with those that ran together with it.
     pub(crate) fn rows_scanned(&self) -> Option<u64> {
         self.session.rows_scanned
     }

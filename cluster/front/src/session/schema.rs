@@ -1,5 +1,6 @@
 //! Statements that were derived from this node's schema, which the primary may have changed since.
 
+pub(super) use tidegate_engine::metering::PROBE;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::Kind;
 use tidegate_replica::wire::Call;
@@ -7,9 +8,6 @@ use tidegate_replica::wire::Call;
 use super::Session;
 use super::place::{Place, Stake};
 use crate::error::WireError;
-
-/// A statement that does nothing but carry a position.
-pub(super) const PROBE: &str = "SELECT 1";
 
 impl Session {
     /// [`Self::execute`], unless the schema has changed behind `read_at` where the statement runs.

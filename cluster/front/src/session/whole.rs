@@ -88,7 +88,11 @@ impl Session {
             return Vec::new();
         };
         local.expect_schema(read_at);
+        let before = local.rows_scanned();
         let outcomes = local.execute_whole(&Step::borrowed(&steps)).await;
+        if let Some(rows) = &mut self.rows_scanned {
+            *rows += local.rows_scanned() - before;
+        }
         self.result_memory.merge(local.take_result_memory());
         outcomes
             .into_iter()
