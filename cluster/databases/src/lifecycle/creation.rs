@@ -64,7 +64,11 @@ impl Lifecycle {
         account: Option<Account>,
     ) -> Result<Done> {
         let _name = self.reservations.reserve(term, &name).await?;
-        let turn = tokio::time::timeout(3 * WAIT_MAX, self.creations.acquire());
+        let turns = match self.host.view().accounts.contains_key(&name) {
+            true => &self.reuses,
+            false => &self.creations,
+        };
+        let turn = tokio::time::timeout(3 * WAIT_MAX, turns.acquire());
         let _turn = turn.await.map_err(|_| too_many())?;
         let size_limit = inherited_limit(&self.host.view(), &name, size_limit)?;
         let empty = |dir: PathBuf, _: Arc<Progress>| async {

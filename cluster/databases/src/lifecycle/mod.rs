@@ -45,6 +45,8 @@ pub(crate) struct Lifecycle {
     reservations: Reservations,
     /// This bounds the creations of empty databases, each of which is open on every node meanwhile.
     creations: Semaphore,
+    /// Creations that must outwait a former owner's tokens take these turns instead, and so delay no others.
+    reuses: Semaphore,
     /// `tidegate db enable` has begun, and may have succeeded.
     is_announced: AtomicBool,
     /// The attempt that may take the announcement back, because no other has shared it.
@@ -70,6 +72,7 @@ impl Lifecycle {
             uploads: Uploads::default(),
             loans: loans::Loans::default(),
             reservations: Reservations::new(),
+            reuses: Semaphore::new(8),
             creations: Semaphore::new(8),
             is_announced: host.files().announcement().exists().into(),
             announcer: tokio::sync::Mutex::default(),
