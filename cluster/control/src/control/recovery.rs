@@ -206,6 +206,14 @@ pub fn is_lossless(reason: &str) -> bool {
     reason == ELECTED
 }
 
+/// Returns whether the reason in an epoch record is anything but an election, a restart or a switchover.
+#[doc(hidden)]
+pub fn is_forced(why: &str) -> bool {
+    !(is_lossless(why)
+        || matches!(why, "start" | "a switchover was refused")
+        || why.starts_with("switchover from "))
+}
+
 /// What data lacks that ends at this epoch and position. An epoch that it has not seen may have lower positions.
 fn beyond((epoch, position): (u64, u64)) -> String {
     format!("commits after position {position} or after epoch {epoch}")

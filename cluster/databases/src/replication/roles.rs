@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_control::control::recovery::is_lossless;
+use tidegate_control::control::recovery::{is_forced, is_lossless};
 use tidegate_engine::log::openings::openings;
 use tidegate_engine::{Engine, Role};
 use tidegate_node::blocking::blocking;
@@ -158,11 +158,4 @@ impl Replication {
             self.host.until(is_level).await;
         }
     }
-}
-
-/// Returns whether the reason in an epoch record is anything but an election, a restart or a switchover.
-fn is_forced(why: &str) -> bool {
-    !(is_lossless(why)
-        || matches!(why, "start" | "a switchover was refused")
-        || why.starts_with("switchover from "))
 }
