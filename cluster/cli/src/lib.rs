@@ -14,6 +14,7 @@ mod changes;
 mod check;
 mod clusters;
 mod compact;
+mod compare;
 mod config;
 mod converge;
 mod db;
@@ -122,6 +123,8 @@ enum Command {
     Import(import::ImportArgs),
     /// Reports which statements of an SQL script would be refused, and why
     Check(check::CheckArgs),
+    /// Proves that two MySQL, MariaDB or Tidegate databases hold the same rows, or names those that differ
+    Compare(compare::CompareArgs),
     /// Creates, renews and checks TLS certificates
     #[command(subcommand)]
     Certs(certs::CertsCommand),
@@ -183,6 +186,7 @@ pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>) -> ExitCode {
         Command::Compact(args) => block_on(compact::run(args, cli.output)),
         Command::Import(args) => import::run(&args, cli.output),
         Command::Check(args) => check::run(&args, cli.output),
+        Command::Compare(args) => block_on(compare::run(args, cli.output)),
         Command::Certs(command) => certs::run(&command, cli.output),
         Command::Token(command) => token::run(&command, cli.output),
         Command::Config(command) => config::run(&command, cli.output),
