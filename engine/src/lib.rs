@@ -100,6 +100,8 @@ pub use tidegate_gate as statement_gate;
 pub use tidegate_mysql_functions as functions;
 #[doc(hidden)]
 pub use tidegate_sql::builtins;
+#[doc(hidden)]
+pub use tidegate_sql::duties;
 pub use tidegate_sql::forms::fingerprint as keys_fingerprint;
 #[doc(hidden)]
 pub use tidegate_sql::markers::with_defaults;

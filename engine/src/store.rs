@@ -409,6 +409,9 @@ impl Store {
                 connection.execute(&statement, &[])?;
             }
             texts::adopt(connection)?;
+            for object in texts::objects(connection, None)? {
+                crate::log::meta::note_mysql_duty(connection, &object.sql)?;
+            }
             corrections::adopt(connection)
         })?;
         complete_names(&mut connection).map(|()| connection)
@@ -535,7 +538,7 @@ fn check_format(connection: &mut Connection) -> Result<()> {
         names::META_TABLE
     );
     match connection.query_integer(&sql, &[])? {
-        Some(FORMAT_VERSION | crate::log::meta::FORMAT_WITH_DATABASES) => Ok(()),
+        Some(FORMAT_VERSION..=crate::log::meta::FORMAT_WITH_BOTH) => Ok(()),
         other => Err(Error::Format(format!(
             "the internal tables have format {other:?}; this version of Tidegate knows \
              {FORMAT_VERSION}. Use the version that wrote them, or a snapshot"

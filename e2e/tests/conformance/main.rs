@@ -76,10 +76,11 @@ fn every_other_form_is_refused_for_its_reason_and_leaves_no_trace() {
     for refusal in tidegate_engine::statement_gate::refusals() {
         let reason = refusal.reason;
         // What a statement gets that the parser learns one day: no form can show it today.
-        // The others take a replica of an earlier release, an FTS5 table, and a Hrana stream.
+        // The others take a replica of an earlier release, a MySQL client, an FTS5 table, and a Hrana stream.
         if [
             "statement",
             "older_member",
+            "mysql_only",
             "shadow_table",
             "recursive_trigger",
             "legacy_rename",

@@ -60,6 +60,7 @@ impl Definition {
                     unique_terms: unique.then(|| (key_terms(columns), where_clause.clone())),
                     vector: where_clause.as_deref().and_then(vectors::stored),
                     default: tidegate_sql::markers::default(statement),
+                    duty: tidegate_sql::duties::Marker::of(statement),
                     without_nulls: without_nulls(columns, where_clause),
                     key_parts: key_parts(idx_name.name.as_str(), columns)
                         .filter(|_| where_clause.is_none()),

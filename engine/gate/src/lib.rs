@@ -62,6 +62,7 @@ pub mod loaded;
 mod maintenance;
 mod mending;
 mod mysql_columns;
+mod mysql_duties;
 mod new_forms;
 mod not_null_keys;
 mod null_conflicts;

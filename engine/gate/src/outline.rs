@@ -6,6 +6,7 @@ use turso_parser::ast::{Cmd, ResolveType, Stmt};
 
 use super::buffers::Buffers;
 use super::evictions::Watched;
+use super::mysql_duties::Skipped;
 use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, cascades};
 use super::steps::{self, Cause, Step};
 use super::traced::{self, Tracing};
@@ -45,6 +46,8 @@ pub struct Outline {
     pub is_legacy_rename: bool,
     /// Each row after its first would get a wrong `last_insert_rowid()`.
     pub(super) is_for_one_row: bool,
+    /// What only the MySQL listener could do for it.
+    skipped: Option<Skipped>,
 }
 
 /// What a statement does, whatever clause it begins with.
@@ -90,7 +93,10 @@ impl Outline {
             return plain(Verb::Explain);
         };
         let Some(write) = Command::of(statement) else {
-            return plain(Verb::Other);
+            return Self {
+                skipped: Skipped::by_schema_change(statement, facts),
+                ..plain(Verb::Other)
+            };
         };
         let is_alone = matches!(&inspected.kind, Kind::Write(info) if !info.sets_off_more)
             && !write.replaces
@@ -103,6 +109,7 @@ impl Outline {
             Stmt::DropTable { .. } => Self {
                 watched: Watched::of_steps(&steps, Some(&write.table), facts),
                 may_miss_orphans: may_miss_orphans(&steps, facts),
+                skipped: Skipped::by_write(statement, &write, &steps, facts),
                 // The table's own triggers do not fire.
                 tracing: Tracing::of(&write, &steps, false, false, facts)
                     .filter(|_| steps.iter().any(|it| it.cause == Cause::ForeignKey)),
@@ -126,6 +133,13 @@ impl Outline {
             true => Err(refusals::RUNNING_ID.refuse("")),
             false => Ok(()),
         }
+    }
+
+    /// Refuses a statement that would skip a duty of the MySQL listener. `is_translated` says that the listener sent it.
+    pub fn check_duties(&self, is_translated: bool) -> Result<(), Error> {
+        self.skipped
+            .as_ref()
+            .map_or(Ok(()), |it| it.check(is_translated))
     }
 
     /// True for an INSERT of any kind.
@@ -183,6 +197,7 @@ impl Outline {
             tracing: Tracing::of(write, steps, tallies, may_keep_rows, facts),
             is_legacy_rename: false,
             is_for_one_row: false,
+            skipped: Skipped::by_write(statement, write, steps, facts),
         }
     }
 }

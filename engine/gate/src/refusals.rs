@@ -174,9 +174,16 @@ pub(crate) const MYSQL_COLUMN: Refusal = Refusal {
     instead: "give the column its value, or write through the MySQL listener",
 };
 
+pub(crate) const MYSQL_DUTY: Refusal = Refusal {
+    reason: "mysql_only",
+    what: "a statement that would skip or detach a trigger, computed default or constraint of a MySQL client, or change its stored programs",
+    why: "only the MySQL listener runs them, and only for the tables that its own statements write",
+    instead: "send the statement through the MySQL listener; replace an SQLite trigger that writes the table with a MySQL trigger",
+};
+
 pub(crate) const OLDER_MEMBER: Refusal = Refusal {
     reason: "older_member",
-    what: "the first schema object of a kind that version 0.1.0 or 0.2.0 lacks, while a replica may run that version",
+    what: "the first schema object of a kind that an earlier version lacks, while a replica may run that version",
     why: "the replica runs a version without this feature, or has not connected since it was upgraded",
     instead: "upgrade and start it, or remove it with `tidegate forget`",
 };
@@ -551,6 +558,7 @@ static ALL: &[Refusal] = &[
     GENERATED_ORDER,
     GENERATED_FROM_KEY,
     MYSQL_COLUMN,
+    MYSQL_DUTY,
     OLDER_MEMBER,
     VIRTUAL_TABLE,
     SHADOW_TABLE,

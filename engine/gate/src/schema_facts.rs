@@ -219,6 +219,8 @@ pub(super) struct IndexFacts {
     pub vector: Option<VectorIndex>,
     /// The column and the value, if it marks a default that a MySQL client has changed.
     pub default: Option<(String, Expr)>,
+    /// What it says, if it marks a duty of the MySQL listener.
+    pub duty: Option<tidegate_sql::duties::Marker>,
     /// Its parts, if it is the hidden index of the keys of MySQL's columns.
     pub key_parts: Option<Vec<super::index_facts::Part>>,
     /// The folded names of its columns for which its condition says IS NOT NULL.

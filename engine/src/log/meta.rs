@@ -20,7 +20,11 @@ use crate::names;
 use crate::value::Value;
 
 /// The format of a `default` that has named databases beside it. Its tables are those of format 1.
-pub(crate) const FORMAT_WITH_DATABASES: i64 = 2;
+const FORMAT_WITH_DATABASES: i64 = 2;
+/// The format of a database that has had a duty of the MySQL listener (ADR 390). Its tables are the same.
+const FORMAT_WITH_DUTIES: i64 = 3;
+/// The format of a database of which both are true.
+pub(crate) const FORMAT_WITH_BOTH: i64 = 4;
 
 const FORMAT: &str = "format";
 const CLUSTER_ID: &str = "cluster_id";
@@ -48,6 +52,8 @@ pub enum Level {
     SchemaFeatures = 1,
     /// The corrected functions of version 0.3.0, and its cleared tables.
     CorrectedFunctions = 2,
+    /// MySQL's stored programs, and the other duties of its listener.
+    MysqlDuties = 3,
 }
 
 /// A cluster's identity: made once, at the first opening of its history.
@@ -124,16 +130,43 @@ pub fn set_cluster_id(connection: &mut Connection, id: ClusterId) -> Result<()> 
 
 /// Whether this is the `default` of a cluster with named databases.
 pub fn has_databases(source: &mut impl Reads) -> Result<bool> {
-    Ok(read(source, FORMAT)? == Some(Value::Integer(FORMAT_WITH_DATABASES)))
+    Ok(matches!(
+        read(source, FORMAT)?,
+        Some(Value::Integer(FORMAT_WITH_DATABASES | FORMAT_WITH_BOTH))
+    ))
 }
 
 /// Notes it, inside the caller's transaction.
 pub fn set_has_databases(connection: &mut Connection, has: bool) -> Result<()> {
-    write(
-        connection,
-        FORMAT,
-        &Value::Integer(if has { FORMAT_WITH_DATABASES } else { 1 }),
-    )
+    let has_duties = has_mysql_duties(connection)?;
+    set_format(connection, has, has_duties)
+}
+
+/// Whether this database needs a release of [`Level::MysqlDuties`].
+pub fn has_mysql_duties(source: &mut impl Reads) -> Result<bool> {
+    Ok(matches!(
+        read(source, FORMAT)?,
+        Some(Value::Integer(FORMAT_WITH_DUTIES | FORMAT_WITH_BOTH))
+    ))
+}
+
+/// Notes it for good if this schema statement creates the marker of a duty, inside the caller's transaction.
+pub(crate) fn note_mysql_duty(connection: &mut Connection, sql: &str) -> Result<()> {
+    if tidegate_sql::duties::Marker::of_sql(sql).is_none() {
+        return Ok(());
+    }
+    let with_databases = has_databases(connection)?;
+    set_format(connection, with_databases, true)
+}
+
+fn set_format(connection: &mut Connection, with_databases: bool, with_duties: bool) -> Result<()> {
+    let format = match (with_databases, with_duties) {
+        (false, false) => 1,
+        (true, false) => FORMAT_WITH_DATABASES,
+        (false, true) => FORMAT_WITH_DUTIES,
+        (true, true) => FORMAT_WITH_BOTH,
+    };
+    write(connection, FORMAT, &Value::Integer(format))
 }
 
 /// The floor of this copy's log.
@@ -268,7 +301,8 @@ pub fn set_fingerprint(
 pub fn level(source: &mut impl Reads, node: &str) -> Result<Level> {
     Ok(match read(source, &format!("{UPGRADED}{node}"))? {
         None => Level::First,
-        Some(Value::Integer(2..)) => Level::CorrectedFunctions,
+        Some(Value::Integer(3..)) => Level::MysqlDuties,
+        Some(Value::Integer(2)) => Level::CorrectedFunctions,
         Some(_) => Level::SchemaFeatures,
     })
 }

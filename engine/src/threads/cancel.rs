@@ -91,6 +91,14 @@ impl Cancel {
         }
     }
 
+    /// For work of the same session that nothing may stop.
+    pub(crate) fn detached(&self) -> Arc<Self> {
+        Arc::new(Self {
+            is_translated: self.is_translated,
+            ..Self::default()
+        })
+    }
+
     /// Replaces the count, so that a statement which is run again counts once.
     pub(crate) fn note_scanned(&self, rows: u64) {
         if let Some(scanned) = self.scanned.get() {

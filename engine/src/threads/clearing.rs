@@ -36,6 +36,7 @@ pub(super) fn run(
         && is_large(connection, table)?
         && members::below(connection, Level::CorrectedFunctions)?.is_empty()
     {
+        known.outline.check_duties(statement.cancel.is_translated)?;
         let outcome = clear(connection, table, statement, limits);
         connection.take_half_written();
         // It has no statement journal, and may have stopped between two trees or before its record.

@@ -1,5 +1,6 @@
 //! Features that wait until every replica supports them (ADR 225).
 
+use tidegate_sql::duties::Marker;
 use tidegate_sql::shape::parse_one;
 use tidegate_sql::{columns, forms};
 use turso_parser::ast::Stmt;
@@ -71,11 +72,26 @@ pub(crate) fn check_statement(
     statement: &Stmt,
 ) -> Result<()> {
     check_collations(connection, statement)?;
+    check_duties(connection, statement)?;
     check_former_keys(connection, facts, statement)?;
     if facts.new_form().is_some() || older(connection)?.is_empty() {
         return Ok(());
     }
     (facts.new_form_after(statement)).map_or(Ok(()), |feature| check(connection, feature))
+}
+
+/// Refuses the first duty of the MySQL listener while a replica may run version 0.3.0, which would write without it.
+fn check_duties(connection: &mut Connection, statement: &Stmt) -> Result<()> {
+    let Some(marker) = Marker::of(statement) else {
+        return Ok(());
+    };
+    if meta::has_mysql_duties(connection)? {
+        return Ok(());
+    }
+    match below(connection, Level::MysqlDuties)?.as_slice() {
+        [] => Ok(()),
+        older => Err(unsupported_by(&marker.subject(), older)),
+    }
 }
 
 /// Refuses to begin recording former keys while a replica may run version 0.2.0, which records none as a primary.

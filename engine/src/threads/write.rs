@@ -50,6 +50,7 @@ pub(crate) fn run(
     statement: &Statement,
     limits: RunLimits,
 ) -> Result<Reply> {
+    (statement.inspected.outline).check_duties(statement.cancel.is_translated)?;
     let outcome = run_and_note(connection, ledger, gate, statement, limits);
     if connection.take_half_written() && outcome.is_err() && !connection.is_autocommit() {
         connection.execute("ROLLBACK", &[])?;

@@ -250,6 +250,8 @@ impl Serving {
     /// Says the first word. A follower that is accepted has a durable slot before it hears so.
     fn greet(&self, connection: &mut Connection, hello: &Hello) -> Result<Option<Attached<'_>>> {
         let (ours, facts) = standing::read(&self.engine, connection)?;
+        let lacks_duties = self.build.level < Level::MysqlDuties
+            && tidegate_engine::meta::has_mysql_duties(connection)?;
         let verdict = if hello.protocol_version != PROTOCOL_VERSION {
             Admission::Refused(Refusal::Protocol)
         } else if hello.boot == self.peer.boot || hello.node == self.peer.node {
@@ -271,6 +273,7 @@ impl Serving {
         } else {
             match admit(&ours, facts, &hello.standing) {
                 refused @ Admission::Refused(_) => refused,
+                _ if lacks_duties => Admission::Refused(Refusal::Protocol),
                 _ if self.build.level == Level::First
                     && self.engine.new_schema_feature().is_some() =>
                 {
@@ -394,7 +397,11 @@ impl Serving {
                 "a node cannot replicate from itself, or from a node of the same name".to_owned()
             }
             Refusal::Protocol if hello.protocol_version == PROTOCOL_VERSION => {
-                let feature = self.engine.new_schema_feature().unwrap_or("a feature");
+                let feature = self
+                    .engine
+                    .new_schema_feature()
+                    .filter(|_| self.build.level == Level::First)
+                    .unwrap_or("stored programs or other new forms of MySQL");
                 format!("the database uses {feature}, which your version does not support; upgrade")
             }
             Refusal::Protocol => format!("this node uses protocol version {PROTOCOL_VERSION}"),

@@ -13,6 +13,8 @@ use crate::ids::{BootId, ClusterId, Epoch, NodeId};
 const SCHEMA_FEATURES: &str = "schema-2";
 /// That of one whose indexes can use the corrected functions of version 0.3.0.
 const CORRECTED_FUNCTIONS: &str = "functions-2";
+/// That of one which fires MySQL's triggers, and refuses the writes that would skip them.
+const MYSQL_DUTIES: &str = "mysql-duties";
 /// With the fingerprint of its collation data behind it.
 const KEYS: &str = "keys-";
 const FINGERPRINT_BYTES_MAX: usize = 64;
@@ -85,6 +87,7 @@ impl Hello {
                 if hello.capabilities.iter().any(|name| name == capability))
         };
         match (has(SCHEMA_FEATURES), has(CORRECTED_FUNCTIONS)) {
+            (true, true) if has(MYSQL_DUTIES) => Level::MysqlDuties,
             (true, true) => Level::CorrectedFunctions,
             (true, false) => Level::SchemaFeatures,
             (false, _) => Level::First,
@@ -144,6 +147,7 @@ impl Hello {
             capabilities: vec![
                 SCHEMA_FEATURES.to_owned(),
                 CORRECTED_FUNCTIONS.to_owned(),
+                MYSQL_DUTIES.to_owned(),
                 format!("{KEYS}{}", tidegate_engine::keys_fingerprint()),
             ],
             boot_id: self.boot.bytes().to_vec(),

@@ -88,7 +88,7 @@ fn keep_slot(store: &Store, node: &NodeId, head: Seq) -> Result<()> {
     // Without these notes the slot would stand for an early release, and newer SQL features would be refused.
     let (name, level, keys) = (
         node.as_str(),
-        meta::Level::CorrectedFunctions,
+        meta::Level::MysqlDuties,
         Some(keys_fingerprint()),
     );
     if meta::level(&mut connection, name)? != level
