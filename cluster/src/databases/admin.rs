@@ -14,6 +14,7 @@ use tidegate_databases::bodies::{
 };
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
+use tidegate_front::authentication::sender;
 use tidegate_front::routes::Mount;
 
 use crate::auth::Role;
@@ -113,17 +114,6 @@ async fn enable(State(databases): Shared, body: Bytes) -> Answer {
     databases.order(Order::Enable).await.map(Json)
 }
 
-/// Applies `databases.restrict_jwts` to a request that creates or drops a database.
-pub(super) fn check_jwt(databases: &Databases, extensions: &Extensions) -> Result<(), WireError> {
-    if databases.parts().extra.databases.restrict_jwts
-        && tidegate_front::authentication::sender(extensions)?.is_like_jwt()
-    {
-        let why = "a JWT may neither create nor drop databases (databases.restrict_jwts): use an admin's token";
-        return Err(WireError::new("TIDEGATE_FORBIDDEN", why));
-    }
-    Ok(())
-}
-
 async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
     let CreateDatabase {
         name,
@@ -137,7 +127,7 @@ async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -
         Role::Schema
     };
     authorize_in(&extensions, name.as_str(), role)?;
-    check_jwt(&databases, &extensions)?;
+    databases.check_jwt(&sender(&extensions)?)?;
     let order = match shard {
         Some(shard) => Order::Shards(ShardOrder::Create {
             name,
@@ -152,7 +142,7 @@ async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -
 async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
     let DropDatabase { name, .. } = parse(&body)?;
     authorize_in(&extensions, name.as_str(), Role::Schema)?;
-    check_jwt(&databases, &extensions)?;
+    databases.check_jwt(&sender(&extensions)?)?;
     databases.order(Order::Drop(name)).await.map(Json)
 }
 

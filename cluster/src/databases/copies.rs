@@ -11,9 +11,10 @@ use axum::{Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
+use tidegate_front::authentication::sender;
 use tidegate_front::routes::Mount;
 
-use super::admin::{BODY_BYTES_MAX, check_holds_data, check_jwt, parse};
+use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
 use crate::auth::Role;
 use crate::front::authentication::authorize_in;
 use crate::front::error::WireError;
@@ -64,7 +65,7 @@ pub(super) async fn fork_for(
     } else {
         Role::Schema
     };
-    check_jwt(databases, extensions)?;
+    databases.check_jwt(&sender(extensions)?)?;
     for name in [&from, &name] {
         authorize_in(extensions, name.as_str(), role)?;
     }

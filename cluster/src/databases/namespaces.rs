@@ -11,13 +11,14 @@ use axum::{Extension, Json, Router};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
+use tidegate_front::authentication::sender;
 use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
 use tidegate_tunnel::{Dispatched, Gateway};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::admin::{BODY_BYTES_MAX, check_jwt, parse};
+use super::admin::{BODY_BYTES_MAX, parse};
 use crate::auth::Role;
 use crate::config::units;
 use crate::front::authentication::authorize_in;
@@ -56,7 +57,7 @@ async fn create(
     body: Bytes,
 ) -> Answer {
     let name = permitted(&databases, &extensions, &name, Role::Schema)?;
-    check_jwt(&databases, &extensions)?;
+    databases.check_jwt(&sender(&extensions)?)?;
     let size_limit = size_limit_of(parse(&body)?)?;
     databases
         .order(Order::Create(name, size_limit))
@@ -114,7 +115,7 @@ async fn remove(
     body: Bytes,
 ) -> Answer {
     let name = permitted(&databases, &extensions, &name, Role::Schema)?;
-    check_jwt(&databases, &extensions)?;
+    databases.check_jwt(&sender(&extensions)?)?;
     if parse::<Deletion>(&body)?.keep_backup == Some(false) {
         return Err(malformed(
             "the backups of a dropped database are kept until they expire: omit `keep_backup`",

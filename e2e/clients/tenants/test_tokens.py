@@ -121,3 +121,25 @@ class Tokens(unittest.TestCase):
                 for iat, status in ((first - 1, 401), (first, 200)):
                     token = signed(key, id="shop", iat=iat)
                     self.assertEqual(c.execute("shop", "SELECT 1", token=token).status, status)
+
+    def test_a_mysql_session_checks_its_jwt_for_the_database_that_it_uses(self) -> None:
+        key, public = Ed25519PrivateKey.generate(), Path(self.enterContext(tempfile.TemporaryDirectory()), "key")
+        public.write_text(encoded(key.public_key().public_bytes_raw()))
+        both = signed(key, p={"rw": {"ns": ["near", "far"]}})
+        with two_shards(f"--jwt-key-file={public}", tokens=True) as c:
+            c.create("near", "s1")
+            c.create("far", "s2")
+            entry, socket = c.replica(), str(c.directory / "mysql")
+            entry.stop()
+            entry.command.append(f"--mysql-socket={socket}")
+            entry.start()
+            entry.wait_ready()
+            c.primary("s2").kill()
+            with pymysql.connect(unix_socket=socket, user="jwt", password=both, database="near", autocommit=True) as my:
+                # This waits through the election, although the login could not check the JWT for that database.
+                my.select_db("far")
+                my.select_db("near")
+                c.command("db", "token", "revoke", "far", "--jwts")
+                wait_for("a refusal", lambda: c.execute("far", "SELECT 1", entry, both).status == 403)
+                my.cursor().execute("SELECT 1")
+                self.assertRaisesRegex(pymysql.Error, "1044", my.select_db, "far")

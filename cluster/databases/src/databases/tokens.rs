@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use serde_json::Value;
+use tidegate_access::auth::Who;
 use tidegate_access::auth::tenants::{Directory, Key};
+use tidegate_front::error::WireError;
 
 use super::Databases;
 use crate::model::error::{ForClient, Result};
@@ -16,6 +18,16 @@ impl Databases {
     #[doc(hidden)]
     pub fn token_directory(&self) -> Box<dyn Directory> {
         Box::new(Homes(Arc::downgrade(&self.routing)))
+    }
+
+    /// Applies `databases.restrict_jwts` to a client that creates or drops a database.
+    #[doc(hidden)]
+    pub fn check_jwt(&self, who: &Who) -> Result<()> {
+        if self.parts().extra.databases.restrict_jwts && who.is_like_jwt() {
+            let why = "a JWT may neither create nor drop databases (databases.restrict_jwts): use an admin's token";
+            return Err(WireError::new("TIDEGATE_FORBIDDEN", why));
+        }
+        Ok(())
     }
 
     /// Creates a database with its first token. Check the caller's rights first.

@@ -232,10 +232,13 @@ impl Connection {
         self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
+        // Work in a database of this shard must not wait for other shards. See `Session::identify_for`.
+        let is_local = self.visit.is_none() && self.session.root.sharded().is_some();
+        let database = self.session.server.name().filter(|_| is_local);
         self.session
             .client
             .credential
-            .prepare(&self.session.root)
+            .prepare(&self.session.root, database)
             .await?;
         self.session.admit()?;
         self.packets = Packets::from(self.wire.sequence);

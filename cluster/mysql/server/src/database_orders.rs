@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tidegate_access::auth::Role;
 use tidegate_databases::{DEFAULT, Databases, Name, Order};
 use tidegate_engine::Value;
+use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, Plan};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Level;
@@ -17,6 +18,13 @@ use super::error::{nothing_to_drop, read_only, refusal, wrong_database_name};
 use super::routing::Found;
 use super::selection::remember;
 use super::session::Session;
+
+fn denied(error: WireError) -> MysqlError {
+    MysqlError::of(
+        errors::DBACCESS_DENIED,
+        format!("Access denied ({})", error.message),
+    )
+}
 
 /// True for one of these statements.
 pub(super) fn is_order(shape: &str) -> bool {
@@ -112,14 +120,6 @@ impl Session {
         Ok(Answer::NOTHING)
     }
 
-    fn check_jwt(&self, databases: &Databases) -> Result<(), MysqlError> {
-        if databases.parts().extra.databases.restrict_jwts && self.client.who.is_like_jwt() {
-            let message = "Access denied (a JWT may neither create nor drop databases: databases.restrict_jwts)";
-            return Err(MysqlError::of(errors::DBACCESS_DENIED, message));
-        }
-        Ok(())
-    }
-
     async fn create_database(
         &mut self,
         databases: &Arc<Databases>,
@@ -132,7 +132,7 @@ impl Session {
             Err(error) if error.is(errors::BAD_DB) => self.require(name, Role::Schema)?,
             Err(error) => return Err(error),
         }
-        self.check_jwt(databases)?;
+        databases.check_jwt(&self.client.who).map_err(denied)?;
         let parsed = Name::parse(name).map_err(|error| wrong_database_name(name, &error))?;
         let alter = |name: &str| format!("ALTER DATABASE {} {options}", quote_name(name));
         let trial = alter(&self.server.config.database);
@@ -179,8 +179,9 @@ impl Session {
         databases: &Arc<Databases>,
         name: &str,
     ) -> Result<(), MysqlError> {
+        self.identify_for(Some(name)).await?;
         self.require(name, Role::Schema)?;
-        self.check_jwt(databases)?;
+        databases.check_jwt(&self.client.who).map_err(denied)?;
         if self.root.proper_name(name) == DEFAULT {
             return Err(MysqlError::unsupported(
                 "dropping the default database (drop its tables)",

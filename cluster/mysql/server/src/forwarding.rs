@@ -221,6 +221,7 @@ impl Session {
 
     /// Opens a session for its client on another shard.
     async fn visit(&mut self, route: Route) -> Result<Visit, MysqlError> {
+        self.identify_for(None).await?;
         let root = self.root.clone();
         let (databases, tunnels) = root
             .enabled()

@@ -303,10 +303,16 @@ fn check_prepared(is_prepared: bool) -> Result<(), MysqlError> {
 }
 
 impl Credential {
-    /// Waits until this node can judge the credential.
-    pub async fn prepare(&self, server: &MysqlServer) -> Result<(), MysqlError> {
+    /// Waits until this node can judge the credential. A JWT waits only for the database that is given, or else for all.
+    pub async fn prepare(
+        &self,
+        server: &MysqlServer,
+        database: Option<&str>,
+    ) -> Result<(), MysqlError> {
         check_prepared(match (server.guards.desk, self) {
-            (Some(authenticator), Self::Said(token)) => authenticator.prepare(token, None).await,
+            (Some(authenticator), Self::Said(token)) => {
+                authenticator.prepare(token, database).await
+            }
             (Some(authenticator), Self::Tenant(database, hash)) => {
                 authenticator
                     .keyrings()

@@ -22,6 +22,7 @@ use super::database_orders::is_order;
 use super::error::{
     ends_connection, ends_transaction, no_database, unknown_database, wrong_database_name,
 };
+use super::handshake::Credential;
 use super::mentions::{Mentions, reads_database_variable};
 use super::selection::{Departure, remember};
 use super::session::Session;
@@ -38,7 +39,20 @@ pub(super) enum Found {
 impl Session {
     /// Does the same as [`Self::identify`] for a client that may have been idle.
     pub async fn identify_anew(&mut self) -> Result<(), MysqlError> {
-        self.client.credential.prepare(&self.root).await?;
+        self.client.credential.prepare(&self.root, None).await?;
+        self.identify()
+    }
+
+    /// Checks a JWT before a command leaves the database in which it began, for this one or for any.
+    pub(super) async fn identify_for(&mut self, name: Option<&str>) -> Result<(), MysqlError> {
+        if !matches!(self.client.credential, Credential::Said(_)) || self.root.sharded().is_none() {
+            return Ok(());
+        }
+        let name = name.map(|it| self.root.proper_name(it).to_ascii_lowercase());
+        if name.is_some() && name.as_deref() == self.server.name() {
+            return Ok(());
+        }
+        Box::pin(self.client.credential.prepare(&self.root, name.as_deref())).await?;
         self.identify()
     }
 
@@ -159,6 +173,7 @@ impl Session {
         mentions.catalogue |= reads_database_variable(statement);
         let binds = mentions.selected || !mentions.named.is_empty();
         if mentions.sessions {
+            self.identify_for(None).await?;
             self.require_entry(binds || mentions.catalogue)?;
         }
         let name = self.target(&mentions, (statement, given), home).await?;
@@ -337,6 +352,7 @@ impl Session {
 
     /// Rights are checked before existence.
     async fn resolve(&mut self, name: &str) -> Result<Found, MysqlError> {
+        self.identify_for(Some(name)).await?;
         self.require(name, Role::Read)?;
         let root = self.root.clone();
         // A session that cannot leave its database keeps its seat there.
@@ -415,6 +431,7 @@ impl Session {
         const REFRESH_MAX: std::time::Duration = std::time::Duration::from_millis(500);
         let mut names = Vec::new();
         if let Some(databases) = self.root.sharded().cloned() {
+            self.identify_for(None).await?;
             names = self.names_everywhere(&databases).await?;
         }
         if let Some(databases) = self
