@@ -8,7 +8,6 @@ mod named;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -29,6 +28,7 @@ use crate::log::trim::{self, Trimmed};
 use crate::log::view::read_head;
 use crate::names;
 use crate::options::Options;
+use crate::pool::Running;
 use crate::result::Head;
 use crate::stats::Stats;
 use crate::store::high_water::HighWater;
@@ -49,7 +49,7 @@ use crate::threads::writer::{self, Writer};
 /// See the module's head.
 pub struct Engine {
     shared: Arc<Shared>,
-    threads: Mutex<Vec<JoinHandle<()>>>,
+    threads: Mutex<Vec<Running>>,
     /// Reader threads that are started when reads need them.
     unstarted: AtomicUsize,
     here: Here,
@@ -562,7 +562,7 @@ impl Engine {
         self.shared.stop_reads(Reason::Closing);
         let threads = std::mem::take(&mut *self.lock_threads());
         for thread in threads {
-            if thread.join().is_err() {
+            if !thread.join() {
                 tracing::error!("a thread of the engine had panicked");
             }
         }
@@ -647,7 +647,7 @@ impl Engine {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock_threads(&self) -> MutexGuard<'_, Vec<JoinHandle<()>>> {
+    fn lock_threads(&self) -> MutexGuard<'_, Vec<Running>> {
         self.threads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

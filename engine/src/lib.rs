@@ -11,7 +11,7 @@
 //! |---|---|
 //! | `engine`, `session`, `ending`, `rights`, `options`, `result`, `error`, `cause`, `stats` | the public interface |
 //! | `statement_gate`, `preflight` | which statements may run, and how they are rewritten |
-//! | `threads` | the threads that run them: one writer, readers, one for each open transaction |
+//! | `threads`, `pool` | the threads that run them: one writer, readers, one for each open transaction |
 //! | `locking` | isolation levels, the lock table, and waits for locks |
 //! | `activity` | what each session is doing, kills, statement statistics and the slow query log |
 //! | `memory`, `supervision` | the memory that results and running statements may take |
@@ -69,6 +69,8 @@ mod opaque;
 pub mod options;
 #[doc(hidden)]
 pub mod overlap;
+#[doc(hidden)]
+pub mod pool;
 pub mod preflight;
 pub mod progress;
 pub mod reals;

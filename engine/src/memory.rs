@@ -34,6 +34,11 @@ pub(crate) fn count_thread_in(owner: Arc<AtomicUsize>) {
     OWNER.set(Some(owner));
 }
 
+/// Undoes [`count_thread_in`].
+pub(crate) fn count_thread_out() {
+    OWNER.set(None);
+}
+
 /// Sets the memory that this process may use. Until then there is no limit.
 pub fn set_limit(bytes: u64) {
     let bytes = usize::try_from(bytes).unwrap_or(usize::MAX);

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use tokio::runtime::Handle;
+
 use crate::locking::manager::parking::Bequest;
 use crate::log::meta::ClusterId;
 use crate::metering::Meter;
@@ -44,6 +46,7 @@ pub struct Tenant {
     pub(crate) results: Arc<AtomicUsize>,
     pub(crate) may_overlap: bool,
     pub(crate) locks: Bequest,
+    pool: Option<Handle>,
 }
 
 impl Tenant {
@@ -59,6 +62,7 @@ impl Tenant {
             busy_until: Mutex::new(Instant::now()),
             may_overlap: true,
             locks: Bequest::default(),
+            pool: None,
         }
     }
 
@@ -70,6 +74,18 @@ impl Tenant {
             may_overlap,
             ..self
         }
+    }
+
+    /// Has its [loops](crate::pool) run on the blocking threads of this runtime. The runtime needs timers and must
+    /// outlive the engines. It must not limit those threads, because one loop may wait for another.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_pool(self, pool: Option<Handle>) -> Self {
+        Self { pool, ..self }
+    }
+
+    pub(crate) fn pool(&self) -> Option<&Handle> {
+        self.pool.as_ref()
     }
 
     /// Its name, once this node knows it.

@@ -38,6 +38,7 @@ pub mod lag;
 #[doc(hidden)]
 pub mod lineage;
 pub mod link;
+mod locks;
 pub mod parts;
 pub mod promise;
 pub mod proof;

@@ -4,10 +4,12 @@
 //! renewal until an election, so they wait in a queue of their own.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
+
+use crate::locks::lock;
 
 /// A thread begins requests of so many bytes in one round, and at least one.
 const ROUND_BYTES: usize = 64 << 10;
@@ -66,10 +68,6 @@ async fn call_all(queue: Arc<Mutex<Queue>>) {
             return;
         }
     }
-}
-
-fn lock(queue: &Mutex<Queue>) -> MutexGuard<'_, Queue> {
-    queue.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

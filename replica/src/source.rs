@@ -14,10 +14,11 @@
 //!
 //! The thread blocks in the engine and waits on the runtime's primitives; it is not itself a
 //! task, because the engine does its I/O where it is called. Heartbeats are a task beside it,
-//! so that reading a large batch is not taken for silence.
+//! so that reading a large batch is not taken for silence. A named database gives the thread back while it waits for
+//! an event: see [`tidegate_engine::pool`].
 
 use std::ops::ControlFlow;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
@@ -31,6 +32,7 @@ use tonic::Status;
 
 use crate::error::{Error, Result};
 use crate::history::SnapshotReason;
+use crate::locks::lock;
 use crate::proof::asking::Question;
 use crate::settings::Settings;
 use crate::source::account::Account;
@@ -72,7 +74,7 @@ pub type Inbound = mpsc::Receiver<Result<FromFollower>>;
 /// Where messages go.
 pub type Outbound = mpsc::Sender<Result<pb::SourceMessage, Status>>;
 
-/// Feeds one follower. Made after the handshake; runs on a thread of its own.
+/// Feeds one follower. Made after the handshake; runs on a thread that may block.
 pub struct Source<'a> {
     engine: Arc<Engine>,
     settings: Settings,
@@ -129,8 +131,13 @@ impl<'a> Source<'a> {
 
     /// Feeds the follower until the stream ends. The error is the reason; `Ok` means that the
     /// other side, or a newer stream, ended it.
-    pub fn run(mut self, connection: &mut Connection) -> Result<()> {
-        let outcome = self.feed(connection);
+    pub fn run(self, connection: &mut Connection) -> Result<()> {
+        tidegate_engine::pool::block_on(self.serve(connection))
+    }
+
+    /// Does the same as a [loop](tidegate_engine::pool), which blocks and must not be a task of a runtime.
+    async fn serve(mut self, connection: &mut Connection) -> Result<()> {
+        let outcome = self.feed(connection).await;
         let why = match &outcome {
             Ok(()) => "closed".to_owned(),
             Err(error) => error.to_string(),
@@ -142,14 +149,14 @@ impl<'a> Source<'a> {
         outcome
     }
 
-    fn feed(&mut self, connection: &mut Connection) -> Result<()> {
+    async fn feed(&mut self, connection: &mut Connection) -> Result<()> {
         loop {
             let shipped = Instant::now();
             // Ends with the ranges that may be outstanding, as no answer is read meanwhile.
             while self.ship(connection)? {}
             self.offer()?;
             self.look_ahead(connection);
-            let event = self.wait();
+            let event = self.wait().await;
             if matches!(event, Event::Head) {
                 self.gather(shipped);
             }
@@ -181,34 +188,46 @@ impl<'a> Source<'a> {
         std::thread::sleep(time.min(GATHER_MAX).saturating_sub(since.elapsed()));
     }
 
-    /// Waits for the next event, outside of any view.
-    fn wait(&mut self) -> Event {
-        let now = Instant::now();
-        let mut wake_at = now + self.settings.heartbeat_interval;
+    /// Returns the timer of the next look at the clock.
+    fn timer(&self, is_unconfirmed: bool) -> tokio::time::Sleep {
+        let (head, usual) = (
+            self.head.borrow().seq,
+            Instant::now() + self.settings.heartbeat_interval,
+        );
         let entries = self.account.lock();
-        let is_unconfirmed = self.offering.as_ref().is_some_and(|it| it.is_unconfirmed);
-        if let Some(at) = entries.feeding.wake_at().filter(|_| !is_unconfirmed) {
-            wake_at = wake_at.min(at);
-        }
-        let has_room = entries.feeding.has_room();
+        let wake_at = match entries.feeding.wake_at() {
+            _ if is_unconfirmed => usual,
+            Some(at) => usual.min(at),
+            None if self.engine.tenant().is_some() => {
+                entries.feeding.rests_until(head).unwrap_or(usual)
+            }
+            None => usual,
+        };
         drop(entries);
+        let _runtime = self.runtime.enter();
+        tokio::time::sleep_until(wake_at.into())
+    }
+
+    /// Waits for the next event, outside of any view.
+    async fn wait(&mut self) -> Event {
+        let is_unconfirmed = self.offering.as_ref().is_some_and(|it| it.is_unconfirmed);
+        let timer = self.timer(is_unconfirmed);
+        let has_room = self.account.lock().feeding.has_room();
         let (head, inbound) = (&mut self.head, &mut self.inbound);
         let attached = &mut self.attached;
-        self.runtime.block_on(async {
-            tokio::select! {
-                biased;
-                () = attached.cancel.cancelled() => Event::Closed,
-                heard = inbound.recv() => heard.map_or(Event::Closed, Event::Heard),
-                Some(command) = attached.commands.recv() => Event::Command(command),
-                () = self.account.room.notified() => Event::Room,
-                moved = head.changed(), if has_room || is_unconfirmed => match moved {
-                    Ok(()) => Event::Head,
-                    Err(_) => Event::Closed,
-                },
-                Some(()) = Offering::next(&mut self.offering) => Event::Offer,
-                () = tokio::time::sleep(wake_at.saturating_duration_since(now)) => Event::Timer,
-            }
-        })
+        tokio::select! {
+            biased;
+            () = attached.cancel.cancelled() => Event::Closed,
+            heard = inbound.recv() => heard.map_or(Event::Closed, Event::Heard),
+            Some(command) = attached.commands.recv() => Event::Command(command),
+            () = self.account.room.notified() => Event::Room,
+            moved = head.changed(), if has_room || is_unconfirmed => match moved {
+                Ok(()) => Event::Head,
+                Err(_) => Event::Closed,
+            },
+            Some(()) = Offering::next(&mut self.offering) => Event::Offer,
+            () = timer => Event::Timer,
+        }
     }
 
     fn handle(&mut self, event: Event) -> Result<ControlFlow<()>> {
@@ -395,10 +414,6 @@ impl<'a> Source<'a> {
     fn sent(&self) -> Seq {
         self.account.lock().feeding.progress().sent()
     }
-}
-
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// When the end of a batch was committed. A view may be newer than the head that was watched,

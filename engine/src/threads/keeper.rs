@@ -110,7 +110,10 @@ fn visit(watched: &Arc<Watched>, examines_files: bool) {
     let is_due = lock(&shared.high_water).is_due(head, Instant::now());
     if is_due {
         let of_thread = watched.clone();
-        if start(move || keep_if_open(&of_thread)).is_err() {
+        let work = move || keep_if_open(&of_thread);
+        if let Some(pool) = shared.pool() {
+            pool.spawn_blocking(work);
+        } else if start(work).is_err() {
             keep(shared, false);
         }
     } else if examines_files && shared.files.look().is_none() {

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
 
 use crate::budget::{Account, WRITES};
@@ -42,6 +43,8 @@ struct State<T> {
     closed: bool,
     /// Threads that wait for an entry: without one nobody need be woken, which is a system call.
     waiting: usize,
+    /// This wakes a loop that waits without a thread.
+    resting: Option<Waker>,
 }
 
 impl<T> Queue<T> {
@@ -58,6 +61,7 @@ impl<T> Queue<T> {
                 bytes: WRITES.account(is_named),
                 closed: false,
                 waiting: 0,
+                resting: None,
             }),
             arrived: Condvar::new(),
             entries_max,
@@ -89,12 +93,28 @@ impl<T> Queue<T> {
         }
         state.bytes.add(bytes);
         state.entries.push_back((entry, bytes));
-        let is_awaited = state.waiting > 0;
+        let (is_awaited, resting) = (state.waiting > 0, state.resting.take());
         drop(state);
         if is_awaited {
             self.arrived.notify_one();
         }
+        if let Some(waker) = resting {
+            waker.wake();
+        }
         Ok(())
+    }
+
+    /// Takes the oldest entry, or has the waker called when there is news. Only one loop may wait in this way.
+    pub(crate) fn poll_pop(&self, waker: &Waker) -> Poll<Popped<T>> {
+        let mut state = self.lock();
+        match state.take_front() {
+            Some(entry) => Poll::Ready(Popped::Entry(entry)),
+            None if state.closed => Poll::Ready(Popped::Closed),
+            None => {
+                state.resting = Some(waker.clone());
+                Poll::Pending
+            }
+        }
     }
 
     /// Takes the oldest entry; waits for one at most `limit`.
@@ -187,6 +207,10 @@ impl<T> Queue<T> {
     pub(crate) fn finish(&self) {
         self.lock().closed = true;
         self.arrived.notify_all();
+        let resting = self.lock().resting.take();
+        if let Some(waker) = resting {
+            waker.wake();
+        }
     }
 
     /// Entries waiting.

@@ -14,6 +14,7 @@
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use crate::budget::{Account, READS};
@@ -43,6 +44,8 @@ pub(crate) enum Next {
     Run(Waiting, Class, Reservation),
     /// Refuses these.
     Expired(Vec<Waiting>),
+    /// Gives its thread back until it is woken.
+    Rest,
     /// Ends.
     Closed,
 }
@@ -67,6 +70,8 @@ struct State {
     first_deadline: Option<Instant>,
     /// Threads that wait for a read: without one nobody need be woken, which is a system call.
     idle: usize,
+    /// These readers found the queue empty, and wait without a thread.
+    resting: Vec<Waker>,
     closed: bool,
 }
 
@@ -137,7 +142,13 @@ impl ReadQueue {
         self.account.set(state.bytes());
         state.first_deadline = Some(state.first_deadline.map_or(deadline, |d| d.min(deadline)));
         let is_awaited = state.idle > 0;
+        let staying = match index {
+            0 => state.resting.len().saturating_sub(1),
+            _ => 0,
+        };
+        let woken = state.resting.split_off(staying);
         drop(state);
+        woken.into_iter().for_each(Waker::wake);
         match (is_awaited, index) {
             (false, _) => {}
             (true, 0) => self.changed.notify_one(),
@@ -147,8 +158,8 @@ impl ReadQueue {
         Ok(())
     }
 
-    /// Waits until there is something to do.
-    pub(crate) fn next(&self) -> Next {
+    /// Waits until there is something to do. A reader with a waker rests instead while the queue is empty.
+    pub(crate) fn next(&self, waker: Option<&Waker>) -> Next {
         let mut state = self.lock();
         loop {
             let now = Instant::now();
@@ -163,6 +174,12 @@ impl ReadQueue {
             }
             if state.closed {
                 return Next::Closed;
+            }
+            if let Some(waker) = waker
+                && state.len() == 0
+            {
+                state.resting.push(waker.clone());
+                return Next::Rest;
             }
             let limit = match state.first_deadline {
                 _ if !state.lines[FOR_MEMORY].reads.is_empty() => MEMORY_POLL,
@@ -201,13 +218,14 @@ impl ReadQueue {
         let mut state = self.lock();
         state.closed = true;
         state.lines[1..].fill_with(Line::default);
+        state.resting.drain(..).for_each(Waker::wake);
         self.changed.notify_all();
     }
 
     /// True when a thread would take one more read at once.
     pub(crate) fn has_spare_thread(&self) -> bool {
         let state = self.lock();
-        state.idle > state.len()
+        state.idle + state.resting.len() > state.len()
     }
 
     /// Reads waiting.

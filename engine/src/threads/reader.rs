@@ -8,10 +8,12 @@
 //! each read: while nothing is written the state of the database is the one for which it is known.
 
 use std::cell::Cell;
+use std::future::poll_fn;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::thread::{self, JoinHandle};
+use std::task::{Poll, Waker};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::adapter::{Connection, Description, Watermark};
@@ -20,6 +22,7 @@ use crate::error::{Error, Result};
 use crate::gate::Pass;
 use crate::log::view::read_head;
 use crate::memory::Reservation;
+use crate::pool::Running;
 use crate::result::ResultSet;
 use crate::statement_gate::Verb;
 use crate::streaming::NO_RESULT_MEMORY;
@@ -39,11 +42,12 @@ const SCHEMA_RETRIES_MAX: u32 = 20;
 /// the error. The checkpoint emptied the log, so the next one is as many writes away.
 const CHECKPOINT_RETRIES_MAX: u32 = 3;
 
-/// Starts a reader thread.
-pub(crate) fn spawn(shared: &Arc<Shared>, slot: usize) -> Result<JoinHandle<()>> {
+/// Starts a reader's loop.
+pub(crate) fn spawn(shared: &Arc<Shared>, slot: usize) -> Result<Running> {
     let mut reader = Reader::open(shared, slot)?;
     let thread = thread::Builder::new().name(format!("reader-{slot}"));
-    let spawned = thread.stack_size(STACK_BYTES).spawn(move || reader.work());
+    let work = Box::pin(poll_fn(move |context| reader.work(context.waker())));
+    let spawned = Running::start(shared.tenant.as_ref(), thread.stack_size(STACK_BYTES), work);
     spawned.map_err(|error| Error::Overloaded(format!("cannot start a thread for reads: {error}")))
 }
 
@@ -104,13 +108,14 @@ impl Reader {
         Some(())
     }
 
-    fn work(&mut self) {
+    fn work(&mut self, waker: &Waker) -> Poll<()> {
+        let waker = self.shared.pool().is_some().then_some(waker);
         let _span = self.shared.adopt_thread();
         let (slot, class) = (Class::Short, Class::Short);
         let progress = Rc::new(Cell::new(Progress { slot, class }));
         slice_time(self.shared.clone(), progress.clone());
         loop {
-            match self.shared.reads.next() {
+            match self.shared.reads.next(waker) {
                 Next::Run(read, slot, memory) => {
                     let class = read.class;
                     progress.set(Progress { slot, class });
@@ -122,11 +127,13 @@ impl Reader {
                     }
                 }
                 Next::Expired(reads) => reads.into_iter().for_each(|read| self.refuse(read)),
+                Next::Rest => return Poll::Pending,
                 Next::Closed => break,
             }
         }
         supervision::set_time_slice(None);
         self.close();
+        Poll::Ready(())
     }
 
     /// Gives up its connections.

@@ -169,6 +169,11 @@ impl Shared {
         Some(tenant.span().entered())
     }
 
+    /// Returns the runtime whose blocking threads it shares with other databases.
+    pub(crate) fn pool(&self) -> Option<&tokio::runtime::Handle> {
+        self.tenant.as_ref()?.pool()
+    }
+
     pub(crate) fn role(&self) -> Role {
         const ROLES: [Role; 4] = [Role::Starting, Role::Primary, Role::Replica, Role::Closed];
         ROLES[usize::from(self.role.load(Ordering::Acquire))]

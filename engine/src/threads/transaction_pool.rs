@@ -24,6 +24,8 @@ use crate::threads::transaction_thread;
 
 /// A thread of the pool without work ends after this time, and its memory with it.
 const THREAD_IDLE_MAX: Duration = Duration::from_secs(60);
+/// A database that shares its other threads keeps these no longer than this.
+const POOLED_IDLE_MAX: Duration = Duration::from_secs(1);
 /// A named database gets so many threads, however much the page caches of the others hold.
 const THREADS_ASSURED: usize = 2;
 /// What an open transaction takes before its first statement.
@@ -142,8 +144,9 @@ impl Worker {
     fn work(&mut self) {
         let shared = self.shared.clone();
         let transactions = &shared.transactions;
+        let idle_max = shared.pool().map_or(THREAD_IDLE_MAX, |_| POOLED_IDLE_MAX);
         loop {
-            match transactions.next(THREAD_IDLE_MAX) {
+            match transactions.next(idle_max) {
                 Popped::Entry(start) => self.run(start),
                 // Counted idle threads are owed a transaction, so one leaves only if it can
                 // take itself out of the count.

@@ -23,9 +23,10 @@
 //! A job that waited too long is answered as overloaded, unexecuted, also while the write lock
 //! is lent. After a failed fsync the writer answers everything with the fatal error.
 
+use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
-use std::thread::{self, JoinHandle};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use tokio::runtime::{Handle, RuntimeFlavor};
@@ -33,6 +34,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use crate::activity::describe_write_lock_holder;
 use crate::adapter::{Connection, at_disk, hand_over_sockets};
 use crate::error::{Error, Result};
+use crate::pool::Running;
 use crate::statement_gate::Kind;
 use crate::threads::checkpoint::{self, Checkpointer};
 use crate::threads::commit_group;
@@ -54,8 +56,8 @@ const LONE_COMMITS: u32 = 16;
 /// A write that took longer the last time is left to the thread: its client may hang up.
 const QUICK_MAX: Duration = Duration::from_millis(20);
 
-/// Starts the writer and its thread.
-pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, JoinHandle<()>)> {
+/// Starts the writer and its loop.
+pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, Running)> {
     let turn = Turn {
         groups: Groups::open(shared)?,
         internal: None,
@@ -68,15 +70,15 @@ pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, JoinHandle<()>
         shared: shared.clone(),
         turn: Mutex::new(turn),
     });
-    let of_thread = writer.clone();
     let thread = thread::Builder::new()
         .name("writer".into())
-        .stack_size(STACK_BYTES)
-        .spawn(move || {
-            let _span = of_thread.shared.adopt_thread();
-            while of_thread.contained(Writer::work).is_none() {}
-        })?;
-    Ok((writer, thread))
+        .stack_size(STACK_BYTES);
+    let running = Running::start(
+        shared.tenant.as_ref(),
+        thread,
+        Box::pin(writer.clone().work()),
+    )?;
+    Ok((writer, running))
 }
 
 /// Whose turn it is to write.
@@ -128,19 +130,38 @@ impl Writer {
         None
     }
 
-    fn work(&self) {
+    async fn work(self: Arc<Self>) {
+        let (writes, idle) = (&self.shared.writes, self.shared.options.checkpoint_idle);
+        let is_pooled = self.shared.pool().is_some();
         loop {
-            let popped = self.shared.writes.pop(self.shared.options.checkpoint_idle);
-            let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
-            match popped {
-                Popped::Entry(job) => {
-                    gathering::serve(&self.shared, job, |job| turn.take(job, true))
-                }
-                Popped::TimedOut => turn.checkpointer.when_idle(&self.shared),
-                Popped::Closed => return turn.close(),
+            let popped = if is_pooled {
+                let next = poll_fn(|context| writes.poll_pop(context.waker()));
+                tokio::time::timeout(idle, next)
+                    .await
+                    .unwrap_or(Popped::TimedOut)
+            } else {
+                writes.pop(idle)
+            };
+            if self.contained(|writer| writer.serve(popped)) == Some(false) {
+                return;
             }
-            turn.checkpointer.when_due(&self.shared);
         }
+    }
+
+    /// Returns false when the writer has closed.
+    fn serve(&self, popped: Popped<WriterJob>) -> bool {
+        let _span = self.shared.adopt_thread();
+        let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        match popped {
+            Popped::Entry(job) => gathering::serve(&self.shared, job, |job| turn.take(job, true)),
+            Popped::TimedOut => turn.checkpointer.when_idle(&self.shared),
+            Popped::Closed => {
+                turn.close();
+                return false;
+            }
+        }
+        turn.checkpointer.when_due(&self.shared);
+        true
     }
 
     /// The engine contains its panics; this one is ours, and nobody else holds the write lock.

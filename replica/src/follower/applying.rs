@@ -6,13 +6,14 @@
 //! nothing is ever skipped.
 
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::batch::spool::Spool;
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_engine::pool::Running;
 use tidegate_engine::{Applier, Engine, Error as EngineError, Head, STACK_BYTES, Seq};
 use tokio::sync::{mpsc, oneshot};
+use tracing::Instrument;
 
 use crate::error::{Error, Result};
 use crate::follower::replays::{Replays, has_migration};
@@ -93,7 +94,7 @@ pub struct Applying {
     pub work: mpsc::Sender<Work>,
     /// Where results come from.
     pub events: mpsc::Receiver<Event>,
-    thread: JoinHandle<()>,
+    thread: Running,
     offered: Offered,
 }
 
@@ -114,7 +115,7 @@ impl Applying {
         let offered = Offered::default();
         let worker = Worker {
             offered: offered.clone(),
-            engine,
+            engine: engine.clone(),
             applier,
             comparer: None,
             replays,
@@ -122,9 +123,9 @@ impl Applying {
         };
         let thread = std::thread::Builder::new()
             .name("apply".into())
-            .stack_size(STACK_BYTES)
-            .spawn(move || worker.engine.span().in_scope(|| worker.run(queue)))
-            .map_err(Error::network)?;
+            .stack_size(STACK_BYTES);
+        let applying = Box::pin(worker.run(queue).instrument(engine.span()));
+        let thread = Running::start(engine.tenant(), thread, applying).map_err(Error::network)?;
         Ok(Self {
             work,
             events,
@@ -168,7 +169,7 @@ impl Applying {
     pub fn stop(self) {
         drop(self.work);
         drop(self.events);
-        if self.thread.join().is_err() {
+        if !self.thread.join() {
             tracing::error!("the applying thread had panicked");
         }
     }
@@ -185,9 +186,15 @@ struct Worker {
 }
 
 impl Worker {
-    fn run(mut self, mut queue: mpsc::Receiver<Work>) {
-        let mut next = None;
-        while let Some(work) = next.take().or_else(|| queue.blocking_recv()) {
+    async fn run(mut self, mut queue: mpsc::Receiver<Work>) {
+        let mut next: Option<Work> = None;
+        loop {
+            if next.is_none() {
+                next = queue.recv().await;
+            }
+            let Some(work) = next.take() else {
+                break;
+            };
             match work {
                 Work::Batch(received) => {
                     let mut run = vec![received];

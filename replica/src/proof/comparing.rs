@@ -6,14 +6,15 @@
 //! comparison sees the one state it speaks of, and applying waits for a BEGIN only.
 
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::thread::JoinHandle;
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::checks::digest::RangeDigest;
+use tidegate_engine::pool::Running;
 use tidegate_engine::schema::declared::Names;
 use tidegate_engine::{Engine, ReadView, STACK_BYTES, Seq};
+use tokio::sync::mpsc;
 
 use crate::error::Result;
 use crate::proof::check::{
@@ -60,8 +61,8 @@ pub struct Compared {
 
 /// The comparing thread.
 pub struct Comparer {
-    jobs: SyncSender<Job>,
-    thread: JoinHandle<()>,
+    jobs: mpsc::UnboundedSender<Job>,
+    thread: Running,
 }
 
 struct Job {
@@ -93,12 +94,14 @@ impl Comparison {
 impl Comparer {
     /// Starts the thread.
     pub fn start(engine: Arc<Engine>) -> Result<Self> {
-        let (jobs, receiver) = sync_channel(1);
+        // Each caller waits until its job has begun, which bounds the queue.
+        let (jobs, receiver) = mpsc::unbounded_channel();
         let thread = std::thread::Builder::new()
             .name("compare".into())
-            .stack_size(STACK_BYTES)
-            .spawn(move || run(&engine, &receiver))
-            .map_err(crate::Error::network)?;
+            .stack_size(STACK_BYTES);
+        let work = Box::pin(run(engine.clone(), receiver));
+        let thread =
+            Running::start(engine.tenant(), thread, work).map_err(crate::Error::network)?;
         Ok(Self { jobs, thread })
     }
 
@@ -118,7 +121,7 @@ impl Comparer {
     /// Finishes what runs and ends the thread.
     pub fn stop(self) {
         drop(self.jobs);
-        if self.thread.join().is_err() {
+        if !self.thread.join() {
             tracing::error!("the comparing thread had panicked");
         }
     }
@@ -175,16 +178,17 @@ impl Compared {
     }
 }
 
-fn run(engine: &Engine, jobs: &Receiver<Job>) {
+async fn run(engine: Arc<Engine>, mut jobs: mpsc::UnboundedReceiver<Job>) {
     let mut connection = None;
-    while let Ok(job) = jobs.recv() {
+    while let Some(job) = jobs.recv().await {
         if matches!(job.comparison, Comparison::Begin(_)) {
             // Without writes it keeps its cached pages, and a pass has to read the file.
             connection = None;
         }
-        let compared = compare(engine, &mut connection, job.comparison, &job.stands);
-        if compared.outcome == Outcome::Failed {
-            // It may be broken; the next comparison gets a new one.
+        let compared = compare(&engine, &mut connection, job.comparison, &job.stands);
+        if compared.outcome == Outcome::Failed || matches!(compared.comparison, Comparison::End(_))
+        {
+            // It may be broken, or is not needed until the next pass.
             connection = None;
         }
         (job.done)(compared);

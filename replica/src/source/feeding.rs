@@ -170,6 +170,13 @@ impl Feeding {
         self.pass.as_ref()?.pass.wake_at()
     }
 
+    /// If the follower has applied `head` and no pass is due, returns when its silence would end the stream.
+    pub(super) fn rests_until(&self, head: Seq) -> Option<Instant> {
+        let has_pass = self.pass.is_some() || self.late.is_some() || self.wanted.is_some();
+        (!has_pass && self.progress.applied() >= head)
+            .then(|| self.heard_last + self.settings.silence_max())
+    }
+
     /// An operator wants a pass. One at full speed is not slowed down by a later wish, and an operator who is in a
     /// hurry does not wait for one that is not.
     pub fn want_pass(&mut self, background: bool) {

@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::meta::Level;
+use tidegate_engine::pool::Running;
 use tidegate_engine::{Engine, Error as EngineError, STACK_BYTES, Seq};
 use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
@@ -16,6 +17,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
+use tracing::Instrument;
 
 use crate::condition::{EDITED, would_spread_edit};
 use crate::error::{Error, Result};
@@ -148,11 +150,11 @@ impl Incoming {
             takes_offers,
             runtime: Handle::current(),
         };
-        std::thread::Builder::new()
+        let thread = std::thread::Builder::new()
             .name(format!("source-{}", hello.node))
-            .stack_size(STACK_BYTES)
-            .spawn(move || serving.run(&hello, inbound))
-            .map_err(Error::network)?;
+            .stack_size(STACK_BYTES);
+        let work = serving.run(hello, inbound).instrument(self.engine.span());
+        Running::start(self.engine.tenant(), thread, Box::pin(work)).map_err(Error::network)?;
         Ok(())
     }
 }
@@ -202,17 +204,16 @@ struct Serving {
 }
 
 impl Serving {
-    fn run(self, hello: &Hello, inbound: Inbound) {
-        let _span = self.engine.span().entered();
+    async fn run(self, hello: Hello, inbound: Inbound) {
         let _ended = self.stop.clone().drop_guard();
         let node = &hello.node;
-        match self.serve(hello, inbound) {
+        match self.serve(&hello, inbound).await {
             Ok(()) => tidegate_engine::routine!(%node, "a replica's stream ended"),
             Err(error) => tracing::warn!(%node, %error, "a replica's stream ended"),
         }
     }
 
-    fn serve(&self, hello: &Hello, inbound: Inbound) -> Result<()> {
+    async fn serve(&self, hello: &Hello, inbound: Inbound) -> Result<()> {
         let mut connection = self.engine.store().reader()?;
         let Some(attached) = self.greet(&mut connection, hello)? else {
             return Ok(());
@@ -244,7 +245,7 @@ impl Serving {
             source.account.lock().feeding.pipeline();
         }
         self.hearing.account.set(source.account.clone()).ok();
-        source.run(&mut connection)
+        source.serve(&mut connection).await
     }
 
     /// Says the first word. A follower that is accepted has a durable slot before it hears so.

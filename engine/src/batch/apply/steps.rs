@@ -173,11 +173,13 @@ impl<'c> Apply<'c> {
         if self.plan.has_ddl || tables.any(|table| self.connection.may_have_sequence(table)) {
             self.sequences_before = Some(finals::read_sequences(self.connection)?);
         }
-        if self.plan.has_ddl {
+        let changes_schema =
+            |item: &LogItem| matches!(item, LogItem::Ddl(ddl) if !ddl.sql.starts_with(CLEARED));
+        if !self.plan.has_ddl {
+            self.settled = in_place::settle(self.connection, batch, &self.plan, &mut self.limit)?;
+        } else if self.items.iter().any(changes_schema) {
             // A schema statement may change any number of pages.
             self.limit = PageLimit::new(u64::MAX);
-        } else {
-            self.settled = in_place::settle(self.connection, batch, &self.plan, &mut self.limit)?;
         }
         let mut touched = 0;
         for (table, mut keys) in std::mem::take(&mut self.plan.deletes) {
