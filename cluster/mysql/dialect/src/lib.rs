@@ -23,7 +23,6 @@ mod translation;
 use sqlparser::tokenizer::TokenWithSpan;
 
 use parsing::{parse, tokens};
-pub use stored_programs::refusal_of_body;
 #[doc(hidden)]
 pub use surroundings::Surroundings;
 #[doc(hidden)]

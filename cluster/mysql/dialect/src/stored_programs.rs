@@ -3,11 +3,11 @@
 use sqlparser::tokenizer::TokenWithSpan;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::Input;
+use tidegate_mysql_schema::program::{Authorship, Kind};
 use tidegate_mysql_schema::reader::Reader;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 
 use super::conditional::excused;
-use super::parsing::is;
 use super::translate;
 
 const OBJECTS: [&str; 5] = ["VIEW", "PROCEDURE", "FUNCTION", "TRIGGER", "EVENT"];
@@ -21,10 +21,6 @@ pub(super) fn plan(
     tokens: &[TokenWithSpan],
     context: &Context<'_>,
 ) -> Option<Result<Plan, MysqlError>> {
-    if let Some(mut reader) = Reader::beginning(tokens, &["CALL"], context.modes) {
-        reader.skip();
-        return Some(Err(unsupported("PROCEDURE", &reader.qualified().ok()?.1)));
-    }
     let Header {
         verb,
         object,
@@ -33,19 +29,20 @@ pub(super) fn plan(
         replaces,
         is_conditional,
     } = header(tokens)?;
+    if let Some(kind) = Kind::of(object) {
+        let reader = Reader::beginning(tokens, &[verb], context.modes)?;
+        let nobody = Authorship::default();
+        let author = input
+            .lookups
+            .and_then(|it| it.authorship.as_deref())
+            .unwrap_or(&nobody);
+        return Some(translate::define_program(reader, kind, author, context));
+    }
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,
         (_, "VIEW") => {
             translate::define_view(input, &tokens[at..], (verb == "ALTER", replaces), context)
         }
-        // A trigger in SQLite's language may have this name.
-        ("DROP", "TRIGGER") if context.definitions.has_triggers() => {
-            Err(unsupported(object, &name))
-        }
-        ("DROP", "TRIGGER") => excused(
-            is_conditional,
-            MysqlError::of(errors::TRG_DOES_NOT_EXIST, "Trigger does not exist"),
-        ),
         ("DROP", "EVENT") => excused(
             is_conditional,
             MysqlError::of(
@@ -53,26 +50,10 @@ pub(super) fn plan(
                 format!("Unknown event '{name}'"),
             ),
         ),
-        ("DROP", _) => {
-            let message = format!("{object} {}.{name} does not exist", context.database);
-            excused(
-                is_conditional,
-                MysqlError::of(errors::SP_DOES_NOT_EXIST, message),
-            )
-        }
-        _ => Err(unsupported(object, &name)),
+        _ => Err(MysqlError::unsupported(&format!(
+            "EVENT {name:.64} (run its statements from a scheduler such as cron)"
+        ))),
     })
-}
-
-/// The error for a statement that is cut off at the first `;` of a stored program's body.
-pub fn refusal_of_body(shape: &str) -> Option<MysqlError> {
-    let tokens = super::parsing::tokens(shape).ok()?;
-    if is(&tokens, 0, "BEGIN") && is(&tokens, 1, "NOT") {
-        return Some(unsupported("BEGIN", "NOT ATOMIC"));
-    }
-    let header =
-        header(&tokens).filter(|header| header.verb != "DROP" && header.object != "VIEW")?;
-    Some(unsupported(header.object, &header.name))
 }
 
 struct Header {
@@ -109,10 +90,4 @@ fn header(tokens: &[TokenWithSpan]) -> Option<Header> {
         replaces,
         is_conditional,
     })
-}
-
-fn unsupported(object: &str, name: &str) -> MysqlError {
-    MysqlError::unsupported(&format!(
-        "stored programs in MySQL's language: {object} {name:.64}"
-    ))
 }

@@ -12,6 +12,7 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_schema::catalogue::schema::is_by_table;
 use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::program::Authorship;
 use tidegate_mysql_schema::time_contents::Questions;
 use tidegate_mysql_schema::titles::Title;
 use tidegate_mysql_schema::wording::Wording;
@@ -42,6 +43,8 @@ pub struct Lookups {
     pub time_contents: Questions,
     /// The rows that it reads instead of those of its own database.
     pub gathered: Option<Arc<Gathered>>,
+    /// What it takes from its session, if it defines a stored program.
+    pub authorship: Option<Box<Authorship>>,
     /// How the client wrote its select lists.
     pub wording: Option<Arc<Wording>>,
     /// The columns of its result that are named by their text.
@@ -74,7 +77,7 @@ impl Lookups {
 
     /// False if the plan serves only these values.
     pub fn is_reusable(&self) -> bool {
-        self.has_read_names.get().is_none()
+        self.has_read_names.get().is_none() && self.authorship.is_none()
     }
 }
 

@@ -4,10 +4,11 @@
 //! alike, so each table is first described from its own text, and its definition then adds what still holds.
 //! Foreign keys are always those of that text, where the engine follows renames.
 //!
-//! A view and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
+//! A view, a stored program and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
 //! in a comment on its last line, so that it still reads the rest.
 
 mod partial;
+mod programs;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
 use tidegate_sql::columns::{DeclaredTable, declared_index, declared_table, index_terms};
+use tidegate_sql::duties::Marker;
 use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::shared_map::SharedMap;
 use tidegate_sql::value::Value;
@@ -47,8 +49,10 @@ pub struct Definitions {
     unused: Option<String>,
     /// Stored names of the temporary ones that can be seen.
     temporary: Vec<String>,
-    /// Triggers, by table: a rebuild makes them again.
-    triggers: Vec<(String, String)>,
+    /// The table, the name and the text of each trigger in SQLite's language: a rebuild makes them again.
+    triggers: Vec<(String, String, String)>,
+    /// Triggers and routines in MySQL's language.
+    programs: Arc<programs::Programs>,
     /// Tables that other clients have renamed, each with the name of its row.
     renamed: Vec<(String, String)>,
     /// Indexes that other clients made.
@@ -190,7 +194,7 @@ impl Definitions {
                 || names::same(&name, TABLE);
             found.is_kept |= kind == "table" && names::same(&name, TABLE);
             if kind == "trigger" && !hidden {
-                found.triggers.push((text(row.get(2)), sql));
+                found.triggers.push((text(row.get(2)), name, sql));
             } else if kind == "table"
                 && !hidden
                 && let Some((table, types)) = described(&name, &sql)
@@ -207,6 +211,9 @@ impl Definitions {
             let (Some(table), Some(stored)) = (tables.get_mut(&of), undefined.get_mut(&of)) else {
                 continue;
             };
+            if Marker::of_sql(&sql).is_some() {
+                continue;
+            }
             let declared = declared_index(&sql);
             if let Some(index) = &declared
                 && let Some(default) = &index.default
@@ -254,6 +261,7 @@ impl Definitions {
                 *known = stored.follow(known, table.clone());
             }
         }
+        found.programs = programs::Programs::read(definitions);
         found.is_entangled = !orphans.is_empty();
         found.tables = tables
             .into_iter()
@@ -264,7 +272,11 @@ impl Definitions {
             if kind == "table" {
                 let rules = found.rules_beside_checks(&name, &sql);
                 found.take_rules(&name, rules);
-            } else if kind == "index" && !sql.is_empty() && !found.is_own_index(&table, &name) {
+            } else if kind == "index"
+                && !sql.is_empty()
+                && !found.is_own_index(&table, &name)
+                && Marker::of_sql(&sql).is_none()
+            {
                 Arc::make_mut(&mut found.indexes).push(Index { table, name, sql });
             }
         }
@@ -559,13 +571,18 @@ impl Definitions {
         !self.triggers.is_empty()
     }
 
+    /// Tells whether such a trigger has this name.
+    pub fn has_sqlite_trigger(&self, name: &str) -> bool {
+        self.triggers.iter().any(|it| names::same(&it.1, name))
+    }
+
     /// The texts of a table's triggers.
     pub fn triggers<'d>(&'d self, table: &'d str) -> impl Iterator<Item = &'d str> {
         let own = self
             .triggers
             .iter()
-            .filter(move |(of, _)| names::same(of, table));
-        own.map(|(_, sql)| sql.as_str())
+            .filter(move |(of, ..)| names::same(of, table));
+        own.map(|(.., sql)| sql.as_str())
     }
 
     /// For tests: the tables of these CREATE TABLE statements of MySQL.

@@ -8,6 +8,7 @@
 //! | [`titles`], [`wording`] | the text of a select item, in the shape and as the client wrote it |
 //! | [`reader`], [`ddl`] | the reader of tokens; statements that define tables |
 //! | [`table_change`], [`upgrade`] | what ALTER TABLE does to a definition; which stored forms it gets |
+//! | [`program`] | triggers, procedures and functions as they are stored |
 //! | [`upkeep`] | CHECK TABLE, OPTIMIZE TABLE and their like |
 //! | [`engine_text`] | columns and indexes in the engine's SQL |
 //! | [`catalogue`] | SHOW, DESCRIBE and `information_schema` |
@@ -35,6 +36,7 @@ pub mod keys;
 pub mod limits;
 pub mod mark;
 pub mod parsing;
+pub mod program;
 pub mod quoting;
 mod rare_forms;
 pub mod reader;

@@ -29,7 +29,7 @@ use super::session::{Client, Session};
 use super::write_memory;
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
-use tidegate_mysql_dialect::{MysqlError, refusal_of_body};
+use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_wire::bulk;
 use tidegate_mysql_wire::charsets::sent_in_latin1;
 use tidegate_mysql_wire::command::Command;
@@ -452,10 +452,7 @@ impl Connection {
                 let message = format!(
                     "You have an error in your SQL syntax near '{near}' (several statements)"
                 );
-                let refusal = refusal_of_body(&statement.shape);
-                return Err(refusal
-                    .unwrap_or(MysqlError::of(errors::PARSE_ERROR, message))
-                    .into());
+                return Err(MysqlError::of(errors::PARSE_ERROR, message).into());
             }
             self.session.route(&statement, &[], None).await?;
             let own = text[start..at].trim_ascii();
@@ -487,10 +484,7 @@ impl Connection {
         let (statement, _held) = self.scan(text, &mut at)?;
         if !is_over(text, at) {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
-            let refusal = refusal_of_body(&statement.shape);
-            return Err(refusal
-                .unwrap_or(MysqlError::of(errors::PARSE_ERROR, message))
-                .into());
+            return Err(MysqlError::of(errors::PARSE_ERROR, message).into());
         }
         self.session.route(&statement, &[], None).await?;
         let first = bulk::first_piece(&statement);

@@ -15,6 +15,7 @@ use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::words;
 
 use super::error::{conflicting_read_lock, no_database, read_only};
+use super::mentions::defined_program;
 use super::planning::Verb;
 use super::session::Session;
 use super::shared_snapshots::ReadLock;
@@ -67,13 +68,22 @@ pub(super) fn mark_locking_reads(shape: &str, plan: &mut Plan) {
 /// transaction, which could then only end them.
 pub(super) fn locks_of_definition(shape: &str, definitions: &Definitions) -> Vec<String> {
     let all = words(shape, usize::MAX);
-    let makes_other = all.first().is_some_and(|word| word.is("CREATE"))
-        && !all.iter().take(3).any(|word| word.is("INDEX"));
-    let parts = all.iter().filter(|_| !makes_other).flat_map(|word| {
+    let program = defined_program(shape);
+    let names_no_table = match &program {
+        Some((kind, _)) => *kind != tidegate_mysql_schema::program::Kind::Trigger,
+        None => {
+            all.first().is_some_and(|word| word.is("CREATE"))
+                && !all.iter().take(3).any(|word| word.is("INDEX"))
+        }
+    };
+    let dropped =
+        program.and_then(|(kind, name)| definitions.program(kind, &name)?.trigger.clone());
+    let parts = all.iter().filter(|_| !names_no_table).flat_map(|word| {
         let name = word.name();
         let last = name.rsplit_once('.').map(|(_, last)| last.to_owned());
         std::iter::once(name).chain(last)
     });
+    let parts = parts.chain(dropped.map(|trigger| trigger.table));
     let mut tables = Vec::from_iter(parts.filter_map(|name| Some(&definitions.table(&name)?.name)));
     tables.sort();
     tables.dedup();

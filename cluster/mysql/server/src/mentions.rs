@@ -5,6 +5,7 @@
 use std::collections::HashSet;
 use std::iter::Peekable;
 
+use tidegate_mysql_schema::program;
 use tidegate_mysql_wire::literals::{Slot, Statement};
 use tidegate_mysql_wire::words::{Kind, Word, each_word};
 
@@ -12,6 +13,7 @@ use tidegate_mysql_wire::words::{Kind, Word, each_word};
 const DEPTH_MAX: usize = 1_024;
 /// `default` has two names, so three tell that there are two databases.
 const NAMES_MAX: usize = 3;
+const DEFINING: &[&str] = &["CREATE", "ALTER", "DROP"];
 const SYSTEM_SCHEMAS: &[&str] = &["information_schema", "mysql", "performance_schema", "sys"];
 /// These may stand where a table is expected.
 const FILLERS: &[&str] = &[
@@ -133,6 +135,12 @@ impl Mentions {
             return found;
         }
         let is = |any: &[&str]| is_among(verb.text, any);
+        if is(DEFINING)
+            && let Some((_, name)) = program_path(shape)
+        {
+            found.table(&name);
+            return found;
+        }
         if is(&["ALTER", "DESC", "DESCRIBE", "EXPLAIN"]) {
             match &paths()[1..] {
                 [what, name, ..] if what.is(&["DATABASE", "SCHEMA"]) => match name.is(&[
@@ -192,7 +200,7 @@ impl Mentions {
 
     fn tables<'a>(&mut self, verb: Word<'a>, words: &mut Peekable<impl Iterator<Item = Word<'a>>>) {
         let verb_is = |any: &[&str]| is_among(verb.text, any);
-        let defines = verb_is(&["CREATE", "ALTER", "DROP"]);
+        let defines = verb_is(DEFINING);
         let (mut outer, mut level) = (Vec::<Level>::new(), Level::default());
         let (mut expects, mut compares, mut before) = (false, false, "");
         // Parameters so far, tables so far, and words since the last table.
@@ -229,7 +237,15 @@ impl Mentions {
             compares = (compares && path.is(&["IN"]))
                 || is_among(
                     path.last(),
-                    &["TABLE_SCHEMA", "SCHEMA_NAME", "CONSTRAINT_SCHEMA"],
+                    &[
+                        "TABLE_SCHEMA",
+                        "SCHEMA_NAME",
+                        "CONSTRAINT_SCHEMA",
+                        "TRIGGER_SCHEMA",
+                        "EVENT_OBJECT_SCHEMA",
+                        "ROUTINE_SCHEMA",
+                        "SPECIFIC_SCHEMA",
+                    ],
                 );
             let is_call = words.peek().is_some_and(|it| it.is("("));
             let is_head = tables == 0 && outer.is_empty() && !level.is_query;
@@ -308,6 +324,33 @@ impl Mentions {
             self.named.push(name);
         }
     }
+}
+
+/// Returns the kind and the name of the stored program that a statement creates, alters or drops.
+pub(super) fn defined_program(shape: &str) -> Option<(program::Kind, String)> {
+    program_path(shape).map(|(kind, name)| (kind, name.last().to_owned()))
+}
+
+fn program_path(shape: &str) -> Option<(program::Kind, Path<'_>)> {
+    let mut words = each_word(shape).peekable();
+    words.next_if(|it| is_among(it.text, DEFINING))?;
+    while words
+        .next_if(|it| is_among(it.text, &["OR", "REPLACE"]))
+        .is_some()
+    {}
+    let kind_of = |word: &Word<'_>| program::Kind::of(&word.text.to_ascii_uppercase());
+    if words.next_if(|it| it.is("DEFINER")).is_some() {
+        while words
+            .next_if(|it| kind_of(it).is_none() && !is_among(it.text, &["VIEW", "EVENT"]))
+            .is_some()
+        {}
+    }
+    let kind = kind_of(&words.next()?)?;
+    while words
+        .next_if(|it| is_among(it.text, &["IF", "NOT", "EXISTS"]))
+        .is_some()
+    {}
+    Some((kind, Path::read(&mut words)?))
 }
 
 /// True for `@@collation_database` and the like.

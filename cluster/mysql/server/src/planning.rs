@@ -15,6 +15,7 @@ use tidegate_mysql_dialect::{
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
+use tidegate_mysql_schema::program::Authorship;
 use tidegate_mysql_schema::time_contents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
@@ -23,6 +24,7 @@ use tidegate_mysql_wire::words::{each_word, words};
 use super::MysqlServer;
 use super::error::{ends_transaction, is_schema_changed, schema_changed};
 use super::locks::{clause_of, mark_locking_reads};
+use super::mentions::defined_program;
 use super::plans::Key;
 use super::session::Session;
 
@@ -378,6 +380,18 @@ impl Session {
         }
     }
 
+    /// The only value of a statement that creates a stored program is its body.
+    fn authorship(&self, given: &[Value]) -> Authorship {
+        let text = |text: Option<&str>| text.unwrap_or_default().to_owned();
+        Authorship {
+            body: text(given.last().and_then(Value::as_text)),
+            user: self.client.user.clone(),
+            now_us: self.now_us(),
+            sql_mode: text(self.variables.system("sql_mode")),
+            collation: text(self.variables.system("collation_connection")),
+        }
+    }
+
     async fn new_plan(
         &mut self,
         key: Key,
@@ -387,6 +401,7 @@ impl Session {
         let shape = key.shape.as_str();
         let mut lookups = Lookups::of(given);
         lookups.wording = self.wording.clone().filter(|it| it.is_of(shape));
+        lookups.authorship = defined_program(shape).map(|_| Box::new(self.authorship(given)));
         lookups.gathered.clone_from(&self.selection.gathered);
         if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
             self.variables
@@ -398,7 +413,8 @@ impl Session {
             }
             return make(&self.server, key, &variables, definitions, &lookups);
         }
-        if shape.len() <= INLINE_BYTES_MAX {
+        let body = lookups.authorship.as_ref().map_or(0, |it| it.body.len());
+        if shape.len() + body <= INLINE_BYTES_MAX {
             return make(
                 &self.server,
                 key,

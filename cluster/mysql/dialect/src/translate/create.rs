@@ -13,6 +13,7 @@ use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, 
 use tidegate_sql::names;
 
 use super::checks::rules_sql;
+use super::programs::forget_triggers;
 use super::{Writer, ddl, upgrade};
 use crate::conditional::excused;
 
@@ -246,7 +247,14 @@ impl Writer<'_> {
         }
         let steps = match only_temporary {
             true => Vec::new(),
-            false => self.without_foreign_keys(drop_steps(&all, definitions.is_kept)),
+            false => {
+                let mut steps = drop_steps(&all, definitions.is_kept);
+                steps.extend(
+                    all.iter()
+                        .flat_map(|name| forget_triggers(name, definitions)),
+                );
+                self.without_foreign_keys(steps)
+            }
         };
         Ok(match stored.is_empty() {
             true => Plan::Run(steps),
@@ -322,16 +330,13 @@ pub(super) fn definitions_step() -> Step {
 pub(super) fn row_steps(name: &str, text: Option<String>) -> Vec<Step> {
     let change = match text {
         Some(text) => row_step(name, text),
-        None => ddl(format!(
-            "DELETE FROM {TABLE} WHERE name = {}",
-            names::literal(name)
-        )),
+        None => forget(name),
     };
     [[definitions_step(), change], schema_moving_steps()].concat()
 }
 
 /// Nodes read definitions anew when the engine's schema moves, which other words alone would not make it do.
-fn schema_moving_steps() -> [Step; 2] {
+pub(super) fn schema_moving_steps() -> [Step; 2] {
     [
         ddl(format!("CREATE INDEX {TABLE}_moved ON {TABLE} (name)")),
         ddl(format!("DROP INDEX {TABLE}_moved")),
@@ -357,7 +362,15 @@ pub(super) fn definition_step(table: &Table) -> Step {
     row_step(&table.name, stored_text(table))
 }
 
-fn row_step(name: &str, text: String) -> Step {
+/// The step that deletes the definition that is kept under this name.
+pub(super) fn forget(name: &str) -> Step {
+    ddl(format!(
+        "DELETE FROM {TABLE} WHERE name = {}",
+        names::literal(name)
+    ))
+}
+
+pub(super) fn row_step(name: &str, text: String) -> Step {
     let mut keep = ddl(format!(
         "INSERT OR REPLACE INTO {TABLE} (name, definition) VALUES (?1, ?2)"
     ));

@@ -14,6 +14,7 @@ mod insert;
 mod insert_checks;
 mod insert_ids;
 mod options;
+mod programs;
 mod rebuild;
 mod references;
 mod rename;
@@ -35,6 +36,7 @@ use tidegate_mysql_schema::{parsing, upgrade};
 use crate::translation::Outline;
 pub use broken_rows::broken_rows;
 pub use create::{create_steps, drop_steps};
+pub use programs::define_program;
 pub use views::define_view;
 use writer::Writer;
 
@@ -104,7 +106,12 @@ pub fn define(
     let mut writer = Writer::new(context, input, site);
     let plan = match ddl {
         Ddl::CreateTable(create) => {
-            let plan = writer.plan_create_table(create)?;
+            let mut plan = writer.plan_create_table(create)?;
+            if let (Plan::Run(steps), false) = (&mut plan, create.temporary) {
+                // The new table must not inherit the triggers of one that it replaces.
+                let name = writer.table_name(&create.name)?;
+                steps.extend(programs::forget_triggers(&name, context.definitions));
+            }
             Ok(writer.with_key_checks(plan))
         }
         Ddl::AlterTable(alteration) => writer.plan_alter(alteration),

@@ -15,6 +15,7 @@ use tidegate_sql::names;
 
 use super::create::table_sql;
 use super::insert_checks::Rows;
+use super::programs::trigger_markers;
 use super::stored::Manner;
 use super::{Writer, ddl};
 
@@ -56,6 +57,7 @@ impl Writer<'_> {
             steps = vec![ddl(drop), ddl(table_sql(new, &old.name)?)];
         }
         steps.extend(self.indexes_again(old, new));
+        steps.extend(trigger_markers(&old.name, definitions));
         steps.extend(self.context.definitions.triggers(&old.name).map(ddl));
         if self.context.foreign_key_checks {
             steps.extend(self.reference_checks(old, new));

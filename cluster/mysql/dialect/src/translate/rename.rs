@@ -3,14 +3,14 @@
 use sqlparser::ast::ObjectName;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::definitions::TABLE;
 use tidegate_mysql_schema::engine_text::{drop_indexes, index_steps};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table};
 use tidegate_sql::builtins::MYSQL_REBUILD_TABLE;
 use tidegate_sql::names;
 
-use super::create::{check_name, definition_step, definitions_step};
+use super::create::{check_name, definition_step, definitions_step, forget};
+use super::programs::{carry_triggers, forget_triggers};
 use super::{Writer, ddl};
 
 /// A table, and the name that it has by now.
@@ -106,6 +106,8 @@ impl Writer<'_> {
         let (mut before, mut after) = (vec![definitions_step()], Vec::new());
         for (table, name) in moved {
             before.push(forget(&table.name));
+            before.extend(forget_triggers(name, definitions));
+            after.extend(carry_triggers(&table.name, name, definitions));
             let mut own = table.clone();
             own.name.clone_from(name);
             after.push(definition_step(&own));
@@ -129,12 +131,4 @@ fn has_left(moved: &[Moved], name: &str) -> bool {
     moved
         .iter()
         .any(|(table, _)| names::same(&table.name, name))
-}
-
-/// The step that deletes the definition that is kept under this name.
-fn forget(name: &str) -> Step {
-    ddl(format!(
-        "DELETE FROM {TABLE} WHERE name = {}",
-        names::literal(name)
-    ))
 }

@@ -3,7 +3,7 @@
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_sql::value::Value;
 
-use super::super::column_type::Class;
+use super::super::column_type::{Class, ColumnType};
 use super::super::definition::{ColumnDefinition, DefaultValue, Table};
 use super::{Listing, number, some};
 
@@ -99,7 +99,35 @@ fn described(
     at: usize,
     column: &ColumnDefinition,
 ) -> Vec<Value> {
-    let kind = &column.kind;
+    let head = vec![
+        "def".into(),
+        database.into(),
+        table.name.as_str().into(),
+        column.name.as_str().into(),
+        number(at + 1),
+        default(column, zone),
+        if column.nullable { "YES" } else { "NO" }.into(),
+    ];
+    let rest = vec![
+        table.key_word(&column.name).into(),
+        extra(column).into(),
+        PRIVILEGES.into(),
+        column.comment.as_str().into(),
+        (column.generated.as_ref())
+            .map_or("", |it| &it.expression)
+            .into(),
+        Value::Null,
+    ];
+    [
+        head,
+        type_values(&column.kind, collation(table, column)),
+        rest,
+    ]
+    .concat()
+}
+
+/// Returns the nine values that describe a type, from `DATA_TYPE` to its whole text.
+pub(super) fn type_values(kind: &ColumnType, collation: Option<&str>) -> Vec<Value> {
     let class = kind.class();
     let of = |number: Option<u64>| {
         number.map_or(Value::Null, |n| {
@@ -132,15 +160,7 @@ fn described(
         kind.scale
     };
     let digits = matches!(class, Class::Moment | Class::Time).then(|| kind.size.unwrap_or(0));
-    let collation = collation(table, column);
     vec![
-        "def".into(),
-        database.into(),
-        table.name.as_str().into(),
-        column.name.as_str().into(),
-        number(at + 1),
-        default(column, zone),
-        if column.nullable { "YES" } else { "NO" }.into(),
         kind.word.into(),
         of(letters),
         of(bytes),
@@ -150,13 +170,5 @@ fn described(
         some(collation.map(|name| name.split('_').next().unwrap_or(name))),
         some(collation),
         kind.text().into(),
-        table.key_word(&column.name).into(),
-        extra(column).into(),
-        PRIVILEGES.into(),
-        column.comment.as_str().into(),
-        (column.generated.as_ref())
-            .map_or("", |it| &it.expression)
-            .into(),
-        Value::Null,
     ]
 }

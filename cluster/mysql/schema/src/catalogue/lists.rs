@@ -75,14 +75,6 @@ pub fn collations() -> Listing {
 pub fn empty(words: &str) -> Option<Listing> {
     let names = match words {
         "WARNINGS" | "ERRORS" => "Level #Code Message",
-        "TRIGGERS" => {
-            "Trigger Event Table Statement Timing Created sql_mode Definer character_set_client \
-             collation_connection Database_Collation"
-        }
-        "PROCEDURE STATUS" | "FUNCTION STATUS" => {
-            "Db Name Type Definer Modified Created Security_type Comment character_set_client \
-             collation_connection Database_Collation"
-        }
         "EVENTS" => {
             "Db Name Definer Time_zone Type Execute_at Interval_value Interval_field Starts Ends Status \
              #Originator character_set_client collation_connection Database_Collation"

@@ -10,6 +10,7 @@ mod json_plan;
 mod keys;
 mod lists;
 pub mod processes;
+mod programs;
 pub mod query_plan;
 pub mod schema;
 pub mod show;

@@ -4,7 +4,7 @@ use tidegate_sql::value::Value;
 
 use super::super::definition::session_zone;
 use super::super::types::Context;
-use super::{Listing, columns, keys, lists, tables};
+use super::{Listing, columns, keys, lists, programs, tables};
 
 /// True for a table of `information_schema` whose rows each describe the table in their `TABLE_NAME`, and need no other.
 pub fn is_by_table(name: &str) -> bool {
@@ -40,6 +40,9 @@ pub fn table(name: &str, context: &Context<'_>) -> Option<Listing> {
             context.definitions.tables_and_views(),
         ),
         "CHECK_CONSTRAINTS" => keys::checks(database, all()),
+        "TRIGGERS" => programs::triggers(context),
+        "ROUTINES" => programs::routines(context),
+        "PARAMETERS" => programs::parameters(context),
         "STATISTICS" => keys::statistics(database, all()),
         "KEY_COLUMN_USAGE" => keys::usage(database, all()),
         "TABLE_CONSTRAINTS" => keys::constraints(database, all()),
@@ -99,23 +102,6 @@ fn renamed(listing: Listing, names: &str) -> Listing {
 /// Columns of tables that never have a row here.
 fn empty(name: &str) -> Option<&'static str> {
     Some(match name {
-        "TRIGGERS" => {
-            "TRIGGER_CATALOG TRIGGER_SCHEMA TRIGGER_NAME EVENT_MANIPULATION EVENT_OBJECT_CATALOG \
-             EVENT_OBJECT_SCHEMA EVENT_OBJECT_TABLE #ACTION_ORDER ACTION_CONDITION ACTION_STATEMENT \
-             ACTION_ORIENTATION ACTION_TIMING ACTION_REFERENCE_OLD_TABLE ACTION_REFERENCE_NEW_TABLE \
-             ACTION_REFERENCE_OLD_ROW ACTION_REFERENCE_NEW_ROW CREATED SQL_MODE DEFINER CHARACTER_SET_CLIENT \
-             COLLATION_CONNECTION DATABASE_COLLATION"
-        }
-        "ROUTINES" => {
-            "SPECIFIC_NAME ROUTINE_CATALOG ROUTINE_SCHEMA ROUTINE_NAME ROUTINE_TYPE DATA_TYPE DTD_IDENTIFIER \
-             ROUTINE_BODY ROUTINE_DEFINITION CREATED LAST_ALTERED SQL_MODE ROUTINE_COMMENT DEFINER \
-             EXTERNAL_NAME EXTERNAL_LANGUAGE PARAMETER_STYLE IS_DETERMINISTIC SQL_DATA_ACCESS SQL_PATH SECURITY_TYPE \
-             CHARACTER_SET_CLIENT COLLATION_CONNECTION DATABASE_COLLATION"
-        }
-        "PARAMETERS" => {
-            "SPECIFIC_CATALOG SPECIFIC_SCHEMA SPECIFIC_NAME #ORDINAL_POSITION PARAMETER_MODE PARAMETER_NAME \
-             DATA_TYPE DTD_IDENTIFIER ROUTINE_TYPE"
-        }
         "EVENTS" => {
             "EVENT_CATALOG EVENT_SCHEMA EVENT_NAME DEFINER TIME_ZONE EVENT_BODY EVENT_DEFINITION EVENT_TYPE EXECUTE_AT \
              INTERVAL_VALUE INTERVAL_FIELD SQL_MODE STARTS ENDS STATUS ON_COMPLETION CREATED LAST_ALTERED LAST_EXECUTED \

@@ -11,7 +11,8 @@ use super::super::mark::{called, is_temporary};
 use super::super::types::{
     Answers, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database, unknown_table,
 };
-use super::{Listing, columns, keys, lists, tables};
+use super::{Listing, columns, keys, lists, programs, tables};
+use crate::program::{Kind, unknown};
 use crate::quoting::with_ansi_quotes;
 use crate::reader::Reader;
 
@@ -178,6 +179,16 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
             let name = words.table(context)?;
             words.filter(keys::shown(table(&name, context)?), 2)
         }
+        "TRIGGERS" => {
+            words.database(context)?;
+            words.filter(programs::shown_triggers(context), 2)
+        }
+        "PROCEDURE" if words.take("STATUS") => {
+            words.filter(programs::status(Kind::Procedure, context), 1)
+        }
+        "FUNCTION" if words.take("STATUS") => {
+            words.filter(programs::status(Kind::Function, context), 1)
+        }
         "CREATE" => create(words, context),
         "DATABASES" | "SCHEMAS" => {
             let mut listing = Listing::new("Database");
@@ -267,6 +278,13 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
         );
         listing.push(vec![context.database.into(), text.into()]);
         return Ok(Shown::Plan(plan(&listing)));
+    }
+    if let Some(kind) = Kind::of(&words.peek()) {
+        words.skip();
+        let name = words.table(context)?;
+        let program = context.definitions.program(kind, &name);
+        let program = program.ok_or_else(|| unknown(kind, context.database, &name))?;
+        return Ok(Shown::Plan(plan(&programs::create(program))));
     }
     let wants_view = words.take("VIEW");
     if !wants_view && !words.take("TABLE") {

@@ -118,7 +118,10 @@ impl Definitions {
             return texts.read(&texts.differences(&Texts::default()));
         };
         let stays = |name: &String| !changed.contains(name);
-        let triggers = self.triggers.iter().filter(|(table, _)| !is_changed(table));
+        let triggers = self
+            .triggers
+            .iter()
+            .filter(|(table, ..)| !is_changed(table));
         let links = changed
             .iter()
             .filter_map(|name| self.stored(name))
@@ -140,6 +143,7 @@ impl Definitions {
             ),
             unsaid: merged(&self.unsaid, part.unsaid, |(table, _)| stays(table)),
             views: merged(&self.views, part.views, |(name, _)| stays(name)),
+            programs: self.programs.updated(&changed, &part.programs),
             is_kept: part.is_kept || (self.is_kept && !is_changed(TABLE)),
             charset: self.charset.clone(),
             ..Self::default()
