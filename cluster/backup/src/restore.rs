@@ -25,6 +25,9 @@ use attempt::{Obstacle, of_engine};
 #[doc(hidden)]
 pub use crate::released::{replay, run};
 
+const WITHOUT_DUTIES: &str = "SQLite runs none of the triggers, routines and computed defaults that MySQL clients \
+    have defined; they work again after `tidegate import`";
+
 /// What is to become of it.
 #[derive(Debug, Clone)]
 pub enum Becomes {
@@ -131,8 +134,14 @@ pub fn with_detours(
     let (dir, _scratch) = into.workplace()?;
     let mut attempt = Attempt::new(folder, &dir);
     attempt.is_hurried = true;
-    let (has_databases, proven) =
-        by_any_way(&attempt, plan, |it| into.install(it, plan), warnings)?;
+    let finish = |it: Restoring| -> EngineResult<(bool, bool)> {
+        let has_duties = meta::has_mysql_duties(&mut it.store().reader()?)?;
+        Ok((into.install(it, plan)?, has_duties))
+    };
+    let ((has_databases, has_duties), proven) = by_any_way(&attempt, plan, finish, warnings)?;
+    if has_duties && matches!(into, Becomes::File(_)) {
+        warnings.push(WITHOUT_DUTIES.to_owned());
+    }
     Ok((proven, has_databases))
 }
 

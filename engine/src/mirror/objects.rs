@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use tidegate_sql::duties::Marker;
 use tidegate_sql::markers;
 
 use super::portable::{self, Definition, is_portable};
@@ -104,6 +105,7 @@ impl Schema {
                 }
                 "index"
                     if is_hidden(&object.name)
+                        || Marker::of_sql(&object.sql).is_some()
                         || facts.vector_indexes().any(|it| it == object.name) => {}
                 "index" | "view" => schema.others.extend(portable::other(&shown)),
                 "table" => {

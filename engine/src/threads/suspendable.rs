@@ -219,7 +219,7 @@ impl<'a> Suspendable<'a> {
             }
             let settles = kind.is_ok_and(is_settling);
             let cancel = match settles {
-                true => Arc::default(),
+                true => request.cancel.detached(),
                 false => request.cancel.clone(),
             };
             let replay = Replay {

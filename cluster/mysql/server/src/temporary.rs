@@ -14,6 +14,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use tidegate_engine::activity::{self, Activity, Protocol};
 use tidegate_engine::{Params, Value};
 use tidegate_mysql_functions::errors;
 use tokio::sync::Notify;
@@ -259,6 +260,11 @@ async fn sweep_once(server: &MysqlServer) -> Result<(), WireError> {
             .map(|step| step.sql)
             .collect();
         let script = format!("BEGIN IMMEDIATE; {}; COMMIT", drops.join("; "));
+        // Beside stored programs, only a session of this protocol may delete definitions.
+        session.set_activity(Activity::new(activity::Client {
+            protocol: Protocol::Mysql,
+            ..activity::Client::default()
+        }));
         session.execute_script(&script).await?;
     }
     Ok(())

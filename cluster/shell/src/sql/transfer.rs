@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tidegate_engine::duties::{self, Duty, Marker};
 use tidegate_engine::names::{quote, same};
 use tidegate_engine::{Engine, Value};
 use tokio::sync::{mpsc, watch};
@@ -227,9 +228,7 @@ impl Transfer {
         dropped.retain(|sql| self.replaces && !restored.contains(sql));
         loader.dropped.extend_from_slice(&dropped);
         if self.replaces {
-            loader
-                .run(&format!("DROP TABLE IF EXISTS {}", quote(table)))
-                .await?;
+            drop_table(loader, table).await?;
         }
         let (sender, dumped) = mpsc::channel(1);
         let dumping = REDIRECTED.scope(sender, dump::dump(source, Some(table)));
@@ -248,13 +247,15 @@ impl Transfer {
         loading.and(dumping)?;
         copy_definition(source, loader, table).await?;
         let rows = format!("SELECT count(*) FROM {}", quote(table));
+        let marked = markers(source, table).await?;
+        let of_triggers = marked.iter().filter(|(_, duty)| duty.is_trigger()).count();
         Ok(Arrived {
             table: table.to_owned(),
             rows: number(&ask(source, &rows).await?)
                 .unwrap_or_default()
                 .unsigned_abs(),
-            indexes: count(source, "index", table).await?,
-            triggers: count(source, "trigger", table).await?,
+            indexes: count(source, "index", table).await? - marked.len() as u64,
+            triggers: count(source, "trigger", table).await? + of_triggers as u64,
             counter,
             orphans: None,
             dropped,
@@ -380,15 +381,80 @@ async fn no_table(source: &mut Client, name: &str) -> Result<String, Failure> {
     })
 }
 
-/// Makes the table's MySQL definition that of the copy, which may have none.
+/// The names and duties of the markers that the MySQL listener has put on a table.
+async fn markers(client: &mut Client, table: &str) -> Result<Vec<(String, Duty)>, Failure> {
+    let sql = format!(
+        "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND lower(tbl_name) = lower({})",
+        literal(&table.into())
+    );
+    let rows = ask(client, &sql).await?.rows;
+    let read = rows.iter().filter_map(|row| {
+        let marker = Marker::of_sql(row[1].as_text()?)?;
+        Some((row[0].as_text()?.to_owned(), marker.duty))
+    });
+    Ok(read.collect())
+}
+
+/// Drops the marker that protects stored programs. If there was one, the caller must create it again before it commits.
+async fn unprotect(loader: &mut Loader) -> Result<bool, Failure> {
+    let mut found = markers(&mut loader.client, DEFINITIONS).await?;
+    found.retain(|(_, duty)| *duty == Duty::Programs);
+    for (index, _) in &found {
+        loader.run(&format!("DROP INDEX {}", quote(index))).await?;
+    }
+    Ok(!found.is_empty())
+}
+
+/// The condition for the definitions of a table's MySQL triggers, whose first line names it as a string of MySQL.
+fn is_trigger_of(table: &str) -> String {
+    let escaped = table
+        .replace('\\', "\\\\")
+        .replace('\'', "''")
+        .replace('\n', "\\n")
+        .replace('\r', "\\r");
+    let line = literal(&Value::Text(format!("table '{escaped}'\n")));
+    format!("name GLOB 'sqlite_program trigger *' AND instr(lower(definition), lower({line})) = 1")
+}
+
+/// Drops a table with its MySQL triggers.
+async fn drop_table(loader: &mut Loader, table: &str) -> Result<(), Failure> {
+    let has_programs = !same(table, DEFINITIONS) && unprotect(loader).await?;
+    loader
+        .run(&format!("DROP TABLE IF EXISTS {}", quote(table)))
+        .await?;
+    if has_programs {
+        let delete = format!("DELETE FROM {DEFINITIONS} WHERE {}", is_trigger_of(table));
+        loader.run(&delete).await?;
+        loader.run(&duties::programs_sql()).await?;
+    }
+    Ok(())
+}
+
+/// Makes the table's MySQL definition and triggers those of the copy, which may have none.
 async fn copy_definition(
     source: &mut Client,
     loader: &mut Loader,
     table: &str,
 ) -> Result<(), Failure> {
+    let marked = markers(source, table).await?;
+    let has_triggers = marked.iter().any(|(_, duty)| duty.is_trigger());
+    let had_programs = unprotect(loader).await?;
+    copy_definition_rows(source, loader, table).await?;
+    if had_programs || has_triggers {
+        loader.run(&duties::programs_sql()).await?;
+    }
+    Ok(())
+}
+
+async fn copy_definition_rows(
+    source: &mut Client,
+    loader: &mut Loader,
+    table: &str,
+) -> Result<(), Failure> {
     let own = format!(
-        "FROM {DEFINITIONS} WHERE lower(name) = lower({})",
-        literal(&table.into())
+        "FROM {DEFINITIONS} WHERE lower(name) = lower({}) OR {}",
+        literal(&table.into()),
+        is_trigger_of(table)
     );
     let is_there = count(&mut loader.client, "table", DEFINITIONS).await? > 0;
     if is_there {
@@ -398,12 +464,13 @@ async fn copy_definition(
     let Some(declared) = ask(source, &declared).await?.rows.pop() else {
         return Ok(());
     };
-    if let Some(row) = ask(source, &format!("SELECT * {own}")).await?.rows.pop() {
-        if !is_there {
-            loader
-                .run(declared[0].as_text().unwrap_or_default())
-                .await?;
-        }
+    let rows = ask(source, &format!("SELECT * {own}")).await?.rows;
+    if !is_there && !rows.is_empty() {
+        loader
+            .run(declared[0].as_text().unwrap_or_default())
+            .await?;
+    }
+    for row in rows {
         loader
             .run(&format!(
                 "INSERT INTO {DEFINITIONS} VALUES ({})",
