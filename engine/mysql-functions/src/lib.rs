@@ -3,7 +3,7 @@
 //! They are pure: values in, a value out, no clock and no session. What changes with time (`NOW`, `RAND`)
 //! is a parameter of the statement instead, so that the engine may compute a call once. Their names begin
 //! with `mysql_`, and the gate keeps them out of the schema: a file must stay one that SQLite reads.
-//! Only those of `report`, `running_sums`, `upserts` and `variables` remember something, for the length of a row or of a query.
+//! Only those of `report`, `running_sums`, `stored`, `upserts` and `variables` remember something, for the length of a row or of a query.
 //! UUID_SHORT reads the clock, so the translator gives it a random argument.
 //!
 //! Days and times are texts, as MySQL prints them, zero dates included.
@@ -57,6 +57,8 @@ pub mod running_sums;
 mod search;
 mod soundex;
 mod statistics;
+#[doc(hidden)]
+pub mod stored;
 mod texts;
 pub mod time_arguments;
 mod time_operands;
@@ -119,6 +121,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         wide::FUNCTIONS,
         zones::FUNCTIONS,
         variables::FUNCTIONS,
+        stored::FUNCTIONS,
     ]
     .into_iter()
     .flatten()

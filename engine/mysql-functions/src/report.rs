@@ -57,7 +57,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 
 /// True for a function that the engine must call wherever it stands, also with constant arguments.
 pub fn has_effect(name: &str) -> bool {
-    FUNCTIONS.iter().any(|function| function.name == name)
+    name == crate::stored::SINGLE || FUNCTIONS.iter().any(|function| function.name == name)
 }
 
 /// The number of the row that is being written, from 1.

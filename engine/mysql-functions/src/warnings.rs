@@ -10,6 +10,7 @@ use crate::deferred::Held;
 use crate::errors::Code;
 use crate::report::Counts;
 use crate::running_sums::List;
+use crate::stored::Round;
 
 /// How many a statement keeps. Further ones are only counted.
 pub const KEPT_MAX: usize = 64;
@@ -85,6 +86,7 @@ pub(crate) struct Collector {
     pub(crate) raised: Warnings,
     pub(crate) counts: Counts,
     pub(crate) window_terms: BTreeMap<i64, List>,
+    pub(crate) round: Option<Box<Round>>,
     /// `count` and `notes` when the current row began.
     before_row: (u64, u64),
 }

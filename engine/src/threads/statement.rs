@@ -12,6 +12,7 @@ use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
 use crate::functions::report::Report;
 use crate::functions::rules::{self, writing_anew};
+use crate::functions::stored;
 use crate::memory::Reservation;
 use crate::mysql_report;
 use crate::result::{Params, ResultSet};
@@ -120,7 +121,7 @@ pub(super) fn supervised(
         stop_at(deadline, statement.cancel.clone());
         rules::set_translated(statement.cancel.is_translated);
         let (result, report) = Report::of(statement.inspected.is_strict, || {
-            writing_anew(is_anew, || work(connection))
+            with_stored_functions(statement, || writing_anew(is_anew, || work(connection)))
         });
         rules::set_translated(false);
         result.map(|mut result| {
@@ -137,6 +138,23 @@ pub(super) fn supervised(
         }
         explain(error, stopped, time_max, started.elapsed())
     })
+}
+
+/// A query that lacks the results of stored functions fails with their list, so it locks none of the rows that it found.
+fn with_stored_functions(
+    statement: &Statement,
+    work: impl FnOnce() -> Result<ResultSet>,
+) -> Result<ResultSet> {
+    let may_call =
+        statement.inspected.is_strict.is_some() && matches!(statement.inspected.kind, Kind::Read);
+    let first = statement.params.positional.first().filter(|_| may_call);
+    match stored::with_results(first, work) {
+        (Ok(_) | Err(Error::Sql { .. } | Error::TooLarge(_)), Some(message)) => Err(Error::Sql {
+            code: "SQLITE_CONSTRAINT",
+            message,
+        }),
+        (outcome, _) => outcome,
+    }
 }
 
 /// [`run`] for a read on a thread that may wait. When its result finds no memory it runs once more,
