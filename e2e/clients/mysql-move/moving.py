@@ -7,7 +7,6 @@ from contextlib import ExitStack
 from functools import cache
 
 import pymysql
-
 from harness.mysql import MariaDB, MySql, mariadb
 from harness.servers import PATIENT, QUIET, Node, pair
 from harness.sessions import Rows, SqlError
