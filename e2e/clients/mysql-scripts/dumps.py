@@ -64,8 +64,8 @@ KINDS = [
     Kind("CHECK", [*NUMBERS, "ALTER TABLE n ADD CONSTRAINT small CHECK (a BETWEEN 0 AND 9)"]),
     Kind("generated columns", GENERATED),
     Kind("a key that counts case", WITH_CASE),
-    Kind("a trigger", [*NUMBERS, "CREATE TRIGGER up BEFORE INSERT ON n FOR EACH ROW SET NEW.a = 1"], refused="trigger"),
-    Kind("a procedure", [*NUMBERS, "CREATE PROCEDURE p() SELECT 1"], "--routines", refused="procedure"),
+    Kind("a trigger", [*NUMBERS, "CREATE TRIGGER up BEFORE INSERT ON n FOR EACH ROW SET NEW.a = 1"]),
+    Kind("a procedure", [*NUMBERS, "CREATE PROCEDURE p() SELECT 1"], "--routines"),
 ]
 
 

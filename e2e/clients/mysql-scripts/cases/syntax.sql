@@ -177,20 +177,16 @@ EXPLAIN SELECT x FROM t
 SELECT count(*) FROM t
 => '3'
 
--- What is not supported is named, and never a syntax error.
+-- Stored programs are accepted. What is not supported is named, and never a syntax error.
 CREATE DEFINER = CURRENT_USER PROCEDURE p(IN a INT) SELECT a
 => ok
-=! error 1235
 CALL p(1)
 => '1'
 => ok
-=! error 1235
 CREATE OR REPLACE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1
 => ok
-=! error 1235
 CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.n = 1
 => ok
-=! error 1235
 CREATE TABLE places (p POINT NOT NULL, SPATIAL KEY (p))
 => ok
 =! error 1235
