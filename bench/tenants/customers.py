@@ -110,19 +110,36 @@ class Bench:
                 process.kill()
 
     def create(self, count: int) -> None:
-        """Creations are timed without the rows that each database gets afterwards."""
+        """Only the first creations are timed alone. The others get their rows at once, which saves an opening."""
         if not (new := names(self.count, count)):
             return
         primary, meter = self.trio.wait_well()[0], Meter(self.trio.nodes)
-        each(lambda name: insist(order, primary, "create", {"name": name}), new)
-        if "create" in self.options.parts:
-            meter.report("Creations", count, len(new), f"from {self.count:,}")
-        each(lambda name: [insist(run, primary, name, sql) for sql in (TABLE, FILL)], new)
+
+        def fill(name: str) -> None:
+            for sql in (TABLE, FILL):
+                insist(run, primary, name, sql)
+
+        def sign_up(name: str) -> None:
+            insist(order, primary, "create", {"name": name})
+            fill(name)
+
+        alone = max(0, self.options.create[0] - self.count) if "create" in self.options.parts else 0
+        timed, rest = new[:alone], new[alone:]
+        if timed:
+            each(lambda name: insist(order, primary, "create", {"name": name}), timed)
+            meter.report("Creations", self.count + len(timed), len(timed), f"from {self.count:,}")
+        each(fill, timed)
+        if rest:
+            meter = Meter(self.trio.nodes)
+            each(sign_up, rest)
+            meter.report("Creations with a table and rows", count, len(rest))
         self.count = count
 
     def writes(self, count: int, part: str = "Random writes") -> None:
-        primary = self.trio.wait_well()[0]
+        primary, meter = self.trio.wait_well()[0], Meter(self.trio.nodes)
         each(lambda name: insist(run, primary, name, WRITE), names(0, count))
+        warm = each(partial(write, primary, count), [time.monotonic() + self.options.warm_up] * CLIENTS)
+        meter.report("Warm-up", count, count + sum(map(len, warm)), "one write to each, then random ones")
         meter = Meter(self.trio.nodes)
         clients = each(partial(write, primary, count), [meter.began + self.options.seconds] * CLIENTS)
         latencies = [it for client in clients for it in client]
@@ -220,6 +237,7 @@ def main() -> None:
         parser.add_argument(f"--{part}", type=int, nargs="+" if part == "writes" else 1, default=sizes, help="databases")
     parser.add_argument("--open-max", type=int, default=128, help="the limit in the part `capped`")
     parser.add_argument("--seconds", type=float, default=15, help="the duration of random writes")
+    parser.add_argument("--warm-up", type=float, default=15, help="the seconds of random writes before those")
     parser.add_argument("--store-ms", type=int, default=30, help="the delay of each request to the store")
     options = parser.parse_args()
     steps = [(count, part) for part in options.parts for count in getattr(options, part)]

@@ -103,7 +103,7 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     for size in sizes.iter() {
         tracing::info!(key = size.key, value = size.value, origin = %size.origin, "sized");
     }
-    tidegate_node::capacity::establish(&config, extra.databases.open_max, &sizes);
+    tidegate_node::capacity::establish(&config, extra.databases.configured_open_max(), &sizes);
     Unfinished::check(&config.node.data_dir).map_err(Error::Unsupported)?;
     let scratch = std::env::temp_dir();
     scratch::check(&scratch).map_err(|error| Error::Scratch(scratch, error))?;

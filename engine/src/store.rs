@@ -258,8 +258,7 @@ impl Store {
 
     /// A connection whose writes are captured. The setting is read back.
     pub fn capturing(&self, foreign_keys: bool) -> Result<Connection> {
-        let mut connection = self.bare()?;
-        set_foreign_keys(&mut connection, foreign_keys)?;
+        let mut connection = self.bare()?.for_session(foreign_keys);
         match self.capture.get() {
             Some(setting) => connection.set_capture_setting(setting),
             None => self.first_capture(&mut connection)?,
@@ -270,9 +269,7 @@ impl Store {
 
     /// A connection for node-local tables: nothing it writes is captured.
     pub fn internal(&self) -> Result<Connection> {
-        let mut connection = self.bare()?;
-        set_foreign_keys(&mut connection, false)?;
-        Ok(connection)
+        Ok(self.bare()?.for_session(false))
     }
 
     /// A connection for applying batches: no capture, no foreign keys, no checks.

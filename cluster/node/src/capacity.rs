@@ -23,6 +23,12 @@ const THREADS_MIN: usize = 8;
 /// writes. Each peer adds two descriptors and a thread.
 const DATABASE_DESCRIPTORS: usize = 16;
 const DATABASE_THREADS: usize = 8;
+/// An automatic `databases.open_max` asks for at least so many units.
+const DATABASES_MIN: usize = 128;
+/// The heartbeats of replication streams bound the number of units, however large the machine is.
+const DATABASES_MAX: usize = 768;
+/// A node has an automatic unit for each so many bytes of its memory.
+const MEMORY_PER_DATABASE: u64 = 32 << 20;
 
 /// The reason that a refused client is given.
 pub const EXHAUSTED: &str = "the node has reached its limit of open files; raise `ulimit -Hn`";
@@ -64,24 +70,26 @@ impl Drop for Descriptor {
     }
 }
 
-/// Raises the soft limits of the process, and warns if the configured maxima do not fit them.
-pub fn establish(config: &Config, open_max: usize, sizes: &Sizes) {
+/// Raises the soft limits of the process, and warns if the configured maxima do not fit them. `open_max` is
+/// `None` for `auto`.
+pub fn establish(config: &Config, open_max: Option<usize>, sizes: &Sizes) {
     if let Some(memory) = config.node.memory {
         MEMORY.set(memory).ok();
     }
     let has_mysql = config.mysql.address.is_some() || config.mysql.socket.is_some();
     let mysql = usize::from(has_mysql) * config.mysql.connections_max;
-    let budget = BUDGET.get_or_init(|| Budget {
+    let mut budget = Budget {
         descriptors: to_usize(raise(Resource::RLIMIT_NOFILE)),
         threads: threads_max(),
         connections: config.http.connections_max.saturating_add(mysql),
-        databases: open_max,
+        databases: DATABASES_MIN,
         peers: config.cluster.peers.len(),
         transactions: to_usize(sizes.transactions_max.value),
         workers: to_usize(sizes.workers.value.saturating_add(sizes.readers.value))
             .saturating_mul(2),
-    });
-    budget.warn(false);
+    };
+    budget.databases = open_max.unwrap_or_else(|| budget.spare_databases(memory()));
+    BUDGET.get_or_init(|| budget).warn(false);
 }
 
 /// Raises the soft limit of threads, and fails unless a node with so many runtime workers can start.
@@ -109,11 +117,13 @@ pub fn provide_for_databases() {
     }
 }
 
-/// Lowers `databases.open_max` to the number that fits.
-pub fn databases_max(configured: usize) -> usize {
-    BUDGET
-        .get()
-        .map_or(configured, |it| it.fitting_databases().min(configured))
+/// Returns how many databases may be open for clients. `configured` is `None` for `auto`.
+pub fn databases_max(configured: Option<usize>, is_primary: bool) -> usize {
+    match (BUDGET.get(), configured) {
+        (None, _) => configured.unwrap_or(DATABASES_MIN),
+        (Some(budget), Some(max)) => budget.fitting_databases().min(max),
+        (Some(budget), None) => budget.automatic_places(is_primary),
+    }
 }
 
 /// Lowers the number of refused clients that one listener answers at once. They borrow from the reserve.
@@ -168,6 +178,31 @@ impl Budget {
         (descriptors / self.descriptors_of(1))
             .min(threads / self.threads_of(1))
             .max(1)
+    }
+
+    /// Units beyond the minimum take no descriptors from connections, and at most half of the spare threads.
+    fn spare_databases(&self, memory: u64) -> usize {
+        let descriptors = self
+            .descriptors
+            .saturating_sub(self.full_reserve())
+            .saturating_sub(self.connections);
+        let threads = self.threads.saturating_sub(self.own_threads()) / 2;
+        to_usize(memory / MEMORY_PER_DATABASE)
+            .min(descriptors / self.descriptors_of(1))
+            .min(threads / self.threads_of(1))
+            .clamp(DATABASES_MIN, DATABASES_MAX)
+    }
+
+    /// A replica holds its own databases and its primary's. The primary gets more of that sum, because its openings
+    /// make work for every node.
+    fn automatic_places(&self, is_primary: bool) -> usize {
+        let units = self.databases.min(self.fitting_databases());
+        let of_replica = (units / 3).max(units.min(DATABASES_MIN));
+        if is_primary {
+            2 * units - of_replica
+        } else {
+            of_replica
+        }
     }
 
     fn for_connections(&self, has_databases: bool) -> usize {
@@ -228,6 +263,23 @@ mod tests {
             peers: 2,
             transactions: 32,
             workers: 8,
+        }
+    }
+
+    #[test]
+    fn automatic_places_grow_only_into_what_is_spare() {
+        for (descriptors, threads, gib, places) in [
+            (20_000, usize::MAX, 24_u64, [1215, 243]),
+            (20_000, usize::MAX, 1, [128, 128]),
+            (20_000, 2000, 24, [128, 128]),
+            (1024, usize::MAX, 24, [17, 17]),
+            (usize::MAX, usize::MAX, 512, [1280, 256]),
+        ] {
+            let mut budget = trio(descriptors, threads);
+            let warnings = budget.warnings(true);
+            budget.databases = budget.spare_databases(gib << 30);
+            assert_eq!([true, false].map(|it| budget.automatic_places(it)), places);
+            assert_eq!(budget.warnings(true), warnings);
         }
     }
 

@@ -1,5 +1,6 @@
-"""A node with many open databases gives the later ones slow heartbeats."""
+"""A node with many open databases gives the later ones slow heartbeats, and keeps no thread for any."""
 
+import os
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -30,5 +31,9 @@ class Pace(unittest.TestCase):
                 return True
 
             wait_for("a whole interval without lag", stays_level)
+            tasks = [f"/proc/{it.process.pid}/task" for it in (primary, replica)]
+            # Each node has workers and readers in proportion to its processors.
+            threads_max = 50 + 6 * len(os.sched_getaffinity(0))
+            wait_for("the return of the threads", lambda: all(len(os.listdir(it)) < threads_max for it in tasks))
             cluster.sql("last", "INSERT INTO t VALUES (7)", at=primary)
             wait_for("the row", lambda: cluster.sql("last", "SELECT a FROM t", at=replica) == [("7",)])

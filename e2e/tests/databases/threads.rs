@@ -27,8 +27,11 @@ async fn named_databases_have_a_lower_priority_than_the_node() -> Result<()> {
     for (node, name) in [(&pair.primary, "writer"), (&pair.replica, "apply")] {
         let (own, found) = (niceness(node, "tidegate-async")?, niceness(node, name)?);
         ensure!(own.first() == own.last(), "{own:?}");
-        // Of `default`, the catalog and `shop`.
-        ensure!(found == [own[0], own[0], 19.min(own[0] + 5)], "{found:?}");
+        // Only `default` and the catalog have threads of their own.
+        ensure!(found == [own[0], own[0]], "{found:?}");
+        // A thread that has just started may not have lowered its priority yet.
+        let shared = niceness(node, "databases")?;
+        ensure!(shared.last() == Some(&19.min(own[0] + 5)), "{shared:?}");
     }
     Ok(())
 }

@@ -37,7 +37,9 @@ impl LocalCopies {
     pub(crate) fn new(host: &Arc<Host>, archived: ArchivedPosition) -> Arc<Self> {
         Arc::new(Self {
             host: host.clone(),
-            scheduler: Arc::new(Scheduler::new(host.parts().extra.databases.open_max)),
+            scheduler: Arc::new(Scheduler::new(
+                host.parts().extra.databases.configured_open_max(),
+            )),
             archived,
             resident: Mutex::default(),
             building: Mutex::default(),

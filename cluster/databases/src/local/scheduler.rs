@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_node::capacity::databases_max;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -22,6 +23,8 @@ async fn paced<T>(turns: &Semaphore, work: impl Future<Output = T>) -> T {
 
 pub(crate) struct Scheduler {
     places: Places,
+    /// A primary has these instead, if its limit differs.
+    primary_places: Option<Places>,
     threads: Threads,
     /// A change of role reopens all that are in use. All at once, they would starve the renewal of the lease.
     openings: Semaphore,
@@ -30,22 +33,31 @@ pub(crate) struct Scheduler {
 
 impl Scheduler {
     /// This must be called on the node's runtime.
-    pub fn new(open_max: usize) -> Self {
+    pub fn new(open_max: Option<usize>) -> Self {
+        let [of_primary, of_replica] = [true, false].map(|it| databases_max(open_max, it));
         let cores = std::thread::available_parallelism().map_or(2, usize::from);
         Self {
-            places: Places::new(tidegate_node::capacity::databases_max(open_max)),
+            places: Places::new(of_replica),
+            primary_places: (of_primary != of_replica).then(|| Places::new(of_primary)),
             threads: Threads::new(),
             openings: Semaphore::new(cores + 1),
             closings: Semaphore::new(cores),
         }
     }
 
-    pub fn places(&self) -> &Places {
-        &self.places
+    pub fn places(&self, is_primary: bool) -> &Places {
+        match &self.primary_places {
+            Some(places) if is_primary => places,
+            _ => &self.places,
+        }
     }
 
     pub fn runtime(&self, id: Id) -> &Handle {
         self.threads.of(id)
+    }
+
+    pub fn pool(&self, id: Id) -> Option<Handle> {
+        self.threads.pool(id).cloned()
     }
 
     /// Runs an opening, or a closing that a client waits for, in its turn.

@@ -2,9 +2,11 @@
 //!
 //! The node's runtime renews the lease. If it also ran the tasks of a hundred databases, and had no more claim to a
 //! processor than each of their threads, bulk work could delay that until an election. So they have a runtime of their
-//! own, with a lower priority. Threads that are started from it inherit that.
+//! own, with a lower priority. Threads that are started from it inherit that. Its blocking threads are the
+//! [pool](tidegate_engine::pool) of the databases' writers, readers and streams.
 
 use std::sync::OnceLock;
+use std::time::Duration;
 
 use rustix::process::{getpid, getpriority_process, setpriority_process};
 use tokio::runtime::{Builder, Handle, Runtime};
@@ -13,6 +15,10 @@ use crate::model::name::Id;
 
 /// A third of the usual share. With much less, other programs on the machine could starve the databases.
 const NICER_BY: i32 = 5;
+/// A loop may wait for another, so only the limit of open databases bounds the threads.
+const BLOCKING_MAX: usize = 1 << 20;
+/// Idle threads take work in turn, so only a short time ends those that a burst has left.
+const THREAD_IDLE_MAX: Duration = Duration::from_millis(300);
 
 /// See the module's head.
 pub(crate) struct Threads {
@@ -29,12 +35,17 @@ impl Threads {
 
     /// Where the work of a database runs. All others wait for the catalog, so that stays with the node.
     pub fn of(&self, id: Id) -> &Handle {
+        self.pool(id).unwrap_or(&self.node)
+    }
+
+    /// Returns the runtime whose blocking threads a database shares, unless it stays with the node.
+    pub fn pool(&self, id: Id) -> Option<&Handle> {
         static OWN: OnceLock<Option<Runtime>> = OnceLock::new();
         if id == Id::CATALOG {
-            return &self.node;
+            return None;
         }
         let own = OWN.get_or_init(|| start(self.node.metrics().num_workers()));
-        own.as_ref().map_or(&self.node, Runtime::handle)
+        own.as_ref().map(Runtime::handle)
     }
 }
 
@@ -52,6 +63,8 @@ fn start(workers: usize) -> Option<Runtime> {
     }
     builder
         .worker_threads(workers)
+        .max_blocking_threads(BLOCKING_MAX)
+        .thread_keep_alive(THREAD_IDLE_MAX)
         .thread_name("databases")
         .thread_stack_size(tidegate_engine::STACK_BYTES)
         .enable_all();

@@ -86,7 +86,8 @@ impl Database {
     ) -> Arc<Self> {
         let (parts, node) = (host.parts(), &host.parts().frontend);
         let cluster = id.cluster_id(&node.status.borrow().cluster_id);
-        let tenant = Tenant::new(cluster, parts.config.node.data_dir.clone());
+        let tenant =
+            Tenant::new(cluster, parts.config.node.data_dir.clone()).with_pool(scheduler.pool(id));
         // A node acts on its catalog before any handshake, so that must never hold an unconfirmed commit.
         let tenant = Arc::new(tenant.with_overlap(id != Id::CATALOG));
         if let Some(row) = host.view().rows.get(&id) {
@@ -290,7 +291,7 @@ impl Database {
         match &wants.failure {
             Some((at, failure)) if *at >= began => Err(failure.clone()),
             _ => Ok(wants.open_in == Some(term)
-                && (!for_client || wants.serves && wants.place.is_some())),
+                && (!for_client || wants.serves && wants.place.is_some() && !wants.is_resting)),
         }
     }
 
@@ -310,9 +311,10 @@ impl Database {
     }
 
     fn no_place(&self) -> Unavailable {
-        let configured = self.host.parts().extra.databases.open_max;
-        let max = tidegate_node::capacity::databases_max(configured);
-        let limit = if max < configured {
+        let config = &self.host.parts().extra.databases;
+        let is_primary = self.host.term().leading.is_some();
+        let max = tidegate_node::capacity::databases_max(config.configured_open_max(), is_primary);
+        let limit = if max < config.open_max {
             "its limit of open files or threads allows no more; see its log"
         } else {
             "databases.open_max"

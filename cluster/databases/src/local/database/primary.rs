@@ -91,8 +91,7 @@ impl Database {
             self.followers.status(),
             self.host.stir().subscribe(),
         );
-        let mut ticks = tokio::time::interval_at((Instant::now() + TICK).into(), TICK);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut ticked = Instant::now();
         let mut damages = open.engine.damages();
         damages.mark_changed();
         let mut ended = std::pin::pin!(self.host.ended(term));
@@ -108,13 +107,7 @@ impl Database {
                 _ = stir.changed() => {}
                 () = self.demand.wake.notified() => {}
                 Ok(()) = damages.changed() => if !self.enter_damage(&open.engine) { break },
-                _ = ticks.tick() => {
-                    self.drop_slots_of_move(&open, &tasks);
-                    self.show_replicas(&open);
-                    if let Some(renewal) = renewal.take_if(|_| open.serves) {
-                        tasks.spawn("renewal", renewal.run(tasks.stopping()));
-                    }
-                }
+                () = tokio::time::sleep_until((ticked + self.choose_tick()).into()) => {}
                 Ok(()) = meetings.changed() => {
                     let met = meetings.borrow().clone();
                     if met.is_some_and(|met| self.is_contradicted(&met, &open)) {
@@ -123,6 +116,14 @@ impl Database {
                 }
                 _ = tasks.fault() => break,
                 () = &mut ended => break,
+            }
+            if ticked.elapsed() >= TICK {
+                ticked = Instant::now();
+                self.drop_slots_of_move(&open, &tasks);
+                self.show_replicas(&open);
+                if let Some(renewal) = renewal.take_if(|_| open.serves) {
+                    tasks.spawn("renewal", renewal.run(tasks.stopping()));
+                }
             }
         }
         drop(renewal);

@@ -17,7 +17,6 @@ use tidegate_replica::history::Refusal;
 use tokio::sync::watch;
 
 use super::Database;
-use super::task::TICK;
 use crate::host::files::read_mark;
 use crate::local::demand::Purpose;
 use crate::local::pace::Pace;
@@ -167,7 +166,7 @@ impl Database {
                 () = moved => {}
                 _ = stir.changed() => {}
                 () = self.demand.wake.notified() => {}
-                () = tokio::time::sleep(TICK) => {}
+                () = tokio::time::sleep(self.choose_tick()) => {}
                 _ = tasks.fault() => return,
                 () = &mut ended => return,
             }

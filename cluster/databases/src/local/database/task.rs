@@ -14,11 +14,14 @@ use tracing::Instrument;
 
 use super::Database;
 use crate::local::demand::Purpose;
+use crate::local::pace::Pace;
 use crate::model::ledger::{Fault, Mark};
 use crate::model::name::Id;
 
 /// An open database looks at the time this often.
 pub(super) const TICK: Duration = Duration::from_millis(500);
+/// A slow database that nobody uses does so this often.
+const RESTING_TICK: Duration = Duration::from_secs(3);
 /// After an opening that failed.
 const RETRY: Duration = Duration::from_millis(250);
 /// A database that stays open for the node's own work frees its place after this time.
@@ -141,6 +144,21 @@ impl Database {
             wants.open_in = None;
         }
         closes
+    }
+
+    /// Decides whether it rests, and returns the time between two ticks. Its status must be no older than [`TICK`].
+    pub(super) fn choose_tick(&self) -> Duration {
+        let mut wants = self.demand.lock();
+        let rests = self.pace == Pace::Slow
+            && wants.is_wanted()
+            && !wants.has(Purpose::Client)
+            && !wants.has(Purpose::Open)
+            && wants.used.elapsed() > TICK / 2
+            && !self.demand.is_busy();
+        if std::mem::replace(&mut wants.is_resting, rests) && !rests {
+            self.demand.changed.send_replace(());
+        }
+        if rests { RESTING_TICK } else { TICK }
     }
 
     /// True when the engine has to be opened again. A failure of the storage ends the process, as that of `default` does.

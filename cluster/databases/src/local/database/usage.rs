@@ -78,7 +78,8 @@ impl Database {
 
     /// Waits until it has a place among the open databases. The caller holds a request.
     pub(crate) async fn seat(&self) {
-        self.scheduler.places().seat(&self.demand).await;
+        let is_primary = self.host.term().leading.is_some();
+        self.scheduler.places(is_primary).seat(&self.demand).await;
     }
 
     /// Gives up its place, unless a client would notice.

@@ -10,6 +10,8 @@ use super::reader::{Reader, valid_id};
 use crate::config::Problems;
 use crate::config::low::Low;
 
+/// The value of [`DatabasesConfig::open_max`] for `auto`.
+const OPEN_MAX_AUTO: usize = 128;
 const PRIORITY_MAX: u16 = 1000;
 /// The lowest rate of a scrub, in bytes a second.
 #[doc(hidden)]
@@ -83,8 +85,9 @@ pub struct CompactionConfig {
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct DatabasesConfig {
-    /// Open for clients at once.
+    /// Open for clients at once. For `auto` this is the least that a node asks for.
     pub open_max: usize,
+    is_open_max_auto: bool,
     /// An unused one is closed after this time.
     pub idle: Duration,
     /// In the cluster.
@@ -122,6 +125,14 @@ impl Transactions {
             Self::Serial => "serial",
             Self::Concurrent => "concurrent",
         }
+    }
+}
+
+impl DatabasesConfig {
+    /// Returns `None` for `auto`, unless a program has changed the field since.
+    #[doc(hidden)]
+    pub fn configured_open_max(&self) -> Option<usize> {
+        (!self.is_open_max_auto || self.open_max != OPEN_MAX_AUTO).then_some(self.open_max)
     }
 }
 
@@ -170,6 +181,9 @@ impl Extra {
                 "needs cluster.mode = \"managed\", cluster.ack of 1 or more, and sql.synchronous = \"full\"",
             );
         }
+        let open_max = read
+            .auto("databases.open_max")
+            .map(|it| usize::try_from(it).unwrap_or(usize::MAX));
         Self {
             overlap_syncs,
             priorities,
@@ -190,7 +204,8 @@ impl Extra {
             is_ordinal: quiet.text("cluster.role") == "ordinal",
             restore_if_empty: read.flag("backup.restore_if_empty"),
             databases: DatabasesConfig {
-                open_max: read.size("databases.open_max"),
+                open_max: open_max.unwrap_or(OPEN_MAX_AUTO),
+                is_open_max_auto: open_max.is_none(),
                 idle: read.duration("databases.idle"),
                 max: read.size("databases.max"),
                 keep_dropped: read.duration("databases.keep_dropped"),

@@ -645,9 +645,10 @@ pub const KEYS: &[Key] = &[
     node(
         "databases.open_max",
         "databases-open-max",
-        Kind::Count,
-        "128",
-        "Maximum number of named databases that are open for clients. The least recently used one is closed for another.",
+        Kind::AutoCount,
+        "\"auto\"",
+        "Maximum number of named databases that are open for clients. The least recently used one is closed for another. \
+         Auto: 128, and up to 1280 on a primary with memory, open files and threads to spare.",
     ),
     node(
         "databases.idle",
