@@ -173,9 +173,15 @@ impl Translator<'_> {
             JoinConstraint::Using(columns) => columns.iter().map(bare).collect(),
             JoinConstraint::Natural => {
                 self.spend(kept.len().saturating_mul(other.len()))?;
-                let names = kept.iter().map(|at| &self.field_at(*at).name);
-                let common =
-                    names.filter(|name| self.named_among(other, name).is_ok_and(|at| at.is_some()));
+                let is_listed = |at: Place| !self.field_at(at).is_invisible;
+                let names = kept
+                    .iter()
+                    .filter(|at| is_listed(**at))
+                    .map(|at| &self.field_at(*at).name);
+                let common = names.filter(|name| {
+                    self.named_among(other, name)
+                        .is_ok_and(|at| at.is_some_and(is_listed))
+                });
                 Vec::from_iter(common.cloned())
             }
             JoinConstraint::UsingAlias(..) => return Err(MysqlError::unsupported("USING … AS")),

@@ -78,6 +78,11 @@ impl Translator<'_> {
             return Err(MysqlError::of(errors::NO_DEFAULT_FOR_FIELD, message));
         }
         let sql = match (&column.default, read.class) {
+            (Some(DefaultValue::Computed(_)), _) => {
+                return Err(MysqlError::unsupported(
+                    "DEFAULT() of a default that is an expression",
+                ));
+            }
             (Some(DefaultValue::Now), Class::Date) => self.bind(Parameter::Today),
             (Some(DefaultValue::Now), Class::Time) => self.bind(Parameter::TimeOfDay),
             (Some(DefaultValue::Now), Class::Moment) => {

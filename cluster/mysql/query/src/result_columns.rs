@@ -40,6 +40,14 @@ impl Translator<'_> {
             name: name.to_owned(),
             default: match column.auto_increment {
                 true => Some(DefaultValue::Text("0".into())),
+                // The copy may lack the columns that the default reads.
+                false
+                    if column
+                        .computed_default()
+                        .is_some_and(|it| !it.inputs().is_empty()) =>
+                {
+                    None
+                }
                 false => column.default.clone(),
             },
             auto_increment: false,
@@ -49,6 +57,7 @@ impl Translator<'_> {
             stored_binary: None,
             unconverted: None,
             generated: None,
+            is_invisible: false,
             ..column.clone()
         })
     }

@@ -24,6 +24,8 @@ pub struct Field {
     pub decoding: Option<[Sql; 2]>,
     /// USING has made one of it and another, which the name means.
     pub merged: bool,
+    /// `*` omits the column.
+    pub is_invisible: bool,
     /// See [`Typed::is_deferred`].
     pub is_deferred: bool,
     /// See [`Typed::gives_digits`].
@@ -196,6 +198,7 @@ impl Field {
             origin: None,
             decoding: None,
             merged: false,
+            is_invisible: false,
             is_deferred: false,
             gives_digits: false,
             value: None,
@@ -217,6 +220,7 @@ impl Source {
     pub fn of_table(table: &Table, alias: &str) -> Self {
         let fields = table.visible().map(|column| Field {
             origin: Some([called(&table.name).to_owned(), column.name.clone()]),
+            is_invisible: column.is_invisible,
             ..Field::new(&column.name, Type::of_column(table, column))
         });
         Self {

@@ -513,7 +513,10 @@ impl Translator<'_> {
             .filter(|source| of.is_none_or(|of| names::same(of, &source.alias)));
         for source in sources {
             self.spend_on_columns(source)?;
-            let fields = source.fields.iter().filter(|_| of.is_some());
+            let fields = source
+                .fields
+                .iter()
+                .filter(|it| of.is_some() && !it.is_invisible);
             outputs.extend(fields.map(|field| (field.name.clone(), source.typed(field))));
         }
         if let Some(scope) = self.scopes.last().filter(|_| of.is_none()) {
@@ -522,7 +525,9 @@ impl Translator<'_> {
                     &scope.sources[*source],
                     &scope.sources[*source].fields[*field],
                 );
-                outputs.push((field.name.clone(), source.typed(field)));
+                if !field.is_invisible {
+                    outputs.push((field.name.clone(), source.typed(field)));
+                }
             }
         }
         for (_, typed) in &mut outputs[before..] {

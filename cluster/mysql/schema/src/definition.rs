@@ -6,6 +6,7 @@
 
 mod collation;
 mod column;
+mod computed;
 mod defaults;
 mod form;
 mod references;
@@ -31,6 +32,7 @@ pub use column::{
     ColumnDefinition, DefaultValue, Generated, Unconverted, default_value, hex_bytes, hex_literal,
 };
 
+pub(crate) use computed::parse_computed;
 pub use form::Form;
 pub use rules::LOOSE_ATTRIBUTE;
 pub use zoned_defaults::session_zone;
@@ -366,6 +368,11 @@ impl Table {
         for generated in self.columns.iter_mut().flat_map(|it| &mut it.generated) {
             generated.rename(&[from.to_owned()], &[to.to_owned()]);
         }
+        for column in &mut self.columns {
+            if let Some(DefaultValue::Computed(computed)) = &mut column.default {
+                computed.rename(&[from.to_owned()], &[to.to_owned()]);
+            }
+        }
         let columns = self.columns.iter_mut().map(|column| &mut column.name);
         let parts = self.keys.iter_mut().flat_map(|key| &mut key.parts);
         let own = self
@@ -386,6 +393,11 @@ impl Table {
     /// The columns that MySQL clients see.
     pub fn visible(&self) -> impl Iterator<Item = &ColumnDefinition> {
         self.columns.iter().filter(|column| !column.is_hidden())
+    }
+
+    /// Returns the columns of `*`, and of an INSERT that names none.
+    pub fn listed(&self) -> impl Iterator<Item = &ColumnDefinition> {
+        self.visible().filter(|column| !column.is_invisible)
     }
 
     /// The expression of a key's part, if it is one.

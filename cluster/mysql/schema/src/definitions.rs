@@ -670,6 +670,7 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
             unconverted: None,
             form: Form::of_declared(&column.declared),
             generated: None,
+            is_invisible: false,
             is_of_other_client: true,
             lacks_default: column.default.is_none()
                 && Form::of_declared(&column.declared) != Form::Bytes

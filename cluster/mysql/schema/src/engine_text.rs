@@ -34,6 +34,7 @@ pub fn column_sql(table: &Table, column: &ColumnDefinition) -> String {
 pub fn default_sql(column: &ColumnDefinition) -> Option<String> {
     let text = match &column.default {
         Some(DefaultValue::Now) => return Some("CURRENT_TIMESTAMP".into()),
+        Some(DefaultValue::Computed(_)) => return None,
         // The engine would give other clients' rows the nearest double.
         Some(_) if column.inexact_default().is_some() => return None,
         Some(DefaultValue::Text(text)) => text.clone(),

@@ -109,13 +109,32 @@ impl Generated {
         let tokens = parsing::tokens(&self.expression)?;
         if tokens.len() > TOKENS_MAX || tokens.iter().any(|it| it.token == Token::StringConcat) {
             return Err(MysqlError::unsupported(&format!(
-                "a generated column with || as CONCAT, or with more than {TOKENS_MAX} tokens"
+                "a generated column or DEFAULT with || as CONCAT, or with more than {TOKENS_MAX} tokens"
             )));
         }
         parsing::expression(
             tokens.into_iter().map(|it| it.token).collect(),
             Modes::DEFAULT,
         )
+    }
+
+    /// Returns the expression that these tokens spell.
+    pub(crate) fn of_tokens(tokens: Vec<TokenWithSpan>) -> Self {
+        Self {
+            expression: print(&with_quoted_columns(tokens)),
+            is_stored: true,
+        }
+    }
+
+    /// Tells whether the expression has a variable, a parameter or a subquery.
+    pub(crate) fn reads_outside_row(&self) -> bool {
+        let tokens = self.tokens();
+        let is_foreign = |at: usize| match &tokens[at].token {
+            Token::Placeholder(_) | Token::AtSign => true,
+            Token::Word(word) => word.value.starts_with('@') || is(&tokens, at, "SELECT"),
+            _ => false,
+        };
+        (0..tokens.len()).any(is_foreign)
     }
 
     fn tokens(&self) -> Vec<TokenWithSpan> {
@@ -147,7 +166,7 @@ impl Table {
                 (old.len() == new.len()).then_some(generated)
             });
         }
-        self.generated().count() == marks.len()
+        self.generated().count() + self.computed_defaults().count() == marks.len()
     }
 
     /// MySQL's rules for what a generated column may read. `old` is the table before an ALTER TABLE.
@@ -161,13 +180,7 @@ impl Table {
                     "Incorrect usage of DEFAULT, ON UPDATE or AUTO_INCREMENT and generated column";
                 return Err(MysqlError::of(errors::WRONG_USAGE, message));
             }
-            let tokens = generated.tokens();
-            let is_foreign = |at: usize| match &tokens[at].token {
-                Token::Placeholder(_) | Token::AtSign => true,
-                Token::Word(word) => word.value.starts_with('@') || is(&tokens, at, "SELECT"),
-                _ => false,
-            };
-            if (0..tokens.len()).any(is_foreign) {
+            if generated.reads_outside_row() {
                 return Err(column.disallowed_function());
             }
             for input in generated.inputs() {

@@ -196,6 +196,14 @@ impl Dialect for Grammar {
             ColumnOption::Collation(vec![Ident::new(BINARY_ATTRIBUTE)].into())
         } else if parser.parse_keyword(Keyword::CHARSET) {
             ColumnOption::CharacterSet(parser.parse_object_name(false)?)
+        } else if matches!(&parser.peek_token_ref().token, Token::Word(word) if word.value.eq_ignore_ascii_case("VISIBLE"))
+        {
+            parser.advance_token();
+            ColumnOption::DialectSpecific(vec![Token::make_keyword("VISIBLE")])
+        } else if parser.peek_keyword(Keyword::DEFAULT)
+            && let Some(value) = crate::definition::parse_computed(parser, 1)
+        {
+            ColumnOption::Default(value)
         } else if let Some(option) = Generated::parse_option(parser, self.pipes_as_concat)? {
             option
         } else {

@@ -110,7 +110,7 @@ impl Check {
                 .as_ref()
                 .map(|name| name.value.clone())
                 .unwrap_or_default(),
-            condition: bare.to_string(),
+            condition: bare.to_string().replace('\\', "\\\\"),
             is_loose: false,
         };
         // The parser's printer loses some escapes, and the meaning of `||` depends on the session.
@@ -124,7 +124,7 @@ impl Check {
         match again.is_some_and(|again| again.is_ok_and(|again| again == *bare)) {
             true => Ok(read),
             false => Err(MysqlError::unsupported(&format!(
-                "a CHECK with ||, a backslash or more than {CHECK_TOKENS_MAX} tokens"
+                "a CHECK with ||, a backslash before a quote, or more than {CHECK_TOKENS_MAX} tokens"
             ))),
         }
     }

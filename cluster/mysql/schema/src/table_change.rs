@@ -241,7 +241,8 @@ impl Change {
     pub fn drop_column(&mut self, name: &str, is_replaced: bool) -> Result<(), MysqlError> {
         let at = self.position(name).map_err(|_| unknown_key(name))?;
         self.drop_checks_of(name)?;
-        self.rebuild |= self.new.is_in_generation(name);
+        self.rebuild |=
+            self.new.is_in_generation(name) || self.new.columns[at].computed_default().is_some();
         self.new.columns.remove(at);
         self.from.remove(at);
         let is_used = self
@@ -412,6 +413,13 @@ impl Change {
             let sql = format!("ALTER TABLE {table} RENAME COLUMN {old} TO {new}");
             self.steps.push(ddl(sql));
         }
+        Ok(())
+    }
+
+    /// `ALTER c SET INVISIBLE`
+    pub fn set_invisible(&mut self, name: &str, is_invisible: bool) -> Result<(), MysqlError> {
+        let at = self.position(name)?;
+        self.new.columns[at].is_invisible = is_invisible;
         Ok(())
     }
 

@@ -15,7 +15,7 @@ use tidegate_mysql_schema::table_change::{Change, unknown_key};
 use tidegate_mysql_schema::types::{MysqlError, Plan, Step};
 use tidegate_sql::{markers, names};
 
-use super::checks::rules_sql;
+use super::checks::{feature_step, rules_sql};
 use super::create::check_names;
 use super::{Writer, ddl, upgrade};
 use crate::conditional::{excused, note_needless};
@@ -97,6 +97,7 @@ impl Writer<'_> {
             steps.extend(next_id_steps(&new.name, next.max(1)));
         }
         steps.extend(self.keep_definition(&new));
+        steps.extend(feature_step(&new));
         if let Some(name) = rename {
             steps.extend(self.rename(&new, name)?);
         }
@@ -123,6 +124,9 @@ impl Writer<'_> {
                 Clause::Operation(operation) => self.alter(&mut change, operation, alter)?,
                 Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
                 Clause::DropCheck(name) => change.drop_check(name)?,
+                Clause::Visibility(name, is_invisible) => {
+                    change.set_invisible(name, *is_invisible)?
+                }
                 Clause::Order(columns) => change.sort_by(columns)?,
             }
         }
@@ -139,6 +143,13 @@ impl Writer<'_> {
             let Some(before) = from.as_ref().and_then(|name| old.find(name)) else {
                 continue;
             };
+            let [was_computed, is_computed] =
+                [before, column].map(|it| it.computed_default().is_some());
+            if was_computed || is_computed {
+                // The table's text marks such a column, but lacks the expression.
+                change.rebuild |= was_computed != is_computed;
+                continue;
+            }
             let is_same = (before.default == column.default || column.default.is_none())
                 && default_sql(before) == default_sql(column);
             if is_same || column.auto_increment {

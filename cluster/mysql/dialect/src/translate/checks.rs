@@ -1,24 +1,26 @@
 //! CHECK constraints and the tests of generated columns, as constraints of the engine's table.
 //!
-//! So they hold for all clients. A condition is translated like any other, and its constants are converted now. It must
-//! have a form that every release and C SQLite can run; where that is not exact, the exact one stands beside it (ADR 310).
+//! So they hold for all clients. A condition is translated like any other, and its constants are converted now. Where
+//! the form that C SQLite can run is not exact, the exact one stands beside it (ADR 310), or alone (ADR 391).
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::{errors, rules};
 use tidegate_mysql_query::expectations::Variant;
 use tidegate_mysql_query::sql::{Sql, compose};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, hex_literal};
+use tidegate_mysql_schema::definitions::TABLE;
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::keys::Check;
-use tidegate_mysql_schema::parsing::{is, parser};
+use tidegate_mysql_schema::parsing::{expression, is, parser};
 use tidegate_mysql_schema::types::{
-    Answers, Context, Definitions, Modes, Moment, MysqlError, Parameter,
+    Answers, Context, Definitions, Modes, Moment, MysqlError, Parameter, Step,
 };
 use tidegate_sql::constraints::{CALL, exact_condition};
+use tidegate_sql::duties::{Duty, marker_sql};
 use tidegate_sql::value::Value;
 use tidegate_sql::{markers, names};
 
-use super::{Input, Scoped, Site, Within, Writer};
+use super::{Input, Scoped, Site, Within, Writer, ddl};
 
 const FUNCTIONS: [&str; 10] = [
     "CAST", "abs", "coalesce", "instr", "length", "lower", "nullif", "replace", "rtrim", "substr",
@@ -59,10 +61,30 @@ pub(super) fn rules_sql(table: &Table) -> Result<Vec<String>, MysqlError> {
             test.as_deref().unwrap_or("1"),
         ));
     }
+    // Without inputs, this marker only makes an INSERT name the column.
+    for (column, _) in table.computed_defaults() {
+        rules.push(markers::generated_sql(
+            rules.len() + 1,
+            std::slice::from_ref(&column.name),
+            "1",
+        ));
+    }
     for check in table.checks() {
         rules.push(check_sql(table, check)?);
     }
     Ok(rules)
+}
+
+/// Returns a step that fails while a member could misread this definition, unless every release reads it.
+pub(super) fn feature_step(table: &Table) -> Option<Step> {
+    let is_new = |check: &Check| {
+        check.condition.contains('\\') || !matches!(condition_sql(table, check, None), Ok(Some(_)))
+    };
+    let mut columns = table.columns.iter();
+    let needs_it = columns.any(|it| it.is_invisible || it.computed_default().is_some())
+        || table.checks().any(is_new);
+    let name = "computed defaults, invisible columns and CHECKs with MySQL functions";
+    needs_it.then(|| ddl(marker_sql("mysql_schema_forms", TABLE, Duty::Feature, name)))
 }
 
 /// `CONSTRAINT "name" CHECK (…)`
@@ -77,23 +99,43 @@ fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlError> {
         );
         return Err(MysqlError::of(errors::CHECK_REFERS_AUTO_INCREMENT, message));
     }
-    let portable = condition_sql(table, check, None)?;
-    let Some(mut sql) = portable.filter(|_| !check.name.contains('\0')) else {
+    let sql = match condition_sql(table, check, None) {
+        Ok(Some(portable)) if !check.is_loose && table.needs_exact(check) => {
+            match condition_sql(table, check, Some(CALL)) {
+                Ok(Some(exact)) => Some(exact_condition(&exact, &portable)),
+                _ => Some(portable),
+            }
+        }
+        Ok(Some(portable)) => Some(portable),
+        _ => own_condition_sql(table, check)?.map(|exact| exact_condition(&exact, "1")),
+    };
+    let Some(sql) = sql.filter(|_| !check.name.contains('\0')) else {
         return Err(MysqlError::unsupported(&format!(
-            "CHECK ({:.200}): it needs a conversion or a function that SQLite lacks",
+            "CHECK ({:.200}): it cannot be computed from the row alone",
             check.condition
         )));
     };
-    if !check.is_loose
-        && table.needs_exact(check)
-        && let Ok(Some(exact)) = condition_sql(table, check, Some(CALL))
-    {
-        sql = exact_condition(&exact, &sql);
-    }
     Ok(format!(
         "CONSTRAINT {} CHECK ({sql})",
         names::quote(&check.name)
     ))
+}
+
+/// Translates a condition that C SQLite cannot run. Its strings stay in place, as paths and formats have to.
+fn own_condition_sql(table: &Table, check: &Check) -> Result<Option<String>, MysqlError> {
+    let mut tokens = Vec::new();
+    for token in check.tokens() {
+        match token {
+            Token::Period => drop(tokens.pop()),
+            other => tokens.push(other),
+        }
+    }
+    let condition = expression(tokens, Modes::DEFAULT)?;
+    standing_alone(table, (&[], &[]), Some(CALL), |writer, table| {
+        Ok(writer
+            .seeing(table, "", |this| this.condition(&condition))?
+            .sql)
+    })
 }
 
 /// The condition of a CHECK. `call` begins each call of a MySQL function; without it there are only those of SQLite.

@@ -12,7 +12,7 @@ use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, Step, Temporary};
 use tidegate_sql::names;
 
-use super::checks::rules_sql;
+use super::checks::{feature_step, rules_sql};
 use super::programs::forget_triggers;
 use super::{Writer, ddl, upgrade};
 use crate::conditional::excused;
@@ -304,6 +304,7 @@ pub fn create_steps(table: &Table) -> Result<Vec<Step>, MysqlError> {
         steps.extend(next_id_steps(&table.name, next));
     }
     steps.extend([definitions_step(), definition_step(table)]);
+    steps.extend(feature_step(table));
     Ok(steps)
 }
 

@@ -20,13 +20,21 @@ use super::{Input, Scoped, Site, Within, Writer};
 pub(super) type Given = (String, Sql);
 
 impl Writer<'_> {
-    /// Refuses a definition whose generated columns are no functions of their row.
+    /// Refuses a definition whose columns cannot be computed, or are all invisible.
     pub(super) fn check_generated(
         &self,
         table: &Table,
         old: Option<&Table>,
     ) -> Result<(), MysqlError> {
         table.check_generated(old)?;
+        self.check_computed_defaults(table, old)?;
+        if table.listed().next().is_none() {
+            let message = "A table must have at least one visible column.";
+            return Err(MysqlError::of(
+                errors::TABLE_MUST_HAVE_A_VISIBLE_COLUMN,
+                message,
+            ));
+        }
         for (column, generated) in table.generated() {
             if !self.context.definitions.has_current_forms() {
                 return Err(MysqlError::unsupported(
@@ -103,13 +111,14 @@ impl Writer<'_> {
         Err(MysqlError::of(errors::VALUE_FOR_GENERATED_COLUMN, message))
     }
 
-    /// New rows with their generated columns, which they lack.
+    /// New rows with their computed defaults and generated columns, which they lack.
     pub(super) fn with_generated(
         &mut self,
         table: &Table,
         mut rows: Rows,
         strict: bool,
     ) -> Result<Rows, MysqlError> {
+        rows = self.with_computed_defaults(table, rows, strict)?;
         if table.generated().next().is_none() {
             return Ok(rows);
         }

@@ -14,6 +14,7 @@ use tidegate_sql::names;
 
 use super::Writer;
 use super::change::aliased;
+use super::computed_defaults::flag_of;
 use super::insert_checks::Rows;
 use super::insert_ids::{Ids, Insertion};
 use super::stored::{Manner, warn_without_default};
@@ -147,7 +148,7 @@ impl Writer<'_> {
             return Ok(if is_empty_row {
                 Vec::new()
             } else {
-                table.visible().cloned().collect()
+                table.listed().cloned().collect()
             });
         }
         let mut columns: Vec<ColumnDefinition> = Vec::with_capacity(wanted.len());
@@ -171,6 +172,9 @@ impl Writer<'_> {
     ) -> Result<Vec<(String, Sql)>, MysqlError> {
         let mut more = Vec::new();
         for column in table.columns.iter().filter(|it| it.generated.is_none()) {
+            if column.computed_default().is_some() {
+                continue;
+            }
             let is_named = columns.iter().any(|known| known.name == column.name);
             if !is_named {
                 warn_without_default(column);
@@ -204,8 +208,13 @@ impl Writer<'_> {
             .iter()
             .filter(is_given)
             .map(|column| names::quote(&column.name));
+        let flagged = Vec::from_iter((0..columns.len()).filter(|at| {
+            columns[*at].computed_default().is_some()
+                && rows.iter().any(|row| row.get(*at).is_some_and(is_default))
+        }));
         let names: Vec<String> = names
             .chain(more.iter().map(|(name, _)| name.clone()))
+            .chain(flagged.iter().map(|at| flag_of(&columns[*at])))
             .collect();
         let id_at = columns.iter().position(|column| column.auto_increment);
         let (mut texts, mut ids) = (
@@ -230,6 +239,11 @@ impl Writer<'_> {
             let mut named = columns.iter();
             values.retain(|_| named.next().filter(is_given).is_some());
             values.extend(more.iter().map(|(_, value)| value.clone()));
+            values.extend(
+                flagged
+                    .iter()
+                    .map(|at| Sql::number(i64::from(is_default(&row[*at])))),
+            );
             let text = compose("({})", &[&values.joined(", ")]);
             self.spend(text.len())?;
             texts.push(text);
@@ -252,6 +266,10 @@ impl Writer<'_> {
         for (column, value) in columns.iter().zip(row) {
             if column.generated.is_some() {
                 Self::check_generated_target(table, column, Some(value), manner.strict)?;
+                values.push(Sql::null());
+                continue;
+            }
+            if column.computed_default().is_some() && is_default(value) {
                 values.push(Sql::null());
                 continue;
             }
@@ -286,6 +304,14 @@ impl Writer<'_> {
         self.spend_on_columns(&scope.sources[0])?;
         self.spend(values.iter().map(Sql::len).sum())?;
         for column in &table.columns {
+            if column.computed_default().is_some() {
+                // Its default is computed after these values, so they can read only one that was given.
+                let mut given = columns.iter().zip(values);
+                if !given.any(|(it, value)| it.name == column.name && !value.is_null()) {
+                    scope.sources[0].fields.retain(|it| it.name != column.name);
+                }
+                continue;
+            }
             let value = match column.auto_increment {
                 true => Sql::number(0),
                 false => self.default_of(column, false)?,

@@ -4,6 +4,7 @@ mod alter;
 mod broken_rows;
 mod change;
 mod checks;
+mod computed_defaults;
 mod counting;
 mod create;
 mod create_select;

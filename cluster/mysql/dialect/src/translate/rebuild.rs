@@ -114,6 +114,7 @@ impl Writer<'_> {
                 .and_then(|from| known.find(|(known, _)| names::same(&known.name, from)));
             values.push(match known {
                 Some((known, field)) => self.copied(known, column, source.typed(field))?,
+                None if column.computed_default().is_some() => continue,
                 None => self.default_of(column, false)?,
             });
             targets.push(names::quote(&column.name));

@@ -30,8 +30,13 @@ impl Writer<'_> {
                     return Err(unknown_table(self.context.database, &name));
                 }
                 None => {
-                    let table = self.table(from)?;
-                    moved.push((table.clone(), table.name.clone()));
+                    let definitions = self.context.definitions;
+                    let table = match definitions.view(&name) {
+                        Some(view) if definitions.temporary(&name).is_none() => view.table.clone(),
+                        _ => self.table(from)?.clone(),
+                    };
+                    let now = table.name.clone();
+                    moved.push((table, now));
                     moved.len() - 1
                 }
             };
@@ -89,6 +94,7 @@ impl Writer<'_> {
             ))
         };
         let steps = match is_respelled {
+            _ if moved[at].0.is_view => Vec::new(),
             // For the engine that name is taken.
             true => vec![
                 step(from, MYSQL_REBUILD_TABLE),
@@ -106,6 +112,12 @@ impl Writer<'_> {
         let (mut before, mut after) = (vec![definitions_step()], Vec::new());
         for (table, name) in moved {
             before.push(forget(&table.name));
+            if let Some(view) = definitions.view(&table.name) {
+                let mut view = view.clone();
+                view.table.name.clone_from(name);
+                after.extend(row_steps(name, Some(view.stored_text())));
+                continue;
+            }
             before.extend(forget_triggers(name, definitions));
             after.extend(carry_triggers(&table.name, name, definitions));
             let mut own = table.clone();

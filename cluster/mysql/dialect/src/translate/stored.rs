@@ -73,6 +73,9 @@ impl Writer<'_> {
         }
         Ok(match &column.default {
             _ if column.auto_increment => Sql::null(),
+            Some(DefaultValue::Computed(computed)) => {
+                self.default_without_row(column, computed, strict)?
+            }
             Some(DefaultValue::Now) => self.now(column),
             // A constant default of a TIMESTAMP is in UTC.
             _ if column.form == Form::Utc => self.stored_constant(column.stored_default()),

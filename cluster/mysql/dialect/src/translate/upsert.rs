@@ -235,6 +235,11 @@ impl Writer<'_> {
                 None
             } else if is_default(&assignment.value) && column.auto_increment {
                 Some(Sql::number(0))
+            } else if is_default(&assignment.value)
+                && let Some(computed) = column.computed_default()
+            {
+                let typed = self.expression(&computed.parsed()?)?;
+                Some(self.fitted(column, &typed, manner)?)
             } else if is_default(&assignment.value) {
                 warn_without_default(column);
                 Some(self.default_of(column, manner.strict)?)

@@ -42,6 +42,7 @@ fn default(column: &ColumnDefinition, zone: &Zone) -> Value {
     match &column.default_in(zone) {
         Some(DefaultValue::Text(text)) => text.as_str().into(),
         Some(DefaultValue::Bytes(bytes)) => Value::Blob(bytes.clone()),
+        Some(DefaultValue::Computed(computed)) => computed.expression.as_str().into(),
         Some(DefaultValue::Now) => now(column).into(),
         None => Value::Null,
     }
@@ -59,7 +60,7 @@ fn extra(column: &ColumnDefinition) -> String {
     if column.auto_increment {
         words.push("auto_increment".to_owned());
     }
-    if column.default == Some(DefaultValue::Now) {
+    if column.default == Some(DefaultValue::Now) || column.computed_default().is_some() {
         words.push("DEFAULT_GENERATED".into());
     }
     if let Some(generated) = &column.generated {
@@ -67,6 +68,9 @@ fn extra(column: &ColumnDefinition) -> String {
     }
     if column.on_update_now {
         words.push(format!("on update {}", now(column)));
+    }
+    if column.is_invisible {
+        words.push("INVISIBLE".into());
     }
     words.join(" ")
 }

@@ -1,11 +1,13 @@
 //! ALTER TABLE, DROP INDEX and ALTER DATABASE.
 
-use sqlparser::ast::{AlterTableOperation as Op, ColumnDef, ObjectName, RenameTableNameKind};
+use sqlparser::ast::{
+    AlterColumnOperation, AlterTableOperation as Op, ColumnDef, ObjectName, RenameTableNameKind,
+};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use super::{Ddl, Options};
-use crate::definition::Charset;
+use crate::definition::{Charset, parse_computed};
 use crate::parsing::is;
 use crate::reader::{Read, Reader};
 use crate::spelling::bare;
@@ -31,6 +33,8 @@ pub enum Clause {
     RenameKey(String, String),
     /// `DROP CHECK name`
     DropCheck(String),
+    /// `ALTER COLUMN name SET VISIBLE`, with true for INVISIBLE.
+    Visibility(String, bool),
     /// `ORDER BY a, b`, each with true for DESC.
     Order(Vec<(String, bool)>),
 }
@@ -183,6 +187,8 @@ impl Reader {
             return Ok(vec![Clause::DropCheck(self.name()?.value)]);
         } else if self.take_one(&["ADD (", "ADD COLUMN ("]) {
             return self.added_columns();
+        } else if self.take_one(&["ALTER COLUMN", "ALTER"]) {
+            return Ok(vec![self.altered_column()?]);
         } else if self.is_short_rename() {
             self.parser.advance_token();
             let table_name = RenameTableNameKind::To(self.table_name()?);
@@ -191,6 +197,29 @@ impl Reader {
             self.parser.parse_alter_table_operation()?
         };
         Ok(vec![Clause::Operation(Box::new(operation))])
+    }
+
+    /// Reads what follows ALTER COLUMN.
+    fn altered_column(&mut self) -> Read<Clause> {
+        let column_name = self.name()?;
+        let is_invisible = self.take("SET INVISIBLE");
+        let op = if is_invisible || self.take("SET VISIBLE") {
+            return Ok(Clause::Visibility(column_name.value, is_invisible));
+        } else if self.take("DROP DEFAULT") {
+            AlterColumnOperation::DropDefault
+        } else if self.take("SET DEFAULT") {
+            let value = match parse_computed(&mut self.parser, 0) {
+                Some(value) => value,
+                None => self.parser.parse_expr()?,
+            };
+            AlterColumnOperation::SetDefault { value }
+        } else {
+            return Err(MysqlError::unsupported("this form of ALTER TABLE"));
+        };
+        Ok(Clause::Operation(Box::new(Op::AlterColumn {
+            column_name,
+            op,
+        })))
     }
 
     /// `ADD (a INT, b INT)`

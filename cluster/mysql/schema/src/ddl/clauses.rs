@@ -93,6 +93,7 @@ impl Clause {
             Self::Operation(operation) => &**operation,
             Self::RenameKey(name, _) => return !has_key(name),
             Self::DropCheck(name) => return !has_check(name),
+            Self::Visibility(name, _) => return table.find(name).is_none(),
             Self::Order(_) => return false,
         };
         match operation {

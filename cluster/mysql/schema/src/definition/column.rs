@@ -45,6 +45,8 @@ pub struct ColumnDefinition {
     pub form: Form,
     /// `GENERATED ALWAYS AS`
     pub generated: Option<Generated>,
+    /// The column is `INVISIBLE`, so `*` omits it.
+    pub is_invisible: bool,
     /// The engine has it with a type that a MySQL client did not write.
     pub is_of_other_client: bool,
     /// Another client made it NOT NULL without a default, so the engine has none either.
@@ -80,6 +82,8 @@ pub enum DefaultValue {
     Bytes(Vec<u8>),
     /// The time of the statement.
     Now,
+    /// Any other expression.
+    Computed(Generated),
 }
 
 /// A key that a column's options ask for, or a reference.
@@ -106,6 +110,7 @@ impl ColumnDefinition {
             unconverted: None,
             form: Form::Plain,
             generated: None,
+            is_invisible: false,
             is_of_other_client: false,
             lacks_default: false,
             sqlite_checks: Vec::new(),
@@ -180,7 +185,12 @@ impl ColumnDefinition {
                 self.checks_json = true;
             }
             ColumnOption::Check(check) => self.checks.push(Check::read(check)?),
-            ColumnOption::Invisible => return Err(MysqlError::unsupported("INVISIBLE")),
+            ColumnOption::Invisible => self.is_invisible = true,
+            ColumnOption::DialectSpecific(tokens)
+                if tokens.iter().all(|it| it.to_string() == "VISIBLE") =>
+            {
+                self.is_invisible = false;
+            }
             _ => return Err(MysqlError::unsupported("this option of a column")),
         }
         Ok(())
@@ -253,6 +263,6 @@ pub fn default_value(value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
         Expr::Prefixed { prefix, value } if same(&prefix.value, "_binary") => default_value(value),
         other => word_of(other)
             .map(|text| Some(DefaultValue::Text(text)))
-            .ok_or_else(|| MysqlError::unsupported("an expression as DEFAULT")),
+            .ok_or_else(|| MysqlError::unsupported("an expression as DEFAULT without parentheses")),
     }
 }

@@ -27,6 +27,9 @@ const INVALID_YEAR: &str = "0000";
 impl ColumnDefinition {
     /// What stands behind DEFAULT. A number with an exponent is a double, and is converted as one.
     pub fn declared_default(&self, value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
+        if let Some(computed) = super::computed::computed_of(value) {
+            return Ok(Some(computed));
+        }
         if let (Expr::Value(literal), "bit") = (value, self.kind.word)
             && let Some(default) = default_of_bits(&literal.value, self.kind.size.unwrap_or(1))
         {
@@ -142,7 +145,7 @@ impl ColumnDefinition {
         })
     }
 
-    /// What a row holds that was given no value. Not for `DEFAULT CURRENT_TIMESTAMP`.
+    /// What a row holds that was given no value. Not for `DEFAULT CURRENT_TIMESTAMP` or an expression.
     pub fn stored_default(&self) -> Value {
         match (&self.default, self.kind.members.first()) {
             // One that does not fit was declared through another protocol or an earlier release.
@@ -175,7 +178,9 @@ impl ColumnDefinition {
         let declared = match &self.default {
             _ if self.auto_increment => return true,
             _ if self.inexact_default().is_some() => return false,
-            Some(DefaultValue::Now | DefaultValue::Bytes(_)) => return false,
+            Some(DefaultValue::Now | DefaultValue::Bytes(_) | DefaultValue::Computed(_)) => {
+                return false;
+            }
             Some(DefaultValue::Text(text)) => text.as_str(),
             None if self.nullable => return true,
             None if self.lacks_default => return false,

@@ -84,6 +84,9 @@ impl Table {
             Some(DefaultValue::Bytes(bytes)) => {
                 let _ = write!(text, " DEFAULT {}", hex_literal(bytes));
             }
+            Some(DefaultValue::Computed(computed)) => {
+                let _ = write!(text, " DEFAULT ({})", computed.expression);
+            }
             Some(DefaultValue::Now) => {
                 let _ = write!(text, " DEFAULT {}", column.now());
             }
@@ -97,6 +100,10 @@ impl Table {
         }
         if column.auto_increment {
             text.push_str(" AUTO_INCREMENT");
+        }
+        // MariaDB would skip the versioned comment in which MySQL prints this word.
+        if column.is_invisible {
+            text.push_str(" INVISIBLE");
         }
         if !column.comment.is_empty() {
             let _ = write!(text, " COMMENT {}", quote_text(&column.comment));
