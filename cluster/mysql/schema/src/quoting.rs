@@ -35,7 +35,7 @@ pub fn unquoted(text: &[u8], has_escapes: bool) -> Option<(Vec<u8>, usize)> {
 }
 
 /// What a backslash makes of the character behind it.
-fn meant(escaped: u8) -> u8 {
+pub fn meant(escaped: u8) -> u8 {
     match escaped {
         b'0' => 0,
         b'b' => 8,

@@ -45,6 +45,9 @@ pub fn plan(
         ("CHECK" | "ANALYZE" | "OPTIMIZE" | "REPAIR", "TABLE" | "TABLES") => {
             checked(&first.to_lowercase(), &mut reader, context, broken)
         }
+        ("LOAD", "DATA") => Err(MysqlError::unsupported(
+            "LOAD DATA in a prepared statement, a stored program or a migration",
+        )),
         ("LOAD", _) | ("CHECKSUM", "TABLE") => {
             Err(MysqlError::unsupported(&format!("{first} {second}")))
         }

@@ -5,6 +5,7 @@
 //! close, and of itself when the node stops or is removed. Clients find that out with their next statement, as error
 //! 2006.
 
+mod local_file;
 mod showing;
 mod whole;
 
@@ -34,6 +35,7 @@ use tidegate_mysql_wire::bulk;
 use tidegate_mysql_wire::charsets::sent_in_latin1;
 use tidegate_mysql_wire::command::Command;
 use tidegate_mysql_wire::literals::{Statement, is_over, next_within};
+use tidegate_mysql_wire::load_data::Load;
 use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
 use tidegate_mysql_wire::packet::Packets;
 use tidegate_mysql_wire::reply::{self, Answer, Form, Manner};
@@ -454,8 +456,16 @@ impl Connection {
                 );
                 return Err(MysqlError::of(errors::PARSE_ERROR, message).into());
             }
-            self.session.route(&statement, &[], None).await?;
             let own = text[start..at].trim_ascii();
+            if Load::begins(&statement.shape) {
+                let answer = Box::pin(self.load(own, &statement)).await?;
+                Box::pin(self.show(answer, Form::Text, has_more)).await?;
+                if has_more {
+                    continue;
+                }
+                return Ok(());
+            }
+            self.session.route(&statement, &[], None).await?;
             if start == 0
                 && has_more
                 && let Some(whole) = Box::pin(self.plan_whole(&statement, text, at)).await

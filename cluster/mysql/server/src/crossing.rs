@@ -17,6 +17,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 pub const COMMAND: u8 = 1;
 /// Interrupts the command before it, if that still runs.
 pub const KILL: u8 = 2;
+/// One packet of the file that [`Frame::File`] has asked for follows.
+pub const FILE: u8 = 3;
 /// A session with more bytes of prepared statements and user variables stays where it is.
 pub const KEPT_BYTES_MAX: usize = 32 << 20;
 /// Of a frame or an envelope.
@@ -60,6 +62,9 @@ pub enum Frame {
     Back(State, Option<Progress>),
     /// The connection is over.
     End,
+    /// The client now sends a file, beginning with the packet of this number. An entry node of an earlier release never
+    /// gets this frame, because it does not let its clients offer files.
+    File(u8),
 }
 
 /// The session after a command.
@@ -85,6 +90,7 @@ impl Frame {
                 Self::Done(done) => done.pack(tagged(&mut out, 1)),
                 Self::Back(state, progress) => (state, progress).pack(tagged(&mut out, 2)),
                 Self::End => out.push(3),
+                Self::File(sequence) => out.extend([4, sequence]),
             }
             let length = (out.len() - start - 4) as u32;
             out[start..start + 4].copy_from_slice(&length.to_le_bytes());
@@ -97,6 +103,7 @@ impl Frame {
             0 => Self::Data(Pack::unpack(from)?),
             1 => Self::Done(Pack::unpack(from)?),
             2 => Self::Back(Pack::unpack(from)?, Pack::unpack(from)?),
+            4 => Self::File(from.byte()?),
             _ => Self::End,
         })
     }
@@ -134,6 +141,15 @@ impl Visit {
         let mut bytes = packets.leave();
         bytes.insert(0, COMMAND);
         self.tunnel.write_all(&bytes).await.ok();
+    }
+
+    /// Passes on a packet of the client's file.
+    pub async fn send_file(&mut self, sequence: u8, packet: &[u8]) -> io::Result<()> {
+        let mut packets = Packets::from(sequence);
+        packets.add(|out| out.extend_from_slice(packet));
+        let mut bytes = packets.leave();
+        bytes.insert(0, FILE);
+        self.tunnel.write_all(&bytes).await
     }
 
     pub async fn kill(&mut self) -> io::Result<()> {

@@ -144,6 +144,10 @@ impl Connection {
                     may_tell = false;
                     self.send(&bytes.0).await?;
                 }
+                Some(Frame::File(sequence)) => {
+                    Box::pin(self.relay_file(visit, sequence)).await?;
+                    (may_tell, is_ahead) = (true, false);
+                }
                 Some(Frame::Done(done)) => {
                     running.end(outcome, done.in_transaction);
                     visit.note(done);

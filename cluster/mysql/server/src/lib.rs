@@ -46,6 +46,7 @@ mod handshake;
 mod holding;
 mod hosting;
 mod listener;
+mod loading;
 mod locks;
 mod mentions;
 mod outcome;

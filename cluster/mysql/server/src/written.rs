@@ -34,6 +34,10 @@ pub(super) enum Info {
         rows: u64,
         changed: u64,
     },
+    Loaded {
+        rows: u64,
+        changes: u64,
+    },
     Records {
         rows: u64,
         duplicates: u64,
@@ -44,6 +48,13 @@ impl Info {
     pub fn text(self, warnings: u64) -> String {
         match self {
             Self::None => String::new(),
+            Self::Loaded { rows, changes } => {
+                let (deleted, skipped) =
+                    (changes.saturating_sub(rows), rows.saturating_sub(changes));
+                format!(
+                    "Records: {rows}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {warnings}"
+                )
+            }
             Self::Matched { rows, changed } => {
                 format!("Rows matched: {rows}  Changed: {changed}  Warnings: {warnings}")
             }

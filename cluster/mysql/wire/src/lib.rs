@@ -6,6 +6,7 @@
 //! | [`literals`], `scanner`, `constants`, `numbers`, [`words`], [`bulk`] | a client's text: one statement after the other, its values as parameters |
 //! | [`sql_mode`], [`charsets`] | the settings that change how that text is read |
 //! | [`session_commands`], `control`, [`variables`] | statements that the session answers itself |
+//! | [`load_data`], [`delimited`], [`load_inserts`] | LOAD DATA: the statement, the rows of its file, and their INSERTs |
 //! | [`pack`] | the parts of a session as bytes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
@@ -16,9 +17,12 @@ pub mod command;
 mod constants;
 mod control;
 mod decimals;
+pub mod delimited;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod literals;
+pub mod load_data;
+pub mod load_inserts;
 pub mod login;
 mod numbers;
 pub mod pack;

@@ -1,0 +1,220 @@
+//! Writes the rows of a LOAD DATA, as INSERTs in one transaction or savepoint (ADR 391).
+
+use tidegate_mysql_dialect::{MysqlError, Plan};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::warnings::{Level, Warnings};
+use tidegate_mysql_wire::delimited::{Lines, Row};
+use tidegate_mysql_wire::literals::{Rules, next};
+use tidegate_mysql_wire::load_data::Load;
+use tidegate_mysql_wire::load_inserts::{Inserts, check_length};
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::sql_mode::check_dates;
+
+use super::error::ends_transaction;
+use super::planning::Verb;
+use super::raised::shift_row;
+use super::session::Session;
+use super::transaction::lost;
+use super::write_memory;
+use super::written::Info;
+
+/// A load in progress.
+pub(super) struct Loading<'a> {
+    pub(super) lines: Lines<'a>,
+    inserts: Inserts<'a>,
+    replaces: bool,
+    read: u64,
+    written: u64,
+    changes: u64,
+    first_id: Option<i64>,
+    warnings: Warnings,
+}
+
+impl Session {
+    /// Opens the frame of a load. Returns true if that is a transaction of its own.
+    pub(super) async fn begin_load(&mut self) -> Result<bool, MysqlError> {
+        if self.lost.is_some() {
+            return Err(lost());
+        }
+        (
+            self.is_for_variables,
+            self.is_for_client,
+            self.own_lock_wait,
+        ) = (false, false, None);
+        self.check_access(Verb::Writes, &Plan::Nothing).await?;
+        self.settle_temporary().await?;
+        self.begin_implicitly().await?;
+        self.begin_writing().await?;
+        self.pass_on_foreign_keys().await?;
+        let is_alone = !self.is_in_transaction();
+        match is_alone {
+            true => self.begin_frame().await?,
+            false => self.run("SAVEPOINT mysql_load").await?,
+        }
+        Ok(is_alone)
+    }
+
+    /// Closes that frame.
+    pub(super) async fn end_load(&mut self, is_alone: bool, keeps: bool) -> Result<(), MysqlError> {
+        if is_alone {
+            let ended = self.end(keeps).await;
+            self.forget_transaction().await;
+            return ended;
+        }
+        if self.lost.is_some() || (!keeps && self.run("ROLLBACK TO mysql_load").await.is_err()) {
+            self.lost.get_or_insert(super::transaction::Lost::Untold);
+            self.lose().await;
+            return Err(lost());
+        }
+        self.run("RELEASE mysql_load").await
+    }
+
+    /// Notes what the answer of a load means for the session.
+    pub(super) async fn note_load(&mut self, answer: &Result<Answer, MysqlError>) {
+        match answer {
+            Ok(answer) => self.note_row_count(answer),
+            Err(error) if ends_transaction(error) => self.lose().await,
+            Err(_) => {}
+        }
+    }
+}
+
+impl<'a> Loading<'a> {
+    /// Looks the table up, inside the frame.
+    pub(super) async fn new(session: &mut Session, load: &'a Load) -> Result<Self, MysqlError> {
+        // A write makes a replica that lags take the primary's definitions.
+        Box::pin(session.planned(&format!("DELETE FROM {} WHERE 0", load.table), &[])).await?;
+        let shape = format!("SHOW COLUMNS FROM {}", load.table);
+        let Answer::Rows { rows, .. } = Box::pin(session.planned(&shape, &[])).await? else {
+            return Err(MysqlError::unsupported("LOAD DATA into this table"));
+        };
+        let charset = match &load.charset {
+            Some(name) => name.clone(),
+            None => {
+                Box::pin(session.local_schema())
+                    .await?
+                    .definitions
+                    .charset()
+                    .resolved()
+                    .0
+            }
+        };
+        Ok(Self {
+            lines: load.lines(),
+            inserts: Inserts::new(load, &rows, &charset)?,
+            replaces: load.replaces,
+            read: 0,
+            written: 0,
+            changes: 0,
+            first_id: None,
+            warnings: Warnings::default(),
+        })
+    }
+
+    /// Takes a packet of the file. An empty one is the last.
+    pub(super) async fn feed(
+        &mut self,
+        session: &mut Session,
+        packet: &[u8],
+    ) -> Result<(), MysqlError> {
+        let is_strict = self.replaces && session.variables.modes().strict;
+        self.lines.push(packet);
+        while let Some(row) = self.lines.next_row(self.inserts.width()) {
+            self.read += 1;
+            self.check_width(&row, is_strict)?;
+            if self.inserts.add(&row)? {
+                self.write(session).await?;
+            }
+        }
+        if packet.is_empty() {
+            self.write(session).await?;
+        }
+        check_length(self.lines.incomplete_bytes())
+    }
+
+    /// Returns the answer of a load that has succeeded.
+    pub(super) fn answer(self, session: &mut Session) -> Answer {
+        session.last_id = self.first_id.unwrap_or(session.last_id);
+        session.diagnostics.raised = self.warnings;
+        session.diagnostics.info = Info::Loaded {
+            rows: self.read,
+            changes: self.changes,
+        };
+        Answer::Done {
+            changes: self.changes,
+            last_id: 0,
+        }
+    }
+
+    fn check_width(&mut self, row: &Row, is_strict: bool) -> Result<(), MysqlError> {
+        let (times, code, what) = match self.inserts.width() - row.fields.len() {
+            0 if row.is_cut => (
+                1,
+                errors::WARN_TOO_MANY_RECORDS,
+                "was truncated; it contained more data than there were input columns",
+            ),
+            0 => return Ok(()),
+            missing => (
+                missing as u64,
+                errors::WARN_TOO_FEW_RECORDS,
+                "doesn't contain data for all columns",
+            ),
+        };
+        let message = format!("Row {} {what}", self.read);
+        if is_strict {
+            return Err(MysqlError::of(code, message));
+        }
+        self.warnings
+            .push_times(times, Level::Warning, code, || message);
+        Ok(())
+    }
+
+    async fn write(&mut self, session: &mut Session) -> Result<(), MysqlError> {
+        // Without its transaction, each INSERT would commit.
+        if session.lost.is_some() || !session.is_in_transaction() {
+            return Err(lost());
+        }
+        if session.activity.must_stop() {
+            return Err(MysqlError::of(
+                errors::QUERY_INTERRUPTED,
+                "Query execution was interrupted",
+            ));
+        }
+        let Some(statement) = next(&self.inserts.take(), &mut 0, Rules::default())? else {
+            return Ok(());
+        };
+        let statement = session
+            .user_variables
+            .inlined(&statement)
+            .unwrap_or(statement);
+        check_dates(session.rules(), &statement, &[])?;
+        let _memory = write_memory::reserve(&statement, &[])?;
+        let (values, id_before) = (session.values(&statement, &[])?, session.last_id);
+        let answer = Box::pin(session.planned(&statement.shape, &values)).await;
+        drop(session.take_result_memory());
+        let id = std::mem::replace(&mut session.last_id, id_before);
+        let before = std::mem::replace(&mut self.written, self.read);
+        match answer {
+            Ok(Answer::Done { changes, last_id }) => {
+                self.changes += changes;
+                if id != 0 && id.cast_unsigned() == last_id {
+                    self.first_id.get_or_insert(id);
+                }
+            }
+            Ok(_) => {}
+            Err(mut error) => {
+                shift_row(&mut error.message, before);
+                return Err(error);
+            }
+        }
+        let mut raised = std::mem::take(&mut session.diagnostics.raised);
+        for (_, code, message) in &mut raised.kept {
+            shift_row(message, before);
+            if *code == errors::BAD_NULL {
+                *code = errors::WARN_NULL_TO_NOTNULL;
+            }
+        }
+        self.warnings.append(raised);
+        Ok(())
+    }
+}
