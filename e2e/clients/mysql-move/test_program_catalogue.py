@@ -96,6 +96,11 @@ class Catalogue(Compared):
 
 
 class Dumps(Compared):
+    def test_mysqldump_8_finds_no_histograms(self) -> None:
+        query = """SELECT COLUMN_NAME, JSON_EXTRACT(HISTOGRAM, '$."number-of-buckets-specified"')
+            FROM information_schema.COLUMN_STATISTICS WHERE SCHEMA_NAME = 'tidegate' AND TABLE_NAME = 't'"""
+        self.assertEqual(self.ours.run(query), [])
+
     def test_dumps_of_both_servers_load(self) -> None:
         self.theirs.script(
             "CREATE TABLE t (s TEXT)",
