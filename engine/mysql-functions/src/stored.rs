@@ -10,7 +10,7 @@ use crate::value::Value;
 use crate::warnings::with_current;
 use crate::{Function, MANY, Outcome, errors, function};
 
-/// `mysql_stored(name, place, unused, arguments…)`. Calls with equal arguments share a result. Places are numbered in
+/// `mysql_stored(label, place, unused, arguments…)`. Calls with equal arguments share a result. Places are numbered in
 /// the order of translation. The third argument mentions the first parameter, without copying it for each call.
 pub const SHARED: &str = "mysql_stored";
 /// The same for a call that has a result of its own. The query stops at the first that is unknown.
@@ -101,9 +101,26 @@ pub fn with_results<T>(first: Option<&Value>, run: impl FnOnce() -> T) -> (T, Op
     (done, error)
 }
 
+/// Returns the constant that names a function in the text of a query.
+pub fn label(name: &str) -> String {
+    format!("'{}'", hex::encode(name))
+}
+
+fn name_of(digits: &str) -> Option<String> {
+    String::from_utf8(hex::decode(digits).ok()?).ok()
+}
+
+/// Returns the name of each function that a query calls, and whether it does so by [`SINGLE`].
+pub fn calls_in(sql: &str) -> impl Iterator<Item = (String, bool)> {
+    sql.split(SHARED).skip(1).filter_map(|rest| {
+        let (suffix, rest) = rest.split_once("('")?;
+        Some((name_of(rest.split_once('\'')?.0)?, !suffix.is_empty()))
+    })
+}
+
 /// A call whose result a query needs.
 pub struct Call {
-    /// The first argument of [`SHARED`] or [`SINGLE`].
+    /// The name of the stored function.
     pub name: String,
     /// The arguments of the stored function.
     pub arguments: Vec<Value>,
@@ -129,7 +146,7 @@ impl Stop {
             let key = hex::decode(digits).ok()?;
             let mut values = unpacked(&key)?.into_iter();
             Some(Call {
-                name: values.nth(1)?.as_text()?.to_owned(),
+                name: name_of(values.nth(1)?.as_text()?)?,
                 arguments: values.collect(),
                 key,
             })

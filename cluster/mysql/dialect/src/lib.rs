@@ -183,6 +183,9 @@ fn plan_tokens(
     }
     let statement = parse(tokens, context.modes)?;
     outline.read_statement(&statement, context.modes);
+    if matches!(statement, sqlparser::ast::Statement::Query(_)) {
+        outline.is_strict = translate::is_strict_query(input.shape, context.modes);
+    }
     let plan = translate::translate(input, &statement, context)?;
     let titles = input.lookups.and_then(|it| it.titles.get());
     outline.titles = titles.cloned().unwrap_or_default();

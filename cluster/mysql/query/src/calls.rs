@@ -16,6 +16,7 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 use super::Translator;
 use super::aggregates::is_aggregate;
 use super::call_table::CALLS;
+use super::declared::is_declared_call;
 use super::derivation::{Derivation, Rank};
 use super::mixed_collations::has_collate;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -28,17 +29,16 @@ use super::value_type::Collation;
 impl Translator<'_> {
     pub(super) fn call(&mut self, function: &Function) -> Result<Typed, MysqlError> {
         let name = bare(&function.name).to_ascii_lowercase();
-        if function.name.0.len() > 1 {
-            return Err(MysqlError::unsupported("functions of a database"));
-        }
-        if !is_listed(&name) {
-            let what = format!("the function {}()", name.to_uppercase());
-            return Err(MysqlError::unsupported(&what));
-        }
         let is_plain = matches!(function.parameters, FunctionArguments::None)
             && function.within_group.is_empty()
             && function.filter.is_none()
             && function.null_treatment.is_none();
+        if function.name.0.len() > 1 || !is_listed(&name) {
+            return match plain_arguments(function).filter(|_| is_plain) {
+                Some(args) if is_declared_call(&name) => self.declared_call(&name, &args),
+                args => self.stored_call(function, args),
+            };
+        }
         if !is_plain {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         }
@@ -355,6 +355,16 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         rest = &rest[at + 2..];
     }
     parts.into_iter().chain([Sql::fixed(rest)]).collect()
+}
+
+/// The arguments of a call that has no clause.
+fn plain_arguments(call: &Function) -> Option<Vec<&Expr>> {
+    let FunctionArguments::List(list) = &call.args else {
+        return None;
+    };
+    let is_plain =
+        call.over.is_none() && list.clauses.is_empty() && list.duplicate_treatment.is_none();
+    arguments(list).ok().filter(|_| is_plain)
 }
 
 /// The arguments as expressions.

@@ -66,7 +66,7 @@ impl Translator<'_> {
     }
 
     /// A TIMESTAMP or the time of the statement in UTC. Its local time would be ambiguous in an hour that is repeated.
-    pub(super) fn in_utc(&mut self, moment: &Sql) -> Option<Sql> {
+    pub fn in_utc(&mut self, moment: &Sql) -> Option<Sql> {
         match moment
             .as_parameter()
             .and_then(|at| self.statement.parameters.get(at))

@@ -5,6 +5,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, flags};
 
 use super::sql::{Joined, Sql, Trait, compose};
+use super::stored_calls::in_turn;
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
@@ -103,6 +104,16 @@ impl Translator<'_> {
             .map(|term| self.condition(term))
             .collect();
         let terms = terms?;
+        // A condition of tables keeps its terms for their indexes, and the engine stops at the one that decides.
+        if (self.statement.has_single_calls
+            || !matches!(self.site.clause, Within::Where | Within::On))
+            && terms[1..]
+                .iter()
+                .any(|term| term.sql.has(Trait::StoredCall))
+        {
+            let sql = in_turn(&terms, u8::from(bond == Bond::Or));
+            return Ok(Typed::new(sql, Class::Integer).over(&terms));
+        }
         let next = if bond == Bond::And {
             Bond::Operator
         } else {

@@ -46,6 +46,12 @@ pub fn compact(sql: &str, all: Vec<Parameter>) -> (String, Vec<Parameter>) {
     (text, kept)
 }
 
+/// The same, but the parameter at this place becomes the first.
+pub fn compact_with_first(sql: &str, all: Vec<Parameter>, at: usize) -> (String, Vec<Parameter>) {
+    let (mut text, kept) = compact(&format!("?{} {sql}", at + 1), all);
+    (text.split_off("?1 ".len()), kept)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

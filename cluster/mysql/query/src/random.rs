@@ -90,7 +90,12 @@ impl Translator<'_> {
 
     /// The same where they are computed from the row.
     fn draw(&mut self) -> Option<Sql> {
-        let (row, calls) = self.scopes.last_mut()?.draws.as_mut()?;
+        let draws = &mut self.scopes.last_mut()?.draws;
+        if self.statement.has_single_calls && draws.is_none() {
+            // The query runs again after each stored function, and must draw the same values.
+            *draws = Some((Sql::number(0), 0));
+        }
+        let (row, calls) = draws.as_mut()?;
         *calls += 1;
         let salt = compose("' {calls} ' || {row}", &[&*calls, &*row]);
         Some(compose(

@@ -57,6 +57,7 @@ impl Reader {
 impl Translator<'_> {
     /// Plans a query whose rows the client receives.
     pub fn plan_query(&mut self, query: &Query) -> Result<Plan, MysqlError> {
+        self.note_single_calls(query);
         let arranged = self.with_variables(query)?;
         let query = arranged.as_ref().unwrap_or(query);
         let counts = counts_all(query);

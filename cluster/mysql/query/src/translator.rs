@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::collections::HashMap;
 
 use sqlparser::ast::ObjectName;
+use tidegate_mysql_functions::stored::calls_in;
+use tidegate_mysql_schema::declared::RESULTS;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
 use tidegate_mysql_schema::titles::Titles;
@@ -15,6 +17,7 @@ use tidegate_sql::value::Value;
 use super::scope::{Pushed, Scope, Variables, WithTable};
 use super::site::{QuerySite, Site};
 use super::sql::Sql;
+use super::typed::Typed;
 use super::{Lookups, Variant, places};
 
 /// Translates the expressions and queries of one statement.
@@ -32,6 +35,9 @@ pub struct Translator<'a> {
     /// Holds for one expression. Only [`Scoped::at`](super::Scoped::at) changes it.
     pub(super) site: Site,
 }
+
+/// Converts a value to the stored form of a table's first column, strictly or not.
+pub type Fitter = fn(&mut Translator<'_>, &Table, &Typed, bool) -> Result<Sql, MysqlError>;
 
 /// What a statement was given, and what its translation has gathered.
 pub struct StatementState<'a> {
@@ -61,6 +67,14 @@ pub struct StatementState<'a> {
     pub(super) pushed: Option<std::sync::Arc<Pushed>>,
     /// How many lists of terms its sums over windows keep.
     pub(super) term_lists: Cell<usize>,
+    /// It is present where the statement may call stored functions.
+    pub fit: Option<Fitter>,
+    /// Its text declares the type of a value, so a type does not prove that a value fits a column.
+    pub has_unchecked_types: bool,
+    /// Each call of a stored function is evaluated at most once, and has a result of its own.
+    pub has_single_calls: bool,
+    /// The numbers of those calls, in the order of their translation.
+    pub(super) call_places: HashMap<String, usize>,
     /// Done so far: see [`super::budget`].
     pub(super) work: Cell<usize>,
 }
@@ -118,6 +132,10 @@ impl<'a> Translator<'a> {
                 pushed: None,
                 lock_calls: Vec::new(),
                 term_lists: Cell::new(0),
+                fit: None,
+                has_unchecked_types: false,
+                has_single_calls: false,
+                call_places: HashMap::new(),
                 work: Cell::new(0),
             },
             scopes: Vec::new(),
@@ -170,10 +188,16 @@ impl<'a> Translator<'a> {
 
     /// A step with all that was bound so far.
     pub fn step(&mut self, sql: impl ToString, answers: Answers) -> Step {
-        let (sql, parameters) = places::compact(
-            &sql.to_string(),
+        let (sql, all) = (
+            sql.to_string(),
             std::mem::take(&mut self.statement.parameters),
         );
+        let (sql, parameters) = match all.iter().position(|it| *it == RESULTS) {
+            Some(at) if calls_in(&sql).next().is_some() => {
+                places::compact_with_first(&sql, all, at)
+            }
+            _ => places::compact(&sql, all),
+        };
         Step {
             sql,
             parameters,

@@ -64,7 +64,7 @@ impl<'a> Translator<'a> {
         };
         let done = self.in_query(site, |this| this.query_of_view(&view.query));
         let (query, outputs, has_star) = done.map_err(|error| match error.code() {
-            errors::BAD_FIELD | errors::NO_SUCH_TABLE => invalid(),
+            errors::BAD_FIELD | errors::NO_SUCH_TABLE | errors::SP_DOES_NOT_EXIST => invalid(),
             _ => error,
         })?;
         if !has_star && outputs.len() != view.table.columns.len() {

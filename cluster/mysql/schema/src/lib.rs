@@ -23,6 +23,7 @@ pub mod catalogue;
 pub mod column_limits;
 pub mod column_type;
 pub mod ddl;
+pub mod declared;
 pub mod definition;
 pub mod definitions;
 pub mod engine_text;

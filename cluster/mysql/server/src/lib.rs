@@ -42,6 +42,7 @@ mod explain;
 mod foreign_keys;
 mod forwarding;
 mod found_rows;
+mod functions;
 mod handshake;
 mod holding;
 mod hosting;

@@ -21,6 +21,7 @@ use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::value::{ANY_TEXT, column};
 
 use super::error::ends_transaction;
+use super::functions::calls_functions;
 use super::locks::{is_locking, locks_of_definition};
 use super::outcome::Outcome;
 use super::planning::{Schema, Verb};
@@ -93,8 +94,13 @@ impl Session {
                     }
                     Ok(self.answer_of(outcome))
                 }
-                Plan::Run(_) => {
-                    let mut answer = self.take(&plan, given, schema.read_at).await;
+                Plan::Run(steps) => {
+                    let mut answer = match steps.iter().any(calls_functions) {
+                        true => {
+                            Box::pin(self.take_with_functions(&plan, steps, given, schema)).await
+                        }
+                        false => self.take(&plan, given, schema.read_at).await,
+                    };
                     if let Ok(Answer::Rows { columns, .. }) = &mut answer {
                         self.name_as_written(&plan, shape, columns);
                     }

@@ -21,6 +21,7 @@ use super::diagnostics::Diagnostics;
 use super::diagnostics::EmptyPage;
 use super::dump_state::DumpState;
 use super::error::{self, ends_transaction};
+use super::functions::Calls;
 use super::handshake::Credential;
 use super::mentions::reads_database_variable;
 use super::planning::Verb;
@@ -129,6 +130,8 @@ pub struct Session {
     pub(super) variant: Variant,
     /// How the client wrote the select lists of the running statement.
     pub(super) wording: Option<Arc<Wording>>,
+    /// The stored functions that the running query calls.
+    pub(super) stored_calls: Option<Box<Calls>>,
     pub(super) restoring: DumpState,
     /// Its row goes to user variables.
     pub(super) is_for_variables: bool,
@@ -195,6 +198,7 @@ impl Session {
             nobody_could: false,
             variant: Variant::Usual,
             wording: None,
+            stored_calls: None,
             restoring: DumpState::default(),
             is_for_variables: false,
             enforces_grouping: false,

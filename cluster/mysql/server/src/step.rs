@@ -12,6 +12,7 @@ use tidegate_mysql_wire::value::{column, kind_of, settle};
 
 use super::duplicate;
 use super::error::{ends_transaction, is_interrupted};
+use super::functions::calls_functions;
 use super::outcome::Outcome;
 use super::raised::{can_warn, is_auxiliary};
 use super::session::Session;
@@ -34,6 +35,10 @@ impl Session {
         let (mut patience, was_open) = (Patience::default(), self.is_in_transaction());
         let (ran, early) = loop {
             let (values, early) = bind(self)?;
+            if calls_functions(step) {
+                let ran = Box::pin(self.in_rounds(&sql, values, outline)).await;
+                break (ran, early);
+            }
             if self.reads_repeatably() && !outline.reads_no_table {
                 break (Box::pin(self.read_repeatably(&sql, values)).await, early);
             }
@@ -56,7 +61,9 @@ impl Session {
         }
 
         let result = match ran {
-            Err(refusal) if is_interrupted(&refusal) => return Err(refusal),
+            Err(refusal) if is_interrupted(&refusal) || calls_functions(step) => {
+                return Err(refusal);
+            }
             Err(_) if step.ignores_errors && self.lost.is_none() => return Ok(()),
             Err(refusal) => return Err(self.in_mysql_words(refusal, step, &bind(self)?.0)),
             Ok(result) => result,

@@ -45,6 +45,8 @@ pub enum Trait {
     Quotient,
     /// It calls a function with an effect, so the engine does not merge its copies.
     Effect,
+    /// It calls a stored function.
+    StoredCall,
 }
 
 /// A column of something in FROM.

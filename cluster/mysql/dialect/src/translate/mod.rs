@@ -9,6 +9,7 @@ mod counting;
 mod create;
 mod create_select;
 mod database;
+mod declared;
 mod delete;
 mod generated;
 mod insert;
@@ -37,6 +38,7 @@ use tidegate_mysql_schema::{parsing, upgrade};
 use crate::translation::Outline;
 pub use broken_rows::broken_rows;
 pub use create::{create_steps, drop_steps};
+pub use declared::is_strict_query;
 pub use programs::define_program;
 pub use views::define_view;
 use writer::Writer;
@@ -48,7 +50,7 @@ pub fn translate(
     context: &Context<'_>,
 ) -> Result<Plan, MysqlError> {
     if let Statement::Query(query) = statement {
-        return Translator::new(context, input, Site::READ).plan_query(query);
+        return declared::plan_query(input, query, context);
     }
     let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
     let mut plan = match statement {

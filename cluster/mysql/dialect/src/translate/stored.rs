@@ -116,6 +116,21 @@ impl Writer<'_> {
             Class::Moment if column.form == Form::Utc && self.has_offset(typed) => {
                 return self.fitted_to_type(column, typed, manner);
             }
+            Class::Moment
+                if column.form == Form::Utc
+                    && typed.class == Class::Moment
+                    && self.statement.has_unchecked_types
+                    && let Some(sql) = self.in_utc(&typed.sql) =>
+            {
+                return self.fitted_to_type(
+                    column,
+                    &Typed {
+                        sql,
+                        ..typed.clone()
+                    },
+                    manner,
+                );
+            }
             class if class.is_time() && self.has_offset(typed) => {
                 self.fitted_to_type(column, &self.in_session_zone(typed), manner)?
             }
@@ -185,7 +200,8 @@ impl Writer<'_> {
         // The engine computes in doubles where a number leaves 64 bits or has a fraction.
         let is_made_number =
             matches!(typed.class, Class::Integer | Class::Decimal) && typed.origin.is_none();
-        let is_trusted = !is_made_time
+        let is_trusted = !self.statement.has_unchecked_types
+            && !is_made_time
             && !is_made_number
             && (!typed.may_be_digits() || typed.form == column.form);
         let bounds = column_limits::bounds(&column.kind);
@@ -260,6 +276,7 @@ impl Writer<'_> {
     /// asks for the exact plan when one of a strict SET does not fit.
     fn fits_by_row(&self, fit: &Fit) -> bool {
         match fit.strict {
+            _ if self.written.is_in_query => true,
             true => self.written.may_go_unused && self.statement.variant == Variant::Exact,
             false => self.upsert.is_updating && self.has_newest_functions(),
         }

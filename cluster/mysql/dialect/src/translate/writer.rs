@@ -29,6 +29,8 @@ pub(super) struct Writer<'a> {
 pub(super) struct Written {
     /// The values are those of a SET, which no row may take.
     pub may_go_unused: bool,
+    /// A query converts the values, and may not reach them.
+    pub is_in_query: bool,
     /// The statement is UPDATE IGNORE.
     pub is_update_ignore: bool,
     /// A parameter holds a NUL.

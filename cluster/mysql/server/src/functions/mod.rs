@@ -1,0 +1,257 @@
+//! Runs a query that calls stored functions.
+//!
+//! The engine cannot call this server. So a step fails with the calls whose results it lacks, and runs again once they
+//! are known. Only its last round gives rows, warnings and variables.
+
+mod reach;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use tidegate_engine::{ResultSet, Value};
+use tidegate_front::retained::Retained;
+use tidegate_mysql_dialect::{MysqlError, Outline, Step, Translation};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::stored::{Call, Results, Stop, calls_in};
+use tidegate_mysql_schema::declared::RESULTS;
+use tidegate_mysql_schema::program::{Kind, Program, unknown};
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::session_commands::Begin;
+
+use crate::error::{ends_connection, ends_transaction, is_interrupted, out_of_memory};
+use crate::locks::is_locking;
+use crate::planning::Schema;
+use crate::session::Session;
+use reach::Reach;
+
+/// The limits of one statement.
+const CALLS_MAX: usize = 100_000;
+const BYTES_MAX: usize = 8 << 20;
+const ROUNDS_MAX: usize = 1_000;
+
+/// The stored functions of the running query, and their results so far.
+pub(crate) struct Calls {
+    functions: HashMap<String, Arc<Program>>,
+    /// The query has no tables, and asks for each call when it reaches it.
+    are_single: bool,
+    results: Results,
+    count: usize,
+    /// An error counts only if a later round uses it.
+    failures: Vec<MysqlError>,
+    failure_bytes: usize,
+    memory: Retained,
+}
+
+impl Calls {
+    fn add(&mut self, call: Call, result: Result<Value, MysqlError>) -> Result<(), MysqlError> {
+        let result = result.map_err(|error| {
+            self.failure_bytes += error.message.len();
+            self.failures.push(error);
+            self.failures.len() - 1
+        });
+        self.results.add(call, result);
+        self.count += 1;
+        let bytes = self.results.bytes() + self.failure_bytes;
+        if self.count > CALLS_MAX || bytes > BYTES_MAX {
+            return Err(too_many_calls());
+        }
+        match self.memory.resize(bytes) {
+            true => Ok(()),
+            false => Err(out_of_memory("the result of a stored function")),
+        }
+    }
+}
+
+/// What holds a query and the statements of its functions together.
+enum Bracket {
+    Nothing,
+    Transaction,
+    Savepoint(String),
+}
+
+/// Returns true for a step that needs the results of stored functions.
+pub(crate) fn calls_functions(step: &Step) -> bool {
+    step.parameters.first() == Some(&RESULTS) && !step.explains()
+}
+
+impl Session {
+    /// Takes the steps of such a query.
+    pub(crate) async fn take_with_functions(
+        &mut self,
+        made: &Translation,
+        steps: &[Step],
+        given: &[Value],
+        schema: &Schema,
+    ) -> Result<Answer, MysqlError> {
+        let (calls, reach) = self.calls_of(steps, schema)?;
+        let reads = reach.reads || !made.outline.reads_no_table;
+        // A locking read has a frame of its own.
+        let bracket = match reach.writes || (reads && !steps.iter().any(is_locking)) {
+            true => self.open_bracket(reach.writes).await?,
+            false => Bracket::Nothing,
+        };
+        // Rows that have been sent could not be taken back.
+        let is_for_client = std::mem::take(&mut self.is_for_client);
+        self.stored_calls = Some(calls);
+        let answer = self.take(made, given, schema.read_at).await;
+        (self.stored_calls, self.is_for_client) = (None, is_for_client);
+        let closed = self.close_bracket(bracket, answer.is_ok()).await;
+        answer.and_then(|answer| closed.map(|()| answer))
+    }
+
+    fn calls_of(&self, steps: &[Step], schema: &Schema) -> Result<(Box<Calls>, Reach), MysqlError> {
+        let (mut functions, mut are_single) = (HashMap::new(), true);
+        for (name, is_single) in steps.iter().flat_map(|step| calls_in(&step.sql)) {
+            if let Some(program) = schema.definitions.program(Kind::Function, &name).cloned() {
+                functions.insert(name, program);
+                are_single &= is_single;
+            }
+        }
+        let reach = Reach::of(
+            self,
+            functions.values().cloned().collect(),
+            &schema.definitions,
+        )?;
+        if reach.has_effects && !are_single {
+            return Err(MysqlError::unsupported(
+                "a stored function with effects or random values in a query with tables or subqueries (assign its \
+                 result to a variable first)",
+            ));
+        }
+        let calls = Calls {
+            functions,
+            are_single,
+            results: Results::default(),
+            count: 0,
+            failures: Vec::new(),
+            failure_bytes: 0,
+            memory: self.server.front.bodies.retained(),
+        };
+        Ok((Box::new(calls), reach))
+    }
+
+    async fn open_bracket(&mut self, writes: bool) -> Result<Bracket, MysqlError> {
+        self.begin_implicitly().await?;
+        self.pass_on_foreign_keys().await?;
+        // In such a session the function's own write is refused.
+        let writes = writes && !self.is_read_only() && self.read_lock.is_none();
+        match (self.is_in_transaction(), writes) {
+            (true, false) => return Ok(Bracket::Nothing),
+            (true, true) => {
+                let name = format!("mysql_function_{}", self.program_depth());
+                self.begin_writing().await?;
+                self.run(&format!("SAVEPOINT {name}")).await?;
+                return Ok(Bracket::Savepoint(name));
+            }
+            (false, true) => self.begin_frame().await?,
+            (false, false) => self.begin(Begin::Read).await?,
+        }
+        Ok(Bracket::Transaction)
+    }
+
+    async fn close_bracket(&mut self, bracket: Bracket, keeps: bool) -> Result<(), MysqlError> {
+        match bracket {
+            Bracket::Nothing => Ok(()),
+            Bracket::Transaction => {
+                let ended = self.end(keeps).await;
+                self.forget_transaction().await;
+                ended
+            }
+            Bracket::Savepoint(name) => {
+                if !keeps {
+                    self.run(&format!("ROLLBACK TO {name}")).await?;
+                }
+                self.run(&format!("RELEASE {name}")).await
+            }
+        }
+    }
+
+    /// Runs the text of a step until it lacks no result.
+    pub(crate) async fn in_rounds(
+        &mut self,
+        sql: &str,
+        values: Vec<Value>,
+        outline: &Outline,
+    ) -> Result<ResultSet, MysqlError> {
+        let Some(mut calls) = self.stored_calls.take() else {
+            return Err(MysqlError::unsupported(
+                "a stored function in this statement",
+            ));
+        };
+        let ran = self.rounds(sql, values, outline, &mut calls).await;
+        self.stored_calls = Some(calls);
+        ran
+    }
+
+    async fn rounds(
+        &mut self,
+        sql: &str,
+        mut values: Vec<Value>,
+        outline: &Outline,
+        calls: &mut Calls,
+    ) -> Result<ResultSet, MysqlError> {
+        for _ in 0..ROUNDS_MAX {
+            if calls.are_single && calls.count > 0 {
+                // The statement must not be planned again, since it would repeat the effects of its calls.
+                self.schema_read_at = None;
+            }
+            values[0] = calls.results.parameter();
+            // A snapshot can end at any time, and is then replaced.
+            let has_snapshot = !outline.reads_no_table || self.has_engine_transaction();
+            let ran = match self.reads_repeatably() && has_snapshot {
+                true => self.read_repeatably(sql, values.clone()).await,
+                false => self.execute(sql, values.clone(), true).await,
+            };
+            let Err(error) = &ran else {
+                return ran;
+            };
+            match Stop::read(&error.message) {
+                Some(Stop::Asks(asked)) => {
+                    for call in asked {
+                        self.answer_call(call, calls).await?;
+                    }
+                }
+                Some(Stop::Failed(at)) => {
+                    return Err(calls.failures.get(at).unwrap_or(error).clone());
+                }
+                _ => return ran,
+            }
+        }
+        Err(too_many_calls())
+    }
+
+    async fn answer_call(&mut self, mut call: Call, calls: &mut Calls) -> Result<(), MysqlError> {
+        self.check_stop()?;
+        let Some(program) = calls.functions.get(&call.name).cloned() else {
+            return Err(unknown(
+                Kind::Function,
+                &self.server.config.database,
+                &call.name,
+            ));
+        };
+        let result = self
+            .run_function(&program, std::mem::take(&mut call.arguments))
+            .await;
+        match result {
+            Err(error) if calls.are_single || self.lost.is_some() || is_final(&error) => Err(error),
+            result => calls.add(call, result),
+        }
+    }
+}
+
+/// Returns true for an error that does not follow from the arguments of a call.
+fn is_final(error: &MysqlError) -> bool {
+    is_interrupted(error)
+        || ends_transaction(error)
+        || ends_connection(error)
+        || error.is(errors::LOCK_WAIT_TIMEOUT)
+}
+
+fn too_many_calls() -> MysqlError {
+    let message = format!(
+        "A statement may make {CALLS_MAX} different calls of stored functions, in {ROUNDS_MAX} rounds and with {} MiB \
+         of arguments and results: select fewer rows at a time",
+        BYTES_MAX >> 20
+    );
+    MysqlError::of(errors::CAPACITY_EXCEEDED, message)
+}

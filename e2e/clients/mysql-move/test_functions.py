@@ -1,0 +1,82 @@
+"""Stored functions in queries, and the declared types of their arguments and results."""
+
+from moving import Compared
+
+TYPES = [
+    ("DECIMAL(8,3)", "1.5"),
+    ("DECIMAL(30,4)", "12345678901234567890.12345"),
+    ("BIGINT UNSIGNED", "18446744073709551614"),
+    ("FLOAT", "1.5"),
+    ("DATE", "'2024-2-9'"),
+    ("DATETIME(3)", "'2024-02-09 10:00:00.5'"),
+    ("TIMESTAMP", "'2024-02-09 10:00:00'"),
+    ("TIME", "'1:2:3'"),
+    ("YEAR", "24"),
+    ("ENUM('b','it''s')", "2"),
+    ("SET('b','a')", "'a,b'"),
+    ("BIT(9)", "65"),
+    ("BINARY(3)", "'a'"),
+    ("VARCHAR(3) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin", "'A'"),
+]
+
+
+class Functions(Compared):
+    def test_values_keep_their_declared_types(self) -> None:
+        self.same("SET time_zone = '+03:00'")
+        for at, (kind, value) in enumerate(TYPES):
+            with self.subTest(kind):
+                self.same(
+                    f"CREATE FUNCTION same{at}(x {kind}) RETURNS {kind} RETURN x",
+                    f"SELECT same{at}({value}), same{at}(NULL), same{at}({value}) = {value}",
+                )
+
+    def test_calls_in_each_clause(self) -> None:
+        self.same(
+            "CREATE TABLE t (id INT PRIMARY KEY)",
+            "INSERT INTO t VALUES " + ", ".join(f"({n})" for n in range(40)),
+            "CREATE FUNCTION half(x TINYINT) RETURNS INT RETURN x DIV 2",
+            "CREATE FUNCTION below(x INT) RETURNS INT RETURN (SELECT COUNT(*) FROM t WHERE id < half(x))",
+            "CREATE FUNCTION picky(x INT) RETURNS INT BEGIN WHILE x IS NULL DO SET x = x; END WHILE;"
+            " IF x = 5 THEN SIGNAL SQLSTATE '45000'; END IF; RETURN x; END",
+            "CREATE VIEW v AS SELECT id, half(id) AS h FROM t",
+        )
+        self.primary.converge()
+        for session in (self.ours, self.through_replica):
+            self.same(
+                "SELECT id, below(id) FROM t WHERE half(id) > 16 ORDER BY half(id) DESC, id",
+                "SELECT half(id), COUNT(*) FROM t WHERE id < 5 GROUP BY half(id) ORDER BY 1",
+                "SELECT h FROM v WHERE id = tidegate.half(9)",
+                "SELECT picky(half(id)) FROM t WHERE id < 9 ORDER BY id",
+                "SELECT id <> 5 AND picky(id) FROM t WHERE id < 9 ORDER BY id",
+                "SELECT id FROM t WHERE picky(id) = 2 ORDER BY id LIMIT 1",
+                "SELECT SUM(picky(id)) FROM t",
+                "SELECT IF(1, 2, half(999))",
+                "SELECT half(999)",
+                "SELECT half()",
+                "SELECT missing(1)",
+                "BEGIN",
+                "SELECT id FROM t WHERE half(id) = 3 ORDER BY id FOR UPDATE",
+                "COMMIT",
+                on=session,
+            )
+
+    def test_effects_happen_once_or_not_at_all(self) -> None:
+        self.same(
+            "CREATE TABLE log (n INT PRIMARY KEY)",
+            "CREATE FUNCTION bump(x DOUBLE) RETURNS INT BEGIN SET @n = @n + 1; RETURN @n; END",
+            "CREATE FUNCTION put(x INT) RETURNS INT BEGIN INSERT INTO log VALUES (x); RETURN x; END",
+            "SET @n = 0",
+            "SELECT bump(1), bump(1), IF(@n < 0, bump(1), 0), @n < 0 AND bump(1), bump(RAND())",
+            "SELECT @n",
+            "SELECT put(1), put(2)",
+            "SELECT put(3), put(1)",
+            "SELECT n FROM log ORDER BY n",
+        )
+        self.refused("SELECT bump(n) FROM log")
+
+    def test_a_client_cannot_vouch_for_a_value(self) -> None:
+        self.ours.run("CREATE TABLE checked (s VARCHAR(2), j JSON, d DATE)")
+        for column, kind, code in (("s", "varchar(2)", 1406), ("j", "json", 3140), ("d", "date", 1292)):
+            parts = (column, kind, "", "", "", "", "utf8mb4", "utf8mb4_bin")
+            word = "t" + "_".join(part.encode().hex() for part in parts)
+            self.refused(f"INSERT INTO checked ({column}) VALUES (tidegate_typed({word}, 'wrong'))", code)
