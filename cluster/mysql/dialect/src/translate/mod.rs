@@ -29,7 +29,7 @@ mod written_keys;
 
 use sqlparser::ast::{SetExpr, Statement};
 use tidegate_mysql_query::moments::TimeChecks;
-use tidegate_mysql_query::{Input, Scoped, Site, Translator, Variant, Within};
+use tidegate_mysql_query::{Input, Scoped, Site, Variant, Within};
 use tidegate_mysql_schema::ddl::Ddl;
 use tidegate_mysql_schema::engine_text::ddl;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
