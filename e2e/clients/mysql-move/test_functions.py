@@ -11,7 +11,7 @@ TYPES = [
     ("DATETIME(3)", "'2024-02-09 10:00:00.5'"),
     ("TIMESTAMP", "'2024-02-09 10:00:00'"),
     ("TIME", "'1:2:3'"),
-    ("YEAR", "24"),
+    ("YEAR", "2024"),
     ("ENUM('b','it''s')", "2"),
     ("SET('b','a')", "'a,b'"),
     ("BIT(9)", "65"),
@@ -76,7 +76,14 @@ class Functions(Compared):
 
     def test_a_client_cannot_vouch_for_a_value(self) -> None:
         self.ours.run("CREATE TABLE checked (s VARCHAR(2), j JSON, d DATE)")
-        for column, kind, code in (("s", "varchar(2)", 1406), ("j", "json", 3140), ("d", "date", 1292)):
+        for column, kind, code in (
+            ("s", "varchar(2)", 1406),
+            ("j", "json", 3140),
+            ("d", "date", 1292),
+        ):
             parts = (column, kind, "", "", "", "", "utf8mb4", "utf8mb4_bin")
             word = "t" + "_".join(part.encode().hex() for part in parts)
-            self.refused(f"INSERT INTO checked ({column}) VALUES (tidegate_typed({word}, 'wrong'))", code)
+            self.refused(
+                f"INSERT INTO checked ({column}) VALUES (tidegate_typed({word}, 'wrong'))",
+                code,
+            )

@@ -42,6 +42,7 @@ mod explain;
 mod foreign_keys;
 mod forwarding;
 mod found_rows;
+mod function_results;
 mod functions;
 mod handshake;
 mod holding;

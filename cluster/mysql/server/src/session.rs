@@ -21,7 +21,7 @@ use super::diagnostics::Diagnostics;
 use super::diagnostics::EmptyPage;
 use super::dump_state::DumpState;
 use super::error::{self, ends_transaction};
-use super::functions::Calls;
+use super::function_results::Calls;
 use super::handshake::Credential;
 use super::mentions::reads_database_variable;
 use super::planning::Verb;

@@ -6,61 +6,22 @@
 mod reach;
 
 use std::collections::HashMap;
-use std::sync::Arc;
 
 use tidegate_engine::{ResultSet, Value};
-use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::{MysqlError, Outline, Step, Translation};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::stored::{Call, Results, Stop, calls_in};
 use tidegate_mysql_schema::declared::RESULTS;
-use tidegate_mysql_schema::program::{Kind, Program, unknown};
+use tidegate_mysql_schema::program::{Kind, unknown};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 
-use crate::error::{ends_connection, ends_transaction, is_interrupted, out_of_memory};
+use crate::error::{ends_connection, ends_transaction, is_interrupted};
+use crate::function_results::{Calls, ROUNDS_MAX, too_many_calls};
 use crate::locks::is_locking;
 use crate::planning::Schema;
 use crate::session::Session;
 use reach::Reach;
-
-/// The limits of one statement.
-const CALLS_MAX: usize = 100_000;
-const BYTES_MAX: usize = 8 << 20;
-const ROUNDS_MAX: usize = 1_000;
-
-/// The stored functions of the running query, and their results so far.
-pub(crate) struct Calls {
-    functions: HashMap<String, Arc<Program>>,
-    /// The query has no tables, and asks for each call when it reaches it.
-    are_single: bool,
-    results: Results,
-    count: usize,
-    /// An error counts only if a later round uses it.
-    failures: Vec<MysqlError>,
-    failure_bytes: usize,
-    memory: Retained,
-}
-
-impl Calls {
-    fn add(&mut self, call: Call, result: Result<Value, MysqlError>) -> Result<(), MysqlError> {
-        let result = result.map_err(|error| {
-            self.failure_bytes += error.message.len();
-            self.failures.push(error);
-            self.failures.len() - 1
-        });
-        self.results.add(call, result);
-        self.count += 1;
-        let bytes = self.results.bytes() + self.failure_bytes;
-        if self.count > CALLS_MAX || bytes > BYTES_MAX {
-            return Err(too_many_calls());
-        }
-        match self.memory.resize(bytes) {
-            true => Ok(()),
-            false => Err(out_of_memory("the result of a stored function")),
-        }
-    }
-}
 
 /// What holds a query and the statements of its functions together.
 enum Bracket {
@@ -245,13 +206,4 @@ fn is_final(error: &MysqlError) -> bool {
         || ends_transaction(error)
         || ends_connection(error)
         || error.is(errors::LOCK_WAIT_TIMEOUT)
-}
-
-fn too_many_calls() -> MysqlError {
-    let message = format!(
-        "A statement may make {CALLS_MAX} different calls of stored functions, in {ROUNDS_MAX} rounds and with {} MiB \
-         of arguments and results: select fewer rows at a time",
-        BYTES_MAX >> 20
-    );
-    MysqlError::of(errors::CAPACITY_EXCEEDED, message)
 }
