@@ -121,7 +121,16 @@ impl Check {
                 .with_tokens(tokens)
                 .parse_expr()
         });
-        match again.is_some_and(|again| again.is_ok_and(|again| again == *bare)) {
+        // The parser's own dialect makes another tree of an interval.
+        let is_interval = || {
+            is_plain
+                && read.condition.contains("INTERVAL ")
+                && crate::parsing::expression(read.tokens(), crate::types::Modes::DEFAULT)
+                    .is_ok_and(|again| again == *bare)
+        };
+        let is_kept =
+            again.is_some_and(|again| again.is_ok_and(|again| again == *bare)) || is_interval();
+        match is_kept {
             true => Ok(read),
             false => Err(MysqlError::unsupported(&format!(
                 "a CHECK with ||, a backslash before a quote, or more than {CHECK_TOKENS_MAX} tokens"

@@ -12,7 +12,6 @@ pub(crate) struct Format {
 }
 
 /// One line of the file.
-#[derive(Default)]
 pub struct Row {
     /// `None` is NULL. A short line has fewer fields than were wanted.
     pub fields: Vec<Option<Vec<u8>>>,

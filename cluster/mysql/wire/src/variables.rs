@@ -127,7 +127,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("lc_messages", "en_US", Rule::Free),
     ("lc_time_names", "en_US", Rule::Only(&["en_us"])),
     ("license", env!("CARGO_PKG_LICENSE"), Rule::Fact),
-    ("local_infile", "0", Rule::FixedSwitch),
+    ("local_infile", "1", Rule::FixedSwitch),
     ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
     ("log_bin", "0", Rule::FixedSwitch),
     ("log_bin_trust_function_creators", "0", Rule::FixedSwitch),

@@ -83,13 +83,11 @@ CREATE TABLE f (n INT, CHECK (x > 0))
 CREATE TABLE f (n INT AUTO_INCREMENT PRIMARY KEY CHECK (n > 0))
 => error 1901
 =! error 3818
--- Other clients and C SQLite could not run these.
+-- C SQLite could not run these.
 CREATE TABLE g (s TEXT CHECK (s REGEXP '^a'))
 => ok
-=! error 1235
 CREATE TABLE h (s TEXT CHECK (s > 0))
 => ok
-=! error 1235
 CREATE TABLE i (d DATE CHECK (d < NOW()))
 => error 1901
 =! error 1235

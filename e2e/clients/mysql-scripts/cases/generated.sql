@@ -179,4 +179,3 @@ CREATE TABLE bad (a INT, b INT AS (a) STORED, FOREIGN KEY (a) REFERENCES item (i
 =! error 1235
 CREATE TABLE copied (a VARCHAR(9), b VARCHAR(9) DEFAULT (a))
 => ok
-=! error 1235

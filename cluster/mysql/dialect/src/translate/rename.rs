@@ -9,7 +9,7 @@ use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table}
 use tidegate_sql::builtins::MYSQL_REBUILD_TABLE;
 use tidegate_sql::names;
 
-use super::create::{check_name, definition_step, definitions_step, forget};
+use super::create::{check_name, definition_step, definitions_step, forget, row_steps};
 use super::programs::{carry_triggers, forget_triggers};
 use super::{Writer, ddl};
 

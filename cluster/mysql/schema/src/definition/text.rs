@@ -78,6 +78,8 @@ impl Table {
                     Ok(bits) if column.kind.word == "bit" => {
                         write!(text, " DEFAULT b'{bits:b}'")
                     }
+                    // MySQL accepts only an expression as the default of a TEXT, a BLOB or JSON.
+                    _ if !has_default => write!(text, " DEFAULT ({})", quote_text(value)),
                     _ => write!(text, " DEFAULT {}", quote_text(value)),
                 };
             }

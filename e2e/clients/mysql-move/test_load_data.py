@@ -1,0 +1,133 @@
+"""LOAD DATA LOCAL INFILE."""
+
+import subprocess
+import tempfile
+from pathlib import Path
+
+import pymysql
+from harness.mysql import MySql
+from moving import Compared, reference
+
+
+def connect(port: int, packet_bytes: int = 16384) -> MySql:
+    """The client sends files in packets of this size."""
+    session = MySql(port)
+    session.connection.close()
+    session.connection = pymysql.connect(
+        host="127.0.0.1",
+        port=port,
+        user="app",
+        password="secret",
+        database="tidegate",
+        autocommit=True,
+        local_infile=True,
+        max_allowed_packet=packet_bytes,
+        read_timeout=60,
+        ssl_disabled=True,
+    )
+    session.cursor = session.connection.cursor()
+    return session
+
+
+class LoadData(Compared):
+    def setUp(self) -> None:
+        super().setUp()
+        self.file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "t.txt"
+        self.load = f"LOAD DATA LOCAL INFILE '{self.file}'"
+        self.ours = self.enterContext(connect(self.replica.mysql_port))
+        self.theirs = self.enterContext(connect(reference().mysql_port))
+        self.same(
+            "DROP TABLE IF EXISTS t",
+            "CREATE TABLE t (id INT PRIMARY KEY, a VARCHAR(9) DEFAULT 'd', b VARBINARY(9), n INT)",
+        )
+
+    def test_formats_are_read_wherever_packets_end(self) -> None:
+        bytewise = self.enterContext(connect(self.primary.mysql_port, 1))
+        for data, clauses in (
+            (b"", ""),
+            (
+                b"1\ta\\tb\t\xff\\0\t\\N\n1\tagain\t\t1\n2\n3\tNULL\t\\\\N\t4\tmore\n",
+                "",
+            ),
+            (
+                b'head\r\n1,"x""y",NULL,1\r\n2,"NULL","a,\r\nb",2\r\n3,"a"b",,"3"',
+                "FIELDS TERMINATED BY ',' OPTIONALLY ENCLOSED BY '\"' LINES TERMINATED BY '\\r\\n' IGNORE 1 LINES",
+            ),
+            (
+                b"no\nx>>1||a|b\n>>2||\\n\n",
+                "FIELDS TERMINATED BY 0x7c7c ESCAPED BY '' LINES STARTING BY '>>' (id, a)",
+            ),
+            (b"1\t\xe9\t\xe9\t1\n", "CHARACTER SET latin1"),
+            (b"1\tx\t4\n2\t\t5\n", "(id, @a, @n) SET a = NULLIF(@a, ''), n = @n * id"),
+        ):
+            self.file.write_bytes(data)
+            for session in (self.ours, bytewise):
+                load = f"{self.load} INTO TABLE t {clauses}"
+                self.same(
+                    load,
+                    "SELECT @@warning_count",
+                    "SELECT * FROM t ORDER BY id",
+                    "DELETE FROM t",
+                    on=session,
+                )
+
+    def test_a_failed_load_leaves_no_rows_and_keeps_its_transaction(self) -> None:
+        self.file.write_text(
+            "".join("0\n" if n == 700 else f"{n}\ta\tb\t1\n" for n in range(5000))
+        )
+        load = f"{self.load} REPLACE INTO TABLE t"
+        self.same(
+            load,
+            "BEGIN",
+            "INSERT INTO t (id) VALUES (1)",
+            load,
+            "COMMIT",
+            "SELECT * FROM t",
+        )
+
+    def test_a_load_replaces_rows_and_fires_triggers(self) -> None:
+        self.file.write_text("1\ta\n2\tb\n1\tc\n")
+        self.same(
+            "CREATE TRIGGER doubled BEFORE INSERT ON t FOR EACH ROW SET NEW.n = 2 * NEW.id",
+            f"{self.load} REPLACE INTO TABLE t (id, a)",
+            "SELECT * FROM t ORDER BY id",
+        )
+
+    def test_a_client_that_vanishes_leaves_no_rows(self) -> None:
+        connection = self.enterContext(connect(self.primary.mysql_port)).connection
+        link = vars(connection)["_sock"]
+        query, rows = (
+            f"\x03{self.load} INTO TABLE t".encode(),
+            b"".join(b"%d\n" % n for n in range(600)),
+        )
+        link.sendall(len(query).to_bytes(4, "little") + query)
+        self.assertEqual(link.recv(4096)[4], 0xFB)
+        link.sendall(len(rows).to_bytes(3, "little") + b"\x02" + rows)
+        link.shutdown(1)
+        self.assertEqual(link.recv(4096), b"")
+        self.same("INSERT INTO t (id) VALUES (1)", "SELECT * FROM t")
+
+    def test_mysqlimport_loads_a_file(self) -> None:
+        self.file.write_text("1\té\tb\t2\n", encoding="utf-8")
+        address = ["-h127.0.0.1", f"-P{self.replica.mysql_port}"]
+        command = [
+            "mariadb-import",
+            "--no-defaults",
+            *address,
+            "--local",
+            "--lock-tables",
+            "tidegate",
+            str(self.file),
+        ]
+        output = subprocess.check_output(command, text=True, timeout=60)
+        self.assertIn("Records: 1  Deleted: 0  Skipped: 0  Warnings: 0", output)
+        self.assertEqual(self.ours.run("SELECT * FROM t"), [(1, "é", b"b", 2)])
+
+    def test_refusals_come_before_the_file(self) -> None:
+        self.refused(f"LOAD DATA INFILE '{self.file}' INTO TABLE t", 1290)
+        self.refused(f"{self.load} INTO TABLE absent", 1146)
+        self.refused(f"{self.load} INTO TABLE t (absent)", 1054)
+        self.ours.run("SET SESSION TRANSACTION READ ONLY")
+        self.refused(f"{self.load} INTO TABLE t", 1792)
+        self.ours = self.through_replica
+        self.refused(f"{self.load} INTO TABLE t", 3948)
