@@ -13,6 +13,8 @@
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 mod conditional;
+#[doc(hidden)]
+pub mod row_plan;
 mod schema_filter;
 mod stored_programs;
 mod surroundings;
@@ -137,13 +139,17 @@ fn plan_tokens(
     others: Option<&Surroundings>,
 ) -> Result<Plan, MysqlError> {
     if let Some((start, format)) = parsing::explained_statement(&tokens) {
-        let plan = plan_tokens(
+        let mut explained = Outline::default();
+        let mut plan = plan_tokens(
             input,
             tokens[start..].to_vec(),
             context,
-            &mut Outline::default(),
+            &mut explained,
             others,
         )?;
+        if let Some(by_row) = explained.by_row {
+            plan = Plan::Run(by_row.steps().into_iter().take(1).cloned().collect());
+        }
         return query_plan::explained_as(plan, format);
     }
     if let Some(plan) = stored_programs::plan(input, &tokens, context) {
@@ -186,7 +192,7 @@ fn plan_tokens(
     if matches!(statement, sqlparser::ast::Statement::Query(_)) {
         outline.is_strict = translate::is_strict_query(input.shape, context.modes);
     }
-    let plan = translate::translate(input, &statement, context)?;
+    let plan = translate::translate(input, &statement, context, outline)?;
     let titles = input.lookups.and_then(|it| it.titles.get());
     outline.titles = titles.cloned().unwrap_or_default();
     Ok(plan)

@@ -13,6 +13,7 @@ use tidegate_mysql_schema::parsing;
 use tidegate_mysql_schema::time_contents::Asked;
 use tidegate_mysql_schema::titles::Title;
 
+use crate::row_plan::RowPlan;
 use crate::{Modes, MysqlError, Parameter, Plan};
 
 /// See the module's head.
@@ -49,6 +50,8 @@ pub struct Outline {
     pub is_temporary: bool,
     /// The columns of its result that are named by their text.
     pub titles: Vec<(usize, Title)>,
+    /// It fires triggers or calls stored functions, and can only run this way. Its [`Plan`] is a refusal.
+    pub by_row: Option<Box<RowPlan>>,
 }
 
 /// What a statement does.
@@ -76,6 +79,9 @@ impl Translation {
         let mut outline = Outline::default();
         let (plan, warnings, failure) = warnings::collect_with_failure(|| translate(&mut outline));
         let plan = plan.and_then(|plan| outline.check(failure).map(|()| plan));
+        if plan.is_err() {
+            outline.by_row = None;
+        }
         Self {
             plan: plan.unwrap_or_else(Plan::Refuse),
             warnings,

@@ -29,6 +29,7 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+mod by_row;
 mod connection;
 pub mod counts;
 mod crossing;

@@ -199,7 +199,7 @@ impl Session {
             })
         });
         let command = LockCommand::LockTables {
-            tables: named.flatten().collect(),
+            tables: self.with_tables_of_triggers(&definitions, named.flatten().collect())?,
             serial: !is_concurrent,
         };
         let limit = wait_s

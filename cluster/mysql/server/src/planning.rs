@@ -22,6 +22,7 @@ use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::{each_word, words};
 
 use super::MysqlServer;
+use super::by_row::mark_row_locks;
 use super::error::{ends_transaction, is_schema_changed, schema_changed};
 use super::locks::{clause_of, mark_locking_reads};
 use super::mentions::defined_program;
@@ -467,6 +468,9 @@ fn make(
         others,
     );
     mark_locking_reads(&key.shape, &mut made.plan);
+    if let Some(by_row) = &mut made.outline.by_row {
+        mark_row_locks(&key.shape, by_row);
+    }
     let made = Arc::new(made);
     // It may hold the session's variables.
     if !is_show(&key.shape) && lookups.is_reusable() && others.is_none_or(|it| it.all.is_none()) {

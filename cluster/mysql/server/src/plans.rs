@@ -253,11 +253,16 @@ impl Plans {
     /// Keeps a plan, if it may be used again.
     pub fn keep(&self, key: Key, plan: &Arc<Translation>, definitions: &Arc<Definitions>) {
         // What shows variables or was refused is made anew.
-        let Plan::Run(steps) = &plan.plan else {
-            return;
+        let steps: usize = match (&plan.plan, &plan.outline.by_row) {
+            (Plan::Run(steps), _) => steps.iter().map(bytes_of).sum(),
+            (_, Some(by_row)) => {
+                size_of_val(by_row.table.columns.as_slice())
+                    + by_row.steps().into_iter().map(bytes_of).sum::<usize>()
+            }
+            _ => return,
         };
         let warnings: usize = plan.warnings.kept.iter().map(|(.., text)| text.len()).sum();
-        let bytes = key.bytes() + warnings + steps.iter().map(bytes_of).sum::<usize>();
+        let bytes = key.bytes() + warnings + steps;
         if key.shape.len() > SHAPE_BYTES_MAX || bytes > PLAN_BYTES_MAX {
             return;
         }

@@ -32,15 +32,15 @@ use super::step::{shown, writes};
 use super::streaming::can_stream;
 use super::written::Written;
 
-/// Name of the savepoint around several steps.
+/// Name of the savepoint around several steps. The depth of stored programs follows it.
 const SAVEPOINT: &str = "mysql_statement";
 
 /// A statement outside a transaction is tried so often in a concurrent frame, and then in one that cannot conflict.
-const CONCURRENT_TRIES: usize = 3;
+pub(super) const CONCURRENT_TRIES: usize = 3;
 
 /// What holds several steps together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Frame {
+pub(super) enum Frame {
     Transaction,
     /// A transaction that waits only for the holders of its rows.
     Concurrent,
@@ -64,6 +64,10 @@ impl Session {
         let mut plan = self.plan_for(&schema.definitions, shape, given).await;
         let verb = Verb::of(shape);
         self.check_access(verb, &plan.plan).await?;
+        self.check_unused_by_callers(&plan)?;
+        if plan.outline.by_row.is_some() {
+            return Box::pin(self.write_by_row(schema, &plan, &[], given)).await;
+        }
         if !self.is_locked && verb == Verb::Defines && commits_in_vain(&plan.plan) {
             self.commit_open().await?;
         }
@@ -131,6 +135,10 @@ impl Session {
         if let Some(first) = pieces.first() {
             let (plan, _) = self.plan_piece(schema, first, given).await;
             self.check_access(Verb::Writes, &plan.plan).await?;
+            self.check_unused_by_callers(&plan)?;
+            if plan.outline.by_row.is_some() {
+                return Box::pin(self.write_by_row(schema, &plan, pieces, given)).await;
+            }
             self.confirm(schema, &first.shape, &plan.plan).await?;
             if let Plan::Refuse(refusal) = &plan.plan {
                 return Err(refusal.clone());
@@ -176,7 +184,7 @@ impl Session {
         Ok(outcome)
     }
 
-    async fn plan_piece(
+    pub(super) async fn plan_piece(
         &mut self,
         schema: &Schema,
         piece: &Piece,
@@ -216,6 +224,7 @@ impl Session {
         self.wording = statement.wording();
         let plan = self.plan(&statement.shape, &values).await?;
         let steps = match &plan.plan {
+            _ if plan.outline.by_row.is_some() => return Ok(Vec::new()),
             Plan::Refuse(refusal) => return Err(refusal.clone()),
             Plan::Nothing | Plan::Temporary(_) => return Ok(Vec::new()),
             Plan::Rows { columns, .. } => return Ok(columns.clone()),
@@ -394,15 +403,21 @@ impl Session {
         Ok(true)
     }
 
-    async fn open_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
+    pub(super) async fn open_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
+        let depth = self.program_depth();
         match frame {
             Frame::Transaction => self.begin_frame().await,
             Frame::Concurrent => self.begin_concurrent_frame().await,
-            Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}")).await,
+            Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}_{depth}")).await,
         }
     }
 
-    async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), MysqlError> {
+    pub(super) async fn close_frame(
+        &mut self,
+        frame: Frame,
+        keeps: bool,
+    ) -> Result<(), MysqlError> {
+        let depth = self.program_depth();
         match (frame, keeps) {
             (Frame::Transaction | Frame::Concurrent, keeps) => {
                 let ended = self.end(keeps).await;
@@ -412,11 +427,15 @@ impl Session {
                 }
                 ended
             }
-            (Frame::Savepoint, true) => self.run(&format!("RELEASE {SAVEPOINT}")).await,
+            (Frame::Savepoint, true) => self.run(&format!("RELEASE {SAVEPOINT}_{depth}")).await,
             (Frame::Savepoint, false) => {
                 // Where the transaction is gone there is nothing to go back to.
-                if self.run(&format!("ROLLBACK TO {SAVEPOINT}")).await.is_ok() {
-                    self.run(&format!("RELEASE {SAVEPOINT}")).await.ok();
+                if self
+                    .run(&format!("ROLLBACK TO {SAVEPOINT}_{depth}"))
+                    .await
+                    .is_ok()
+                {
+                    self.run(&format!("RELEASE {SAVEPOINT}_{depth}")).await.ok();
                 }
                 Ok(())
             }

@@ -17,6 +17,7 @@ use tidegate_engine::{Freshness, Params, ResultSet, Seq, Value};
 use tidegate_mysql_functions::errors;
 
 use super::MysqlServer;
+use super::by_row::RowWrite;
 use super::diagnostics::Diagnostics;
 use super::diagnostics::EmptyPage;
 use super::dump_state::DumpState;
@@ -132,6 +133,8 @@ pub struct Session {
     pub(super) wording: Option<Arc<Wording>>,
     /// The stored functions that the running query calls.
     pub(super) stored_calls: Option<Box<Calls>>,
+    /// The running writes with triggers or stored functions, from the outermost on.
+    pub(super) row_writes: Vec<RowWrite>,
     pub(super) restoring: DumpState,
     /// Its row goes to user variables.
     pub(super) is_for_variables: bool,
@@ -199,6 +202,7 @@ impl Session {
             variant: Variant::Usual,
             wording: None,
             stored_calls: None,
+            row_writes: Vec::new(),
             restoring: DumpState::default(),
             is_for_variables: false,
             enforces_grouping: false,
@@ -391,6 +395,9 @@ impl Session {
 
     /// Microseconds since 1970, or what the client has set for them.
     pub(super) fn now_us(&self) -> i64 {
+        if let Some(write) = self.row_writes.first() {
+            return write.now_us;
+        }
         if let Some(set) = self.variables.usual().timestamp_us {
             return set;
         }

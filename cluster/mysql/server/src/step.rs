@@ -75,7 +75,7 @@ impl Session {
     }
 
     /// With the comments that tell the engine how to run it.
-    async fn text_of<'s>(
+    pub(super) async fn text_of<'s>(
         &mut self,
         step: &'s Step,
         outline: &Outline,
@@ -90,7 +90,12 @@ impl Session {
         }
     }
 
-    fn in_mysql_words(&self, refusal: MysqlError, step: &Step, values: &[Value]) -> MysqlError {
+    pub(super) fn in_mysql_words(
+        &self,
+        refusal: MysqlError,
+        step: &Step,
+        values: &[Value],
+    ) -> MysqlError {
         let tables = self.server.plans.known();
         let write = || Write::of(&step.sql, values).unwrap_or_default();
         let message = match refusal.code() {

@@ -147,6 +147,19 @@ impl UserVariables {
         Ok(())
     }
 
+    /// The values before a statement that may have to run again.
+    pub fn before_try(&self) -> BTreeMap<String, UserValue> {
+        self.values.clone()
+    }
+
+    /// Returns to those values.
+    pub fn undo_try(&mut self, values: BTreeMap<String, UserValue>) {
+        self.values = values;
+        let all = self.values.iter().chain(&self.staged);
+        self.bytes = all.map(|(name, value)| value.bytes(name)).sum();
+        self.memory.resize(self.bytes);
+    }
+
     /// Sets what was staged, or forgets it.
     pub fn settle(&mut self, keeps: bool) {
         for (name, value) in std::mem::take(&mut self.staged) {

@@ -382,7 +382,7 @@ impl Writer<'_> {
     }
 
     /// The one table that SET names.
-    fn updated_alias(&self, assignments: &[Assignment]) -> Result<String, MysqlError> {
+    pub(super) fn updated_alias(&self, assignments: &[Assignment]) -> Result<String, MysqlError> {
         let mut found: Option<String> = None;
         for assignment in assignments {
             let AssignmentTarget::ColumnName(name) = &assignment.target else {

@@ -207,7 +207,7 @@ impl Writer<'_> {
     }
 }
 
-fn factor_name(tables: &TableWithJoins) -> Option<String> {
+pub(super) fn factor_name(tables: &TableWithJoins) -> Option<String> {
     match &tables.relation {
         TableFactor::Table { name, .. } => Some(bare(name)),
         _ => None,

@@ -25,15 +25,7 @@ impl Writer<'_> {
         let TableObject::TableName(name) = &insert.table else {
             return Err(MysqlError::unsupported("this INSERT"));
         };
-        let is_plain = insert.or.is_none()
-            && insert.partitioned.is_none()
-            && insert.returning.is_none()
-            && insert.output.is_none()
-            && insert.settings.is_none()
-            && insert.multi_table_insert_type.is_none();
-        if !is_plain {
-            return Err(MysqlError::unsupported("this form of INSERT"));
-        }
+        check_form(insert)?;
         let table = self.table(name)?.clone();
         self.watch_keys(&table);
         let columns = self.insert_columns(&table, insert)?;
@@ -82,14 +74,7 @@ impl Writer<'_> {
         let update = match &insert.on {
             None => None,
             Some(OnInsert::DuplicateKeyUpdate(sets)) => {
-                self.upsert.row_alias = insert.insert_alias.as_ref().map(|alias| {
-                    let columns = alias.col_aliases.iter().flatten();
-                    (
-                        bare(&alias.row_alias),
-                        columns.map(|column| column.value.clone()).collect(),
-                    )
-                });
-                self.upsert.ignores = insert.ignore;
+                self.note_upsert(insert);
                 self.upsert.refuses_null =
                     !insert.ignore && !matches!(&ids, Ids::Listed(rows) if rows.len() > 1);
                 self.on_duplicate(table, sets)?
@@ -127,8 +112,20 @@ impl Writer<'_> {
         ))
     }
 
+    /// Call it before ON DUPLICATE KEY UPDATE is translated.
+    pub(super) fn note_upsert(&mut self, insert: &Insert) {
+        self.upsert.row_alias = insert.insert_alias.as_ref().map(|alias| {
+            let columns = alias.col_aliases.iter().flatten();
+            (
+                bare(&alias.row_alias),
+                columns.map(|column| column.value.clone()).collect(),
+            )
+        });
+        self.upsert.ignores = insert.ignore;
+    }
+
     /// The columns that are named, in their order; all of them where none is.
-    fn insert_columns(
+    pub(super) fn insert_columns(
         &self,
         table: &Table,
         insert: &Insert,
@@ -186,7 +183,7 @@ impl Writer<'_> {
         Ok(more)
     }
 
-    fn rows(
+    pub(super) fn rows(
         &mut self,
         table: &Table,
         columns: &[ColumnDefinition],
@@ -411,6 +408,20 @@ impl Writer<'_> {
             ids,
         ))
     }
+}
+
+/// Refuses the clauses of other dialects.
+pub(super) fn check_form(insert: &Insert) -> Result<(), MysqlError> {
+    let is_plain = insert.or.is_none()
+        && insert.partitioned.is_none()
+        && insert.returning.is_none()
+        && insert.output.is_none()
+        && insert.settings.is_none()
+        && insert.multi_table_insert_type.is_none();
+    if !is_plain {
+        return Err(MysqlError::unsupported("this form of INSERT"));
+    }
+    Ok(())
 }
 
 /// The column that an assignment names.

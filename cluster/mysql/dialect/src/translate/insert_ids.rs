@@ -162,7 +162,7 @@ impl Writer<'_> {
     }
 
     /// The answer where all ids are like this one.
-    fn by_first_id(&self, id: &Sql) -> Answers {
+    pub(super) fn by_first_id(&self, id: &Sql) -> Answers {
         match id
             .as_parameter()
             .and_then(|at| self.statement.parameters.get(at))

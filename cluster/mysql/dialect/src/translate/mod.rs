@@ -2,6 +2,7 @@
 
 mod alter;
 mod broken_rows;
+mod by_row;
 mod change;
 mod checks;
 mod computed_defaults;
@@ -31,6 +32,7 @@ use sqlparser::ast::{SetExpr, Statement};
 use tidegate_mysql_query::moments::TimeChecks;
 use tidegate_mysql_query::{Input, Scoped, Site, Variant, Within};
 use tidegate_mysql_schema::ddl::Ddl;
+use tidegate_mysql_schema::declared::is_call_in_write;
 use tidegate_mysql_schema::engine_text::ddl;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 use tidegate_mysql_schema::{parsing, upgrade};
@@ -48,10 +50,38 @@ pub fn translate(
     input: Input<'_>,
     statement: &Statement,
     context: &Context<'_>,
+    outline: &mut Outline,
 ) -> Result<Plan, MysqlError> {
     if let Statement::Query(query) = statement {
         return declared::plan_query(input, query, context);
     }
+    if !context.definitions.has_programs() {
+        return write_at_once(input, statement, context);
+    }
+    let mut plan = |calls: bool| -> Result<Plan, MysqlError> {
+        let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
+        if calls {
+            writer.statement.fit = Some(declared::fit);
+        }
+        outline.by_row = writer.plan_by_row(statement, calls)?.map(Box::new);
+        match outline.by_row.is_some() {
+            true => Ok(Plan::Refuse(MysqlError::unsupported(
+                "a write with triggers or stored functions in this place",
+            ))),
+            false => write_at_once(input, statement, context),
+        }
+    };
+    match plan(false) {
+        Err(error) if is_call_in_write(&error) => plan(true),
+        made => made,
+    }
+}
+
+fn write_at_once(
+    input: Input<'_>,
+    statement: &Statement,
+    context: &Context<'_>,
+) -> Result<Plan, MysqlError> {
     let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
     let mut plan = match statement {
         Statement::Insert(insert) => writer.plan_insert(insert),

@@ -58,36 +58,7 @@ impl Writer<'_> {
         sets: &[Assignment],
     ) -> Result<Option<Sql>, MysqlError> {
         let name = called(&table.name);
-        let new_row = NewRow {
-            alias: self.upsert.row_alias.take(),
-        };
-        self.allow_chosen_id_in_upsert(table, sets);
-        self.upsert.is_updating = true;
-        let is_selected = self.upsert.selected.is_some();
-        let selected = self.upsert.selected.take();
-        self.scopes.extend(selected);
-        let sets = self.seeing(table, name, |this| {
-            this.scope().new_row = Some(new_row);
-            this.sets(table, name, sets)
-        });
-        self.scopes.clear();
-        let sets = sets.map_err(|error| match error.code() {
-            errors::BAD_FIELD if is_selected => MysqlError::unsupported(&format!(
-                "in ON DUPLICATE KEY UPDATE, a column that the SELECT does not insert unchanged: {}",
-                error.message
-            )),
-            _ => error,
-        });
-        let mut sets = sets?;
-        if sets
-            .iter()
-            .flat_map(|set| &set.value)
-            .any(|it| it.has(Trait::Query))
-        {
-            return Err(MysqlError::unsupported(
-                "a subquery in ON DUPLICATE KEY UPDATE (select the value in INSERT … SELECT)",
-            ));
-        }
+        let mut sets = self.sets_of_duplicate(table, sets)?;
         self.guard_sets(table, name, &mut sets);
         let Assignments { list, changed, .. } = self.assignments(table, name, &sets)?;
         let note = match (changed, self.context.found_rows) {
@@ -122,6 +93,46 @@ impl Writer<'_> {
             );
         }
         Ok(Some(sql))
+    }
+
+    /// Reads the assignments behind ON DUPLICATE KEY UPDATE.
+    pub(super) fn sets_of_duplicate(
+        &mut self,
+        table: &Table,
+        sets: &[Assignment],
+    ) -> Result<Vec<Set>, MysqlError> {
+        let name = called(&table.name);
+        let new_row = NewRow {
+            alias: self.upsert.row_alias.take(),
+        };
+        self.allow_chosen_id_in_upsert(table, sets);
+        self.upsert.is_updating = true;
+        let is_selected = self.upsert.selected.is_some();
+        let selected = self.upsert.selected.take();
+        self.scopes.extend(selected);
+        let sets = self.seeing(table, name, |this| {
+            this.scope().new_row = Some(new_row);
+            this.sets(table, name, sets)
+        });
+        self.scopes.clear();
+        let sets = sets.map_err(|error| match error.code() {
+            errors::BAD_FIELD if is_selected => MysqlError::unsupported(&format!(
+                "in ON DUPLICATE KEY UPDATE, a column that the SELECT does not insert unchanged: {}",
+                error.message
+            )),
+            _ => error,
+        });
+        let sets = sets?;
+        if sets
+            .iter()
+            .flat_map(|set| &set.value)
+            .any(|it| it.has(Trait::Query))
+        {
+            return Err(MysqlError::unsupported(
+                "a subquery in ON DUPLICATE KEY UPDATE (select the value in INSERT … SELECT)",
+            ));
+        }
+        Ok(sets)
     }
 
     /// Lets the update of an INSERT … SELECT name the SELECT's columns, where `VALUES(column)` has the same value.
@@ -171,7 +182,7 @@ impl Writer<'_> {
 
     /// A row may meet different rows in different keys. MySQL changes that of the first key in its order; the
     /// engine asks the row id and then the newest index, unless the statement names them.
-    fn conflict_targets(&self, table: &Table) -> Vec<Sql> {
+    pub(super) fn conflict_targets(&self, table: &Table) -> Vec<Sql> {
         let is_unique = |key: &&Key| match key.kind {
             KeyKind::Primary => true,
             // The index of another client may be partial or over an expression.

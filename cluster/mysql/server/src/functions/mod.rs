@@ -8,7 +8,7 @@ mod reach;
 use std::collections::HashMap;
 
 use tidegate_engine::{ResultSet, Value};
-use tidegate_mysql_dialect::{MysqlError, Outline, Step, Translation};
+use tidegate_mysql_dialect::{Definitions, MysqlError, Outline, Step, Translation};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::stored::{Call, Results, Stop, calls_in};
 use tidegate_mysql_schema::declared::RESULTS;
@@ -44,7 +44,7 @@ impl Session {
         given: &[Value],
         schema: &Schema,
     ) -> Result<Answer, MysqlError> {
-        let (calls, reach) = self.calls_of(steps, schema)?;
+        let (calls, reach) = self.calls_of(steps, &schema.definitions)?;
         let reads = reach.reads || !made.outline.reads_no_table;
         // A locking read has a frame of its own.
         let bracket = match reach.writes || (reads && !steps.iter().any(is_locking)) {
@@ -60,19 +60,33 @@ impl Session {
         answer.and_then(|answer| closed.map(|()| answer))
     }
 
-    fn calls_of(&self, steps: &[Step], schema: &Schema) -> Result<(Box<Calls>, Reach), MysqlError> {
+    /// What a step of a write needs for its calls, if it has any.
+    pub(crate) fn calls_of_step(
+        &self,
+        step: &Step,
+        definitions: &Definitions,
+    ) -> Result<Option<Box<Calls>>, MysqlError> {
+        match calls_functions(step) {
+            true => Ok(Some(
+                self.calls_of(std::slice::from_ref(step), definitions)?.0,
+            )),
+            false => Ok(None),
+        }
+    }
+
+    fn calls_of(
+        &self,
+        steps: &[Step],
+        definitions: &Definitions,
+    ) -> Result<(Box<Calls>, Reach), MysqlError> {
         let (mut functions, mut are_single) = (HashMap::new(), true);
         for (name, is_single) in steps.iter().flat_map(|step| calls_in(&step.sql)) {
-            if let Some(program) = schema.definitions.program(Kind::Function, &name).cloned() {
+            if let Some(program) = definitions.program(Kind::Function, &name).cloned() {
                 functions.insert(name, program);
                 are_single &= is_single;
             }
         }
-        let reach = Reach::of(
-            self,
-            functions.values().cloned().collect(),
-            &schema.definitions,
-        )?;
+        let reach = Reach::of(self, functions.values().cloned().collect(), definitions)?;
         if reach.has_effects && !are_single {
             return Err(MysqlError::unsupported(
                 "a stored function with effects or random values in a query with tables or subqueries (assign its \

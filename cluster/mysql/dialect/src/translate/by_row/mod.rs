@@ -1,0 +1,62 @@
+//! Makes the [`RowPlan`] of a write.
+
+mod adding;
+mod changing;
+mod finding;
+mod parts;
+
+use std::ops::ControlFlow;
+
+use sqlparser::ast::{ObjectName, Statement, visit_relations};
+use tidegate_mysql_query::variables::{refusal, uses};
+use tidegate_mysql_schema::declared::RESULTS;
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::{MysqlError, Parameter, Plan};
+
+use super::Writer;
+use crate::row_plan::RowPlan;
+
+impl Writer<'_> {
+    /// Returns `None` for a statement that fires no trigger, unless it `calls` stored functions.
+    pub(super) fn plan_by_row(
+        &mut self,
+        statement: &Statement,
+        calls: bool,
+    ) -> Result<Option<RowPlan>, MysqlError> {
+        let made = match statement {
+            Statement::Insert(insert) => self.insert_by_row(insert, calls),
+            Statement::Update(update) => self.update_by_row(update, calls),
+            Statement::Delete(delete) => self.delete_by_row(delete, calls),
+            _ => Ok(None),
+        };
+        let Some((table, sources, work)) = made? else {
+            return Ok(None);
+        };
+        if uses(statement) {
+            return Err(refusal("in a write with triggers or stored functions"));
+        }
+        let mut parameters = sources.iter().flat_map(|step| &step.parameters);
+        if parameters.any(|it| matches!(it, Parameter::Kept(_)) && *it != RESULTS) {
+            return Err(parts::unsupported("the size of a table"));
+        }
+        let definitions = self.context.definitions;
+        let mut used = vec![table.name.clone()];
+        let _: ControlFlow<()> = visit_relations(statement, |name: &ObjectName| {
+            used.extend(definitions.table(&bare(name)).map(|it| it.name.clone()));
+            ControlFlow::Continue(())
+        });
+        let checks = match self.with_key_checks(Plan::Run(Vec::new())) {
+            Plan::Run(steps) => steps,
+            _ => Vec::new(),
+        };
+        let triggers = definitions.triggers_on(&table.name).to_vec();
+        Ok(Some(RowPlan {
+            table,
+            triggers,
+            used,
+            sources,
+            work,
+            checks,
+        }))
+    }
+}
