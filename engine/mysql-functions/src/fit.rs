@@ -30,6 +30,9 @@ const FILLED_BYTES_MAX: usize = 65_535;
 /// Added to the length of a CHAR, which drops trailing spaces.
 pub const TRIMMED: u64 = 1 << 40;
 
+/// A limit of bytes from this number on holds a spatial type and an SRID. Earlier releases refuse every value under it.
+pub(crate) const SPATIAL: u64 = 1 << 48;
+
 /// Flags at the start of a printed rule. One more says that the value is a DOUBLE; earlier versions pass over it.
 const FLAGS: usize = 4;
 
@@ -136,6 +139,7 @@ impl Fit {
             ColumnLimit::Single => self.floating(&value, true),
             ColumnLimit::Letters(most) => self.letters(value, *most),
             ColumnLimit::Text(most) => self.text(value, *most),
+            ColumnLimit::Bytes(limit, true) if *limit >= SPATIAL => self.geometry(&value, *limit),
             ColumnLimit::Bytes(most, fill) => self.bytes(&value, *most, *fill),
             ColumnLimit::Date | ColumnLimit::Moment(_) => self.moment(&value),
             ColumnLimit::Time(digits) => self.time(&value, (*digits).min(6)),

@@ -33,6 +33,8 @@ mod fit_numbers;
 mod fit_times;
 mod fixed;
 mod format;
+#[doc(hidden)]
+pub mod geometry;
 pub mod intervals;
 pub mod json;
 mod json_functions;

@@ -4,7 +4,7 @@ use tidegate_mysql_functions::exact::Exact;
 use tidegate_mysql_functions::fit::{
     ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, SHORT_YEAR, TRIMMED, YEAR,
 };
-use tidegate_mysql_functions::wide;
+use tidegate_mysql_functions::{geometry, wide};
 use tidegate_sql::Value;
 
 use super::column_type::{Class, ColumnType};
@@ -65,7 +65,9 @@ fn room(kind: &ColumnType) -> ColumnLimit {
         }
         Class::Decimal => ColumnLimit::Decimal(small(kind.size), small(kind.scale), !kind.unsigned),
         Class::Double => ColumnLimit::Double,
-        Class::Bytes => ColumnLimit::Bytes(most, false),
+        Class::Bytes => {
+            geometry::limit(kind.word, kind.srid).unwrap_or(ColumnLimit::Bytes(most, false))
+        }
         Class::Date => ColumnLimit::Date,
         Class::Time => ColumnLimit::Time(small(kind.size)),
         Class::Moment => ColumnLimit::Moment(small(kind.size)),
@@ -122,6 +124,7 @@ pub fn fits_already(column: &ColumnDefinition, class: Class, kind: &ColumnKind) 
         Class::Moment | Class::Time => own.decimals == kind.decimals,
         Class::Double => column.kind.word == "double" || own.wire == kind.wire,
         Class::Date | Class::Json => true,
+        Class::Bytes if column.kind.is_spatial() => false,
         Class::Text if matches!(column.kind.word, "enum" | "set") => false,
         _ => {
             own.wire == kind.wire

@@ -7,7 +7,7 @@ use sqlparser::ast::{
     BinaryLength, CharacterLength, DataType, EnumMember, ExactNumberInfo, TypeModifier,
 };
 
-use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::{errors, geometry};
 
 use super::types::{ColumnKind, MysqlError, flags, wire};
 
@@ -51,6 +51,8 @@ pub struct ColumnType {
     pub zerofill: bool,
     /// Of ENUM and SET.
     pub members: Vec<String>,
+    /// The reference system that all values of a spatial type must have.
+    pub srid: Option<u32>,
 }
 
 impl Class {
@@ -139,6 +141,7 @@ impl ColumnType {
         let word = match name.to_ascii_lowercase().as_str() {
             "text" => "text",
             "year" => "year",
+            other if let Some(word) = geometry::TYPES.into_iter().find(|it| *it == other) => word,
             other => return Err(MysqlError::unsupported(&format!("the type {other}"))),
         };
         let size = match modifiers {
@@ -190,6 +193,7 @@ impl ColumnType {
             unsigned: false,
             zerofill: false,
             members: Vec::new(),
+            srid: None,
         }
     }
 
@@ -234,6 +238,8 @@ impl ColumnType {
             Class::Integer if !self.word.contains("int") => format!("INTEGER {text}"),
             Class::Decimal => format!("NUMERIC {text}"),
             Class::Double => format!("REAL {text}"),
+            // The letters of `point` would make it an integer.
+            Class::Bytes if self.is_spatial() => "BLOB geometry".to_owned(),
             Class::Bytes if !self.word.contains("blob") => format!("BLOB {text}"),
             Class::Text if self.word.contains("text") || self.word.contains("char") => text,
             Class::Text | Class::Json | Class::Date | Class::Time | Class::Moment => {
@@ -258,6 +264,8 @@ impl ColumnType {
             }
             "char" | "varchar" | "tinytext" | "text" | "mediumtext" | "longtext" | "enum"
             | "set" => Class::Text,
+            "int" | "bigint" => Class::Integer,
+            _ if self.is_spatial() => Class::Bytes,
             _ => Class::Integer,
         }
     }
@@ -326,6 +334,11 @@ impl ColumnType {
         })
     }
 
+    /// True for GEOMETRY and its subtypes.
+    pub fn is_spatial(&self) -> bool {
+        geometry::TYPES.contains(&self.word)
+    }
+
     /// True for YEAR(2).
     pub fn is_short_year(&self) -> bool {
         self.kind(false).is_short_year()
@@ -359,6 +372,7 @@ impl ColumnType {
             "tinytext" | "tinyblob" => (wire::BLOB, 255),
             "text" | "blob" => (wire::BLOB, 65_535),
             "mediumtext" | "mediumblob" => (wire::BLOB, 16_777_215),
+            _ if self.is_spatial() => (wire::GEOMETRY, u32::MAX),
             _ => (wire::BLOB, u32::MAX),
         };
         let class = self.class();
@@ -414,7 +428,7 @@ impl ColumnType {
         set(flags::NUMERIC, class.is_number() && self.word != "bit");
         set(
             flags::BLOB,
-            self.word.ends_with("text") || self.word.ends_with("blob"),
+            self.word.ends_with("text") || self.word.ends_with("blob") || self.is_spatial(),
         );
         set(flags::ENUM, self.word == "enum");
         set(flags::SET, self.word == "set");

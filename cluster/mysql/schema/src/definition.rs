@@ -272,6 +272,14 @@ impl Table {
         for at in 0..self.keys.len() {
             let key = &self.keys[at];
             for (part, _) in &key.parts {
+                if key.kind == KeyKind::Spatial
+                    && self
+                        .find(part)
+                        .is_some_and(|it| it.nullable && it.kind.is_spatial())
+                {
+                    let message = "All parts of a SPATIAL index must be NOT NULL";
+                    return Err(MysqlError::of(errors::SPATIAL_CANT_HAVE_NULL, message));
+                }
                 if self.find(part).is_none() {
                     let message = format!("Key column '{part}' doesn't exist in table");
                     return Err(MysqlError::of(errors::KEY_COLUMN_DOES_NOT_EXIST, message));

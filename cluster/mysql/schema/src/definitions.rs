@@ -725,9 +725,9 @@ fn kind_of(declared: &str) -> ColumnType {
         // Any number in SQLite, and a whole one in MySQL.
         return ColumnType::new("double");
     }
-    if let Some(kind) = written_type(declared)
-        .filter(|kind| kind.word != "int" && !matches!(kind.word, "enum" | "set"))
-    {
+    if let Some(kind) = written_type(declared).filter(|kind| {
+        kind.word != "int" && !kind.is_spatial() && !matches!(kind.word, "enum" | "set")
+    }) {
         return kind;
     }
     let has = |part: &str| lower.contains(part);

@@ -305,6 +305,7 @@ pub mod wire {
     pub const BLOB: u8 = 252;
     pub const VAR_STRING: u8 = 253;
     pub const STRING: u8 = 254;
+    pub const GEOMETRY: u8 = 255;
 }
 
 /// What the wire says of a column beside its type.

@@ -81,9 +81,10 @@ pub(super) fn feature_step(table: &Table) -> Option<Step> {
         check.condition.contains('\\') || !matches!(condition_sql(table, check, None), Ok(Some(_)))
     };
     let mut columns = table.columns.iter();
-    let needs_it = columns.any(|it| it.is_invisible || it.computed_default().is_some())
+    let needs_it = columns
+        .any(|it| it.is_invisible || it.kind.is_spatial() || it.computed_default().is_some())
         || table.checks().any(is_new);
-    let name = "computed defaults, invisible columns and CHECKs with MySQL functions";
+    let name = "computed defaults, invisible or spatial columns and CHECKs with MySQL functions";
     needs_it.then(|| ddl(marker_sql("mysql_schema_forms", TABLE, Duty::Feature, name)))
 }
 

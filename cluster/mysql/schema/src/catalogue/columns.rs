@@ -120,7 +120,10 @@ fn described(
         (column.generated.as_ref())
             .map_or("", |it| &it.expression)
             .into(),
-        Value::Null,
+        column
+            .kind
+            .srid
+            .map_or(Value::Null, |srid| Value::Integer(srid.into())),
     ];
     [
         head,
@@ -138,7 +141,7 @@ pub(super) fn type_values(kind: &ColumnType, collation: Option<&str>) -> Vec<Val
             Value::Integer(i64::try_from(n).unwrap_or(i64::MAX))
         })
     };
-    let is_string = matches!(class, Class::Text | Class::Bytes);
+    let is_string = matches!(class, Class::Text | Class::Bytes) && !kind.is_spatial();
     let letters = is_string.then(|| kind.length_max().unwrap_or(u64::from(u32::MAX)));
     let bytes = letters.map(|n| {
         if matches!(kind.word, "char" | "varchar") {

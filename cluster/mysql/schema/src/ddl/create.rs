@@ -22,8 +22,7 @@ impl Reader {
             (create.or_replace, create.temporary) = (replaces, is_temporary);
             return Ok(Some(Ddl::CreateTable(Box::new(create))));
         }
-        self.refuse(&["SPATIAL INDEX"])?;
-        let kinds = ["INDEX", "UNIQUE INDEX", "FULLTEXT INDEX"];
+        let kinds = ["INDEX", "UNIQUE INDEX", "FULLTEXT INDEX", "SPATIAL INDEX"];
         let kind = kinds
             .into_iter()
             .find(|kind| !is_temporary && self.take(kind));

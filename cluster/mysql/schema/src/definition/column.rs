@@ -185,6 +185,12 @@ impl ColumnDefinition {
                 self.checks_json = true;
             }
             ColumnOption::Check(check) => self.checks.push(Check::read(check)?),
+            ColumnOption::Srid(number)
+                if self.kind.is_spatial()
+                    && let Ok(srid) = number.to_string().parse::<u32>() =>
+            {
+                self.kind.srid = Some(srid);
+            }
             ColumnOption::Invisible => self.is_invisible = true,
             ColumnOption::DialectSpecific(tokens)
                 if tokens.iter().all(|it| it.to_string() == "VISIBLE") =>

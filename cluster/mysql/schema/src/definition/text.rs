@@ -67,6 +67,9 @@ impl Table {
         } else if column.kind.word == "timestamp" && column.generated.is_none() {
             text.push_str(" NULL");
         }
+        if let Some(srid) = column.kind.srid {
+            let _ = write!(text, " /*!80003 SRID {srid} */");
+        }
         let has_default = column.generated.is_none()
             && !matches!(column.kind.word, "text" | "blob" | "json")
             && !column.kind.word.ends_with("text")
