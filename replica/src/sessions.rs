@@ -3,5 +3,7 @@
 
 pub mod activity;
 mod causes;
+#[doc(hidden)]
+pub mod parking;
 pub mod remote_session;
 pub mod session_service;

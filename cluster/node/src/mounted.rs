@@ -26,6 +26,11 @@ pub trait OnDemand: Send + Sync {
     fn serving_term(&self) -> Option<u64> {
         None
     }
+
+    /// See [`EngineSlot::forwards_to`].
+    fn forwards_to(&self) -> Option<String> {
+        None
+    }
 }
 
 /// While this is kept, the database is closed only for a change of role or a snapshot.
@@ -93,6 +98,11 @@ impl EngineSlot {
     /// Returns a number that changes with the node's role, while it serves this named database as the primary.
     pub fn serving_term(&self) -> Option<u64> {
         self.on_demand.as_ref()?.serving_term()
+    }
+
+    /// Returns this named database's address at the primary, while this node serves it as a replica.
+    pub fn forwards_to(&self) -> Option<String> {
+        self.on_demand.as_ref()?.forwards_to()
     }
 
     /// True for a named database.

@@ -56,6 +56,31 @@ class Fairness(unittest.TestCase):
             c.create("shop")
             self.assertRaises(SqlError, holder.run, "SELECT 1")
 
+    def test_a_lock_through_a_replica_lets_both_copies_close(self) -> None:
+        with trio("--databases-idle=1s") as c, ExitStack() as held:
+            c.create("shop")
+            primary, replica = c.primary(), c.replica()
+            first, second, near = (
+                held.enter_context(closing(MySql(at.mysql_port, database="shop"))) for at in (replica, replica, primary)
+            )
+
+            def are_closed() -> bool:
+                closed = 'tidegate_databases{state="open"} 0'
+                return all(closed in (it.health("/metrics") or "") for it in (primary, replica))
+
+            take = "SELECT GET_LOCK('job', 0)"
+            self.assertEqual(first.run(take), [(1,)])
+            wait_for("the closing", are_closed)
+            self.assertEqual([it.run(take) for it in (first, near, second)], [[(1,)], [(0,)], [(0,)]])
+            self.assertEqual(first.run("SELECT RELEASE_LOCK('job')"), [(1,)])
+            wait_for("the second closing", are_closed)
+            self.assertEqual(near.run(take), [(0,)])
+            first.close()
+            self.assertEqual(second.run("SELECT GET_LOCK('job', 20)"), [(1,)])
+            wait_for("the third closing", are_closed)
+            primary.stop()
+            self.assertRaises(SqlError, second.run, take)
+
     def test_a_long_poll_lets_its_database_close_and_sees_the_next_write(self) -> None:
         with node("--sync-enabled=true", "--databases-idle=2s") as c, Client(c.primary().client_port) as client:
             c.create("shop")

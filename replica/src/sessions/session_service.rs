@@ -18,6 +18,7 @@ use tonic::{Status, Streaming};
 
 use super::activity::Served;
 use super::causes;
+use super::parking::{PARK_AFTER, Parked, Reopen};
 use crate::blocking::blocking;
 use crate::earlier_releases::NOT_TAKEN;
 use crate::error::Result;
@@ -30,6 +31,9 @@ use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall, Step};
 /// When the results of a batch have so many bytes, what is left of it is asked for again.
 const BATCH_ANSWER_BYTES: usize = 1 << 20;
 
+/// A call with its further fields.
+type Asked = (SessionCall, pb::SessionRequestExtension);
+
 /// A stream that asks to be a session.
 pub(crate) struct IncomingSession {
     pub(crate) caller: Caller,
@@ -37,6 +41,8 @@ pub(crate) struct IncomingSession {
     pub(crate) engine: watch::Receiver<Option<Arc<Engine>>>,
     pub(crate) settings: Settings,
     pub(crate) permits: Arc<Semaphore>,
+    /// Only a named database has this.
+    pub(crate) reopen: Option<Arc<dyn Reopen>>,
     pub(crate) messages: Streaming<pb::SessionRequest>,
     pub(crate) outbound: mpsc::Sender<Result<pb::SessionReply, Status>>,
     pub(crate) stop: CancellationToken,
@@ -47,7 +53,8 @@ pub(crate) struct IncomingSession {
 impl IncomingSession {
     pub(crate) async fn run(mut self) {
         let mut joiner = Joiner::new(self.settings.session_request_bytes_max);
-        let Some((SessionCall { call, .. }, asked)) = self.receive(&mut joiner, None).await else {
+        let Some((SessionCall { call, .. }, asked)) = self.receive(&mut joiner, None, true).await
+        else {
             return;
         };
         let (mut session, mut served, _permit) = match self.open(call).await {
@@ -70,8 +77,18 @@ impl IncomingSession {
             return;
         }
         loop {
-            let holder = served.lock_holder(&session);
-            let Some((request, extension)) = self.receive(&mut joiner, holder).await else {
+            let next = match served.lock_holder(&session) {
+                Some(holder) if self.reopen.is_some() => {
+                    let waiting = Box::pin(self.receive_parking(&mut joiner, holder, session));
+                    let Some((resumed, next)) = waiting.await else {
+                        return;
+                    };
+                    session = resumed;
+                    Some(next)
+                }
+                holder => self.receive(&mut joiner, holder, true).await,
+            };
+            let Some((request, extension)) = next else {
                 return;
             };
             session.expect_schema(extension.schema_read_at);
@@ -111,12 +128,59 @@ impl IncomingSession {
         }
     }
 
+    /// Waits for the next call of a session with locks. Returns it with the session that has those locks by then.
+    async fn receive_parking(
+        &mut self,
+        joiner: &mut Joiner,
+        holder: Activity,
+        mut session: Session,
+    ) -> Option<(Session, Asked)> {
+        let mut parked = loop {
+            let soon = self.receive(joiner, Some(holder.clone()), true);
+            if let Ok(next) = tokio::time::timeout(PARK_AFTER, soon).await {
+                return Some((session, next?));
+            }
+            if let Some(parked) =
+                Parked::take(&mut session, self.reopen.clone(), self.engine.clone())
+            {
+                break parked;
+            }
+        };
+        drop(session);
+        let next = tokio::select! {
+            next = self.receive(joiner, Some(holder.clone()), false) => Some(next?),
+            () = parked.lost() => None,
+        };
+        let Some(next) = next else {
+            self.dismiss();
+            return None;
+        };
+        let resumed = tokio::select! {
+            resumed = parked.resume() => resumed,
+            () = self.outbound.closed() => None,
+            () = self.dismissed.cancelled() => None,
+        };
+        let Some((mut session, stop)) = resumed.filter(|_| !holder.is_terminated()) else {
+            self.dismiss();
+            return None;
+        };
+        self.stop = stop;
+        session.set_activity(holder);
+        Some((session, next))
+    }
+
+    /// Tells the replica that no unanswered call has run.
+    fn dismiss(&self) {
+        self.outbound.try_send(Err(Status::aborted(NOT_TAKEN))).ok();
+    }
+
     /// The next call, with its further fields; `None` when the stream is to end, as when `holder` is killed.
     async fn receive(
         &mut self,
         joiner: &mut Joiner,
         holder: Option<Activity>,
-    ) -> Option<(SessionCall, pb::SessionRequestExtension)> {
+        holds_engine: bool,
+    ) -> Option<Asked> {
         loop {
             let killed = async {
                 holder.as_ref()?.terminated().await;
@@ -125,15 +189,15 @@ impl IncomingSession {
             let message = tokio::select! {
                 Some(()) = killed => None,
                 message = self.messages.message() => Some(message.ok().flatten()?),
-                () = self.stop.cancelled() => None,
+                () = self.stop.cancelled(), if holds_engine => None,
                 () = self.dismissed.cancelled() => None,
                 // Nobody may hold an engine that is to be closed.
-                _ = self.engine.wait_for(Option::is_none) => None,
+                _ = self.engine.wait_for(Option::is_none), if holds_engine => None,
             };
             let is_killed = holder.as_ref().is_some_and(Activity::is_terminated);
             let is_over = is_killed || self.dismissed.is_cancelled();
             let Some(message) = message.filter(|_| !is_over) else {
-                self.outbound.try_send(Err(Status::aborted(NOT_TAKEN))).ok();
+                self.dismiss();
                 return None;
             };
             let decoded = joiner.push_extended(message).and_then(|whole| {

@@ -35,6 +35,7 @@ use crate::error::{Error, Result};
 use crate::history::{History, Standing};
 use crate::ids::NodeId;
 use crate::proof::PassReport;
+use crate::sessions::parking::Reopen;
 use crate::sessions::session_service::IncomingSession;
 use crate::settings::Settings;
 use crate::source::caller::Caller;
@@ -302,6 +303,7 @@ impl Replication for PeerService {
             engine: self.peer.engine.clone(),
             settings: self.peer.settings,
             permits: self.sessions.clone(),
+            reopen: request.extensions().get::<Arc<dyn Reopen>>().cloned(),
             messages: request.into_inner(),
             outbound: sender,
             stop: self.stop.child_token(),

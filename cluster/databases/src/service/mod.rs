@@ -102,9 +102,8 @@ impl Service {
         let (_client, stream) = match call.ends_with("/Session") {
             true if id == Id::CATALOG => return Err(unknown(id).into()),
             true => {
-                let client = database.acquire().await?;
-                database.note_write();
-                database.wake();
+                let client = database.acquire_forwarded().await?;
+                request.extensions_mut().insert(database.reopener());
                 (Some(client), None)
             }
             false => (None, Some(database.open().await?)),

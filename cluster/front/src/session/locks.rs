@@ -9,6 +9,7 @@ use std::time::Duration;
 use tidegate_engine::Value;
 use tidegate_engine::locking::{LOCK_TIMEOUT, LockCommand};
 use tidegate_engine::session::ParkedLocks;
+use tidegate_node::capacity::Descriptor;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_replica::sessions::remote_session::RemoteSession;
 
@@ -35,30 +36,58 @@ pub(super) struct Locks {
 /// The named locks of an idle client, which do not keep its database open. Dropping this releases them.
 pub struct Parked {
     known: Locks,
-    held: ParkedLocks,
+    held: Held,
     slot: EngineSlot,
-    term: u64,
+}
+
+enum Held {
+    /// This node is the primary, in this term.
+    Here(Box<ParkedLocks>, u64),
+    /// The forwarded session has them, and its socket outlasts the opening.
+    Forwarded { _socket: Descriptor },
 }
 
 impl Parked {
-    /// False after a change of role or a drop, and once the database has opened without them.
-    pub fn is_in_force(&self) -> bool {
-        self.slot.serving_term() == Some(self.term)
-            && self.slot.get().is_none_or(|it| it.has_parked(&self.held))
+    /// Returns false once the locks have ended, as they do with their primary, their database or their forwarded session.
+    pub async fn lasts(&mut self) -> bool {
+        if let Some(remote) = &mut self.known.remote
+            && !remote.1.is_alive().await
+        {
+            self.known.remote = None;
+        }
+        self.is_in_force()
+    }
+
+    fn is_in_force(&self) -> bool {
+        match (&self.held, &self.known.remote) {
+            (Held::Here(held, term), _) => {
+                self.slot.serving_term() == Some(*term)
+                    && self.slot.get().is_none_or(|it| it.has_parked(held))
+            }
+            (_, Some(remote)) => self.slot.forwards_to().is_some_and(|url| url == remote.0),
+            (_, None) => false,
+        }
     }
 }
 
 impl Session {
-    /// Takes its named locks out of it, if it holds nothing else and runs on the primary of a named database.
+    /// Takes its named locks out of it, if it holds nothing else and uses a named database.
     #[doc(hidden)]
     pub fn park_locks(&mut self, slot: &EngineSlot) -> Option<Parked> {
-        let term = slot.serving_term()?;
-        let held = self.local.open().ok()?.park_locks()?;
+        let held = if self.locks.remote.is_none() {
+            let term = slot.serving_term()?;
+            Held::Here(Box::new(self.local.open().ok()?.park_locks()?), term)
+        } else if slot.is_on_demand() && !self.locks.has_tables && self.local.is_autocommit() {
+            Held::Forwarded {
+                _socket: Descriptor::take()?,
+            }
+        } else {
+            return None;
+        };
         Some(Parked {
             known: std::mem::take(&mut self.locks),
             held,
             slot: slot.clone(),
-            term,
         })
     }
 
@@ -67,7 +96,11 @@ impl Session {
     pub fn resume_locks(&mut self, parked: Parked) -> bool {
         let is_in_force = parked.is_in_force();
         let Parked { known, held, .. } = parked;
-        let lasted = is_in_force && self.local.open().is_ok_and(|it| it.resume_locks(held));
+        let lasted = is_in_force
+            && match held {
+                Held::Here(held, _) => self.local.open().is_ok_and(|it| it.resume_locks(*held)),
+                Held::Forwarded { .. } => true,
+            };
         if lasted {
             self.locks = known;
         }

@@ -592,7 +592,7 @@ fn manner(session: &Session) -> Manner<'_> {
 
 /// Returns when parked locks have ended.
 async fn lost(parked: &mut tidegate_front::session::Parked) {
-    while parked.is_in_force() {
+    while parked.lasts().await {
         tokio::time::sleep(CHECK_EVERY).await;
     }
 }

@@ -30,16 +30,17 @@ impl Session {
     }
 
     /// Opens its database and takes its locks back. False if they have ended.
-    pub(super) async fn unpark(&mut self, parked: Parked) -> bool {
+    pub(super) async fn unpark(&mut self, mut parked: Parked) -> bool {
         for _ in 0..OPENINGS_MAX {
-            if self.hold().await.is_ok() {
+            let is_open = self.hold().await.is_ok();
+            if !parked.lasts().await {
+                break;
+            }
+            if is_open {
                 self.dropped_locks = false;
                 let lasted = self.rows().is_ok_and(|rows| rows.resume_locks(parked));
                 self.dropped_locks = !lasted;
                 return lasted;
-            }
-            if !parked.is_in_force() {
-                break;
             }
             tokio::time::sleep(AGAIN_AFTER).await;
         }

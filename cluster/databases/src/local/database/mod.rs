@@ -6,6 +6,7 @@
 mod damage;
 mod feed;
 mod fingerprint;
+mod forwarded;
 mod parcel;
 mod primary;
 mod replica;
@@ -33,6 +34,7 @@ use tidegate_replica::source::followers::Followers;
 use tidegate_replica::source::service::PeerService;
 use tokio::sync::watch;
 use tokio::time::timeout_at;
+use tokio_util::sync::CancellationToken;
 
 use super::demand::{Demand, Hold, Purpose};
 use super::pace::Pace;
@@ -67,8 +69,8 @@ pub struct Database {
     status: StatusSender,
     /// Its address at the primary.
     primary: watch::Sender<Option<String>>,
-    /// On the primary, while it is open.
-    server: Mutex<Option<ReplicationServer<PeerService>>>,
+    /// On the primary, while it is open. The token is cancelled at the closing.
+    server: Mutex<Option<(ReplicationServer<PeerService>, CancellationToken)>>,
 }
 
 /// Gives the position after which an opening retains the log of a database for its archive.
@@ -261,7 +263,9 @@ impl Database {
     }
 
     pub(crate) fn server(&self) -> Option<ReplicationServer<PeerService>> {
-        lock(&self.server).clone()
+        lock(&self.server)
+            .as_ref()
+            .map(|(server, _)| server.clone())
     }
 
     /// Nothing would be lost with it.
@@ -367,6 +371,14 @@ impl OnDemand for Opener {
         let is_served = database.host.view().refusal(database.id).is_none();
         let term = database.host.term();
         (is_served && term.leading.is_some()).then_some(term.number)
+    }
+
+    fn forwards_to(&self) -> Option<String> {
+        let database = self.0.upgrade()?;
+        let is_served = database.host.view().refusal(database.id).is_none();
+        let url = database.host.parts().primary.borrow().clone()?;
+        let follows = database.host.term().leading.is_none();
+        (is_served && follows).then(|| database.address_at(&url))
     }
 
     fn tenant(&self) -> &Arc<Tenant> {

@@ -74,7 +74,7 @@ impl Database {
             met,
             settings: parts.settings,
         };
-        *lock(&self.server) = Some(service::server(peer, tasks.stopping()));
+        *lock(&self.server) = Some((service::server(peer, tasks.stopping()), tasks.stopping()));
         self.show_replicas(&open);
         self.admit(&mut open, term);
         self.acknowledge(&mut open, term, leading);
