@@ -189,7 +189,7 @@ impl Databases {
         self.host
             .spawn_until_stop("database expiry", self.lifecycle.clone().keep_expiring());
         self.host
-            .spawn_until_stop("catalog pruning", self.lifecycle.clone().keep_forgetting());
+            .spawn_until_stop("catalog pruning", self.orders.clone().keep_pruning());
         if self.host.parts().member == 0 {
             self.host.spawn_until_stop(
                 "static in-sync set",

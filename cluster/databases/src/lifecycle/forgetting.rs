@@ -1,43 +1,20 @@
 //! The catalog forgets a row that no archive, no member and no later database of its name needs (ADR 387).
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::clock;
-use tokio::time::sleep;
 
 use super::Lifecycle;
 use crate::model::entry::Entry;
+use crate::model::error::Result;
 use crate::model::name::Id;
 use crate::model::records::{Row, State};
 use crate::model::term::Term;
 use crate::model::view::View;
 
-/// Rounds are `databases.keep_dropped` apart, within these bounds.
-const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(3600);
-/// A round rests this long after each row.
-const REST: Duration = Duration::from_millis(20);
-
 impl Lifecycle {
-    pub(crate) async fn keep_forgetting(self: Arc<Self>) {
-        loop {
-            let keep = self.host.parts().extra.databases.keep_dropped;
-            sleep(keep.clamp(PAUSE_MIN, PAUSE_MAX)).await;
-            let term = self.host.term();
-            // An operator's first account or erasure ends the way back to release 0.3.0. A chore must not.
-            if term.leading.is_none() || !self.host.view().has_new_entries() {
-                continue;
-            }
-            for id in self.long_gone(keep) {
-                self.forget_if_unneeded(&term, id).await;
-                sleep(REST).await;
-            }
-        }
-    }
-
     /// Returns the oldest first. The name in `mysql.database` keeps its rows, lest its clients get `default`.
-    fn long_gone(&self, keep: Duration) -> Vec<Id> {
+    pub(crate) fn long_gone(&self, keep: Duration) -> Vec<Id> {
         let keep_ms = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
         let before = clock::now_ms().saturating_sub(keep_ms);
         let alias = &self.host.parts().config.mysql.database;
@@ -52,11 +29,56 @@ impl Lifecycle {
         rows.iter().map(|row| row.id).collect()
     }
 
-    /// Any failure leaves the row to the next round.
-    async fn forget_if_unneeded(&self, term: &Term, id: Id) {
-        if !is_spare(&self.host.view(), id) {
-            return;
+    /// Returns a row if this shard can do without it.
+    pub(crate) async fn unneeded_row(&self, term: &Term, id: Id) -> Option<Row> {
+        let spare = |view: &View| view.rows.get(&id).filter(|_| is_spare(view, id)).cloned();
+        let row = self.catalog.read_settled(term, spare).ok()??;
+        self.has_no_copy(id).await.then_some(row)
+    }
+
+    /// Returns whether another shard may forget its row. A shard that the database has left records the time of the
+    /// drop first, because it would otherwise take that database for the last of its name.
+    pub(crate) async fn release_row(&self, term: &Term, theirs: Row) -> Result<bool> {
+        let id = theirs.id;
+        let own = self
+            .catalog
+            .read_settled(term, |view| view.rows.get(&id).cloned())?;
+        let Some(own) = own else {
+            return Ok(true);
+        };
+        if own.state.has_files() || !self.has_no_copy(id).await {
+            return Ok(false);
         }
+        if own.dropped_ms.is_none() && theirs.state == State::Gone {
+            let dated = Row {
+                dropped_ms: theirs.dropped_ms,
+                ..own.clone()
+            };
+            self.catalog
+                .change(term, move |view| {
+                    view.check_trusted()?;
+                    Ok(Vec::from_iter(
+                        (view.rows.get(&id) == Some(&own)).then_some(dated),
+                    ))
+                })
+                .await?;
+        }
+        Ok(true)
+    }
+
+    /// Forgets a row that all other shards have released, unless it has changed since.
+    pub(crate) async fn forget_row(&self, term: &Term, row: Row) -> Result<()> {
+        self.catalog
+            .enter(term, move |view| {
+                let goes = view.rows.get(&row.id) == Some(&row) && is_spare(view, row.id);
+                Ok(Vec::from_iter(goes.then_some(Entry::Forgotten(row.id))))
+            })
+            .await?;
+        Ok(())
+    }
+
+    /// An archive or a node that does not answer counts as having a copy.
+    async fn has_no_copy(&self, id: Id) -> bool {
         if let Some(config) = &self.host.parts().config.backup
             && !self
                 .archives
@@ -64,18 +86,9 @@ impl Lifecycle {
                 .await
                 .unwrap_or(false)
         {
-            return;
+            return false;
         }
-        if self.nodes_with_remains(&[id]).await.is_empty() {
-            self.catalog
-                .enter(term, move |view| {
-                    Ok(Vec::from_iter(
-                        is_spare(view, id).then_some(Entry::Forgotten(id)),
-                    ))
-                })
-                .await
-                .ok();
-        }
+        self.nodes_with_remains(&[id]).await.is_empty()
     }
 }
 
@@ -85,13 +98,11 @@ fn is_spare(view: &View, id: Id) -> bool {
         return false;
     };
     let is_erased = view.is_erased(id);
-    // Other shards may have a copy of the row, and only an erasure reaches those.
-    let has_ended = is_erased || row.state == State::Gone && view.map.own.is_none();
-    if !has_ended
-        || view.check_trusted().is_err()
-        || view.map.pending.contains(&row.name)
-        || view.map.home(&row.name).id == Some(id)
-    {
+    // Without shards, such a row stands for the archive of a former cluster.
+    let ended_elsewhere =
+        row.state == State::Left && row.dropped_ms.is_some() && view.map.own.is_some();
+    let has_ended = is_erased || row.state == State::Gone || ended_elsewhere;
+    if !has_ended || view.check_trusted().is_err() || view.map.pending.contains(&row.name) {
         return false;
     }
     if row.created_ms.is_none() {

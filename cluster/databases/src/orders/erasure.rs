@@ -29,7 +29,7 @@ impl Orders {
         let mut rows = self.rows_here(name);
         let mut keepers = Vec::new();
         for shard in &others {
-            let theirs: Vec<Row> = self.ask_for_erasure(shard, name, TenantOrder::Rows).await?;
+            let theirs: Vec<Row> = self.ask_shard_about(shard, name, TenantOrder::Rows).await?;
             let dropped = theirs.iter().filter(|row| row.state == State::Dropped);
             keepers.extend(dropped.map(|row| (shard.clone(), row.id)));
             rows.extend(theirs);
@@ -83,7 +83,7 @@ impl Orders {
         }
         self.lifecycle.check_may_erase().await?;
         for (shard, id) in keepers {
-            self.ask_for_erasure::<()>(shard, name, TenantOrder::RecordErasure(vec![*id]))
+            self.ask_shard_about::<()>(shard, name, TenantOrder::RecordErasure(vec![*id]))
                 .await?;
         }
         check_home(&self.host.view(), name)?;
@@ -103,9 +103,9 @@ impl Orders {
     }
 
     async fn erase_on(&self, shard: &Name, name: &Name, ids: &[Id]) -> Result<Vec<String>> {
-        self.ask_for_erasure::<()>(shard, name, TenantOrder::RecordErasure(ids.to_vec()))
+        self.ask_shard_about::<()>(shard, name, TenantOrder::RecordErasure(ids.to_vec()))
             .await?;
-        self.ask_for_erasure(shard, name, TenantOrder::FinishErasure(ids.to_vec()))
+        self.ask_shard_about(shard, name, TenantOrder::FinishErasure(ids.to_vec()))
             .await
     }
 
@@ -121,7 +121,7 @@ impl Orders {
             .collect()
     }
 
-    async fn ask_for_erasure<T: DeserializeOwned>(
+    pub(super) async fn ask_shard_about<T: DeserializeOwned>(
         &self,
         shard: &Name,
         name: &Name,

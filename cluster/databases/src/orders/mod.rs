@@ -6,6 +6,7 @@ mod dispatch;
 mod erasure;
 mod execution;
 mod forks;
+mod pruning;
 mod signup;
 mod tenant_execution;
 mod tenant_way;

@@ -35,6 +35,11 @@ impl Orders {
             TenantOrder::FinishErasure(ids) => {
                 Ok(Value::from(self.lifecycle.finish_erasure(&ids).await))
             }
+            TenantOrder::Release(row) => self
+                .lifecycle
+                .release_row(term, *row)
+                .await
+                .map(Value::from),
             TenantOrder::Signup(signup) => Box::pin(self.sign_up(term, name, signup)).await,
             TenantOrder::Tokens(order) => self.lifecycle.obey_tokens(term, name, order).await,
             TenantOrder::Access(access) => self.lifecycle.set_access(term, name, access).await,

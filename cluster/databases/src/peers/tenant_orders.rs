@@ -16,6 +16,8 @@ pub(crate) enum TenantOrder {
     RecordErasure(Vec<crate::model::name::Id>),
     /// The home has each shard finish that erasure, and say what remains.
     FinishErasure(Vec<crate::model::name::Id>),
+    /// A shard asks each other one whether it may forget this row.
+    Release(Box<crate::model::records::Row>),
     /// Suspends or resumes the database.
     Access(crate::model::account::Access),
 }
