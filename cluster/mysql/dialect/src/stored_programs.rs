@@ -41,7 +41,14 @@ pub(super) fn plan(
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,
         (_, "VIEW") => {
-            translate::define_view(input, &tokens[at..], (verb == "ALTER", replaces), context)
+            let options = Reader::beginning(&tokens[..at], &[verb], context.modes)?;
+            translate::define_view(
+                input,
+                options,
+                &tokens[at..],
+                (verb == "ALTER", replaces),
+                context,
+            )
         }
         ("DROP", "EVENT") => excused(
             is_conditional,

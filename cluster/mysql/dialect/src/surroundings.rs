@@ -84,6 +84,7 @@ impl Surroundings {
                     Value::Null,
                     Value::Null,
                     Value::Null,
+                    "NO".into(),
                 ],
             }));
         let complete = Value::Text(listing.json());

@@ -22,7 +22,7 @@ use sqlparser::ast::{
 
 use tidegate_mysql_functions::errors;
 
-use super::keys::{Check, ForeignKey, Key, KeyKind, action, key_part};
+use super::keys::{Check, ForeignKey, Key, KeyKind, action, descending, key_part};
 use super::mark::called;
 pub use super::spelling::{bare, constant_of, word_of};
 use super::spelling::{last_name, names};
@@ -239,6 +239,7 @@ impl Table {
         let origin = references::origin(constraint);
         self.keys.push(Key {
             origin,
+            descending: descending(columns),
             ..Key::new(name, kind, parts)
         });
         Ok(())

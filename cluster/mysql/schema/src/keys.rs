@@ -4,7 +4,8 @@ use std::fmt::Write;
 
 use sqlparser::ast::CheckConstraint;
 use sqlparser::ast::{
-    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, IndexColumn, ReferentialAction,
+    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, IndexColumn, OrderBySort,
+    ReferentialAction,
 };
 use sqlparser::dialect::MySqlDialect;
 use sqlparser::parser::Parser;
@@ -42,6 +43,8 @@ pub struct Key {
     pub kind: KeyKind,
     /// Columns, each with the length of its prefix.
     pub parts: Vec<(String, Option<u64>)>,
+    /// The places of the parts that were declared DESC. The engine reads its index in either direction.
+    pub descending: Vec<usize>,
     /// The name of its index in the engine, which keeps that when the key or the table is renamed.
     pub index: Option<String>,
     /// The name of the index that marks its prefixes as unique.
@@ -186,6 +189,7 @@ impl Key {
             name,
             kind,
             parts,
+            descending: Vec::new(),
             index: None,
             marker: None,
             is_loose: false,
@@ -205,6 +209,21 @@ impl Key {
             && (self.parts.iter().zip(columns)).all(|(a, b)| a.0.eq_ignore_ascii_case(b))
     }
 
+    /// Takes a column out of the key.
+    pub(crate) fn remove_column(&mut self, name: &str) {
+        while let Some(at) = self
+            .parts
+            .iter()
+            .position(|part| tidegate_sql::names::same(&part.0, name))
+        {
+            self.parts.remove(at);
+            self.descending.retain(|place| *place != at);
+            for place in &mut self.descending {
+                *place -= usize::from(*place > at);
+            }
+        }
+    }
+
     /// The names of its columns.
     pub fn columns(&self) -> Vec<String> {
         self.parts.iter().map(|part| part.0.clone()).collect()
@@ -221,7 +240,12 @@ impl Key {
             Some(prefix) => format!("{}({prefix})", quote_name(name)),
             None => spelled(name),
         };
-        let parts: Vec<String> = self.parts.iter().map(part).collect();
+        let mut parts: Vec<String> = self.parts.iter().map(part).collect();
+        for (at, part) in parts.iter_mut().enumerate() {
+            if self.descending.contains(&at) {
+                part.push_str(" DESC");
+            }
+        }
         let head = match self.kind {
             KeyKind::Primary => return format!("PRIMARY KEY ({})", parts.join(",")),
             KeyKind::Unique => "UNIQUE KEY",
@@ -270,6 +294,13 @@ pub fn action(action: &ReferentialAction) -> &'static str {
         ReferentialAction::NoAction => "NO ACTION",
         ReferentialAction::SetDefault => "SET DEFAULT",
     }
+}
+
+/// Returns the places of the parts with DESC.
+pub(crate) fn descending(columns: &[IndexColumn]) -> Vec<usize> {
+    (0..columns.len())
+        .filter(|at| matches!(columns[*at].column.options.sort, Some(OrderBySort::Desc)))
+        .collect()
 }
 
 /// `name`, or `name(191)`, which the parser takes for a call.

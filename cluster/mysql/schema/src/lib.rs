@@ -52,6 +52,7 @@ pub mod titles;
 pub mod types;
 pub mod upgrade;
 pub mod upkeep;
+pub mod view_clauses;
 pub mod wording;
 
 #[doc(hidden)]

@@ -255,9 +255,8 @@ impl Change {
                 .foreign_keys
                 .iter()
                 .any(|key| key.columns.iter().any(|c| names::same(c, name)));
-        for key in &mut self.new.keys {
-            key.parts
-                .retain(|part| is_replaced || !names::same(&part.0, name));
+        for key in self.new.keys.iter_mut().filter(|_| !is_replaced) {
+            key.remove_column(name);
         }
         self.new.keys.retain(|key: &Key| !key.parts.is_empty());
         self.rebuild |= is_used || self.new.columns.is_empty();

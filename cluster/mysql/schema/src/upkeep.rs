@@ -48,9 +48,10 @@ pub fn plan(
         ("LOAD", "DATA") => Err(MysqlError::unsupported(
             "LOAD DATA in a prepared statement, a stored program or a migration",
         )),
-        ("LOAD", _) | ("CHECKSUM", "TABLE") => {
-            Err(MysqlError::unsupported(&format!("{first} {second}")))
-        }
+        ("LOAD", _) => Err(MysqlError::unsupported(&format!("{first} {second}"))),
+        ("CHECKSUM", "TABLE") => Err(MysqlError::unsupported(
+            "CHECKSUM TABLE (use `tidegate compare`)",
+        )),
         ("HANDLER" | "XA" | "PREPARE" | "GRANT" | "REVOKE", _) => {
             Err(MysqlError::unsupported(&first))
         }

@@ -34,7 +34,7 @@ use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_wire::bulk;
 use tidegate_mysql_wire::charsets::sent_in_latin1;
 use tidegate_mysql_wire::command::Command;
-use tidegate_mysql_wire::literals::{Statement, is_over, next_within};
+use tidegate_mysql_wire::literals::{Statement, is_comment, is_over, next_within};
 use tidegate_mysql_wire::load_data::Load;
 use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
 use tidegate_mysql_wire::packet::Packets;
@@ -442,6 +442,9 @@ impl Connection {
     }
 
     async fn query(&mut self, text: &[u8]) -> Result<(), Broken> {
+        if is_comment(text) {
+            return Box::pin(self.show(Answer::NOTHING, Form::Text, false)).await;
+        }
         let mut at = self.resume_at;
         loop {
             let start = at;
@@ -468,6 +471,7 @@ impl Connection {
             self.session.route(&statement, &[], None).await?;
             if start == 0
                 && has_more
+                && !self.session.checks_safety()
                 && let Some(whole) = Box::pin(self.plan_whole(&statement, text, at)).await
             {
                 if Box::pin(self.run_whole(own, &statement, whole)).await? {

@@ -64,6 +64,7 @@ mod reading;
 mod restoring;
 mod routing;
 mod run;
+mod safe_updates;
 mod script;
 mod selection;
 mod session;

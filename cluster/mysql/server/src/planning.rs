@@ -404,7 +404,7 @@ impl Session {
         lookups.wording = self.wording.clone().filter(|it| it.is_of(shape));
         lookups.authorship = defined_program(shape).map(|_| Box::new(self.authorship(given)));
         lookups.gathered.clone_from(&self.selection.gathered);
-        if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
+        let shown = is_show(shape).then(|| {
             self.variables
                 .set_database_charset(definitions.charset().resolved());
             let mut variables = self.variables.shown();
@@ -412,20 +412,15 @@ impl Session {
             if words(shape, 3).iter().any(|word| word.is("STATUS")) {
                 variables.extend(self.server.status());
             }
-            return make(&self.server, key, &variables, definitions, &lookups);
-        }
+            variables
+        });
+        let variables = shown.as_deref().unwrap_or(self.variables.all());
         let body = lookups.authorship.as_ref().map_or(0, |it| it.body.len());
         if shape.len() + body <= INLINE_BYTES_MAX {
-            return make(
-                &self.server,
-                key,
-                self.variables.all(),
-                definitions,
-                &lookups,
-            );
+            return make(&self.server, key, variables, definitions, &lookups);
         }
         let (server, definitions) = (self.server.clone(), definitions.clone());
-        let variables = self.variables.all().to_vec();
+        let variables = variables.to_vec();
         // The thread keeps its turn when the client leaves. It has the stack of the runtime's other threads.
         let turn = server.plans.turn().await;
         let made = tokio::task::spawn_blocking(move || {

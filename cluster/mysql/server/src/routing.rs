@@ -28,6 +28,10 @@ use super::selection::{Departure, remember};
 use super::session::Session;
 use super::transaction::Lost;
 
+/// Backup tools and installers select this schema. It has no tables, and no list has it, so that a dump of all databases
+/// leaves it out.
+const EMPTY_SCHEMA: &str = "mysql";
+
 static SEATS: Seats = Seats::new();
 
 /// Where a database is.
@@ -75,9 +79,16 @@ impl Session {
     /// USE. The database is not opened, and the session goes to another shard only with its next statement.
     pub async fn choose(&mut self, name: &str) -> Result<(), MysqlError> {
         let only = &self.root.config.database;
-        if self.root.enabled().is_none() && name != only {
+        if self.is_empty_schema(Some(name)) {
+            // Without named databases nothing records whether a transaction has used a table.
+            if self.root.enabled().is_none() && self.server.name().is_some() && self.is_pinned() {
+                return Err(MysqlError::unsupported(
+                    "USE mysql in a transaction or under a lock",
+                ));
+            }
+        } else if self.root.enabled().is_none() && name != only {
             let message = format!(
-                "Unknown database '{name}' (this server has one, '{only}': mysql.database sets its name)"
+                "Unknown database '{name}' (this server has one, '{only}': mysql.database sets its name, and `tidegate db enable` allows more)"
             );
             return Err(MysqlError::of(errors::BAD_DB, message));
         }
@@ -97,6 +108,10 @@ impl Session {
             self.enter(server);
         }
         Ok(())
+    }
+
+    fn is_empty_schema(&self, name: Option<&str>) -> bool {
+        name == Some(EMPTY_SCHEMA) && self.root.proper_name(EMPTY_SCHEMA) != DEFAULT
     }
 
     /// Notes that it selects or uses a database, if it may.
@@ -127,7 +142,10 @@ impl Session {
     ) -> Result<(), MysqlError> {
         (self.selection.surroundings, self.selection.is_unbound) = (None, false);
         self.selection.gathered = None;
-        if Arc::ptr_eq(&self.server, &self.root) && self.root.enabled().is_none() {
+        if Arc::ptr_eq(&self.server, &self.root)
+            && self.root.enabled().is_none()
+            && !self.is_empty_schema(self.database.as_deref())
+        {
             return Ok(());
         }
         let home = home.unwrap_or_else(|| self.home());
@@ -177,6 +195,11 @@ impl Session {
             self.require_entry(binds || mentions.catalogue)?;
         }
         let name = self.target(&mentions, (statement, given), home).await?;
+        if binds && self.is_empty_schema(name.as_deref()) && !is(&["SHOW", "SAVEPOINT"]) {
+            let message =
+                "Access denied to database 'mysql' (it has no tables: select another database)";
+            return Err(MysqlError::of(errors::DBACCESS_DENIED, message));
+        }
         let is_there = name.as_deref().map(|it| self.root.proper_name(it)) == self.server.name();
         // BEGIN commits what is open, and should not then wait for its turn in a database that the client has left.
         if is(&["BEGIN", "START"])
@@ -353,6 +376,9 @@ impl Session {
     /// Rights are checked before existence.
     async fn resolve(&mut self, name: &str) -> Result<Found, MysqlError> {
         self.identify_for(Some(name)).await?;
+        if self.is_empty_schema(Some(name)) && self.selection.scope.allows(DEFAULT) {
+            return Ok(Found::Here(self.root.without_database()));
+        }
         self.require(name, Role::Read)?;
         let root = self.root.clone();
         // A session that cannot leave its database keeps its seat there.
@@ -577,6 +603,7 @@ fn spelling<'a>(server: &'a MysqlServer, called: Option<&str>) -> &'a str {
         && called.is_some_and(|it| it.eq_ignore_ascii_case(DEFAULT))
     {
         true => DEFAULT,
+        false if server.name().is_none() && called == Some(EMPTY_SCHEMA) => EMPTY_SCHEMA,
         false => &server.config.database,
     }
 }

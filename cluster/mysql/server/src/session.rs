@@ -44,7 +44,7 @@ use tidegate_mysql_wire::reply::{Answer, status};
 use tidegate_mysql_wire::select_limit::{limit_listing, with_select_limit};
 use tidegate_mysql_wire::session_commands::{Asked, Item, SessionCommand};
 use tidegate_mysql_wire::value::{column, kind_of};
-use tidegate_mysql_wire::variables::Variables;
+use tidegate_mysql_wire::variables::{Variables, system_name};
 
 /// Who is at the other end.
 #[derive(Debug, Clone)]
@@ -311,6 +311,12 @@ impl Session {
                 self.wording = statement.wording();
                 let values = self.values(statement, given)?;
                 match statement.shape.split_at_checked(3) {
+                    _ if self.checks_safety()
+                        && let Err(refusal) =
+                            Box::pin(self.check_safety(&statement.shape, &values)).await =>
+                    {
+                        Err(refusal)
+                    }
                     // A question whose answer nobody wants.
                     Some((word, rest)) if word.trim_end().eq_ignore_ascii_case("DO") => {
                         let asked = self.planned(&format!("SELECT {rest}"), &values).await;
@@ -597,7 +603,11 @@ impl Session {
     /// The value of `@@x`.
     pub(super) fn system_variable(&self, written: &str) -> Result<Value, MysqlError> {
         let count = self.diagnostics.variable(written);
-        count.map_or_else(|| self.variables.get(written), Ok)
+        match system_name(written).as_str() {
+            "identity" | "last_insert_id" => Ok(Value::Integer(self.last_id)),
+            "pseudo_thread_id" => Ok(Value::Integer(self.client.connection.into())),
+            _ => count.map_or_else(|| self.variables.get(written), Ok),
+        }
     }
 
     /// Ends a statement. Gives the number of warnings and the text for its reply.

@@ -155,6 +155,17 @@ impl Session {
                 }
                 &[]
             }
+            "max_join_size" => {
+                self.variables.set(&name, value)?;
+                let is_unlimited = self
+                    .variables
+                    .system(&name)
+                    .is_some_and(|it| it.parse() == Ok(u64::MAX));
+                return self.variables.set(
+                    "sql_big_selects",
+                    Some(&Value::Integer(is_unlimited.into())),
+                );
+            }
             "innodb_lock_wait_timeout" => {
                 self.has_lock_timeout = value.is_some();
                 &["innodb_lock_wait_timeout"]

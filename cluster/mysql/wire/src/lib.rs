@@ -20,6 +20,7 @@ mod decimals;
 pub mod delimited;
 #[doc(hidden)]
 pub mod fuzzing;
+mod known_variables;
 pub mod literals;
 pub mod load_data;
 pub mod load_inserts;

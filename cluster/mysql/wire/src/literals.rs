@@ -117,6 +117,11 @@ pub fn next_within(
     scanner.finish()
 }
 
+/// Tells whether a text has a comment and no statement. MySQL answers OK to it.
+pub fn is_comment(text: &[u8]) -> bool {
+    matches!(text.trim_ascii_start(), [b'-' | b'#' | b'/', ..]) && is_over(text, 0)
+}
+
 /// True when nothing but blanks, comments and semicolons follows.
 pub fn is_over(text: &[u8], at: usize) -> bool {
     let mut scanner = Scanner::new(text, at, Rules::default());

@@ -1,7 +1,7 @@
 //! What a session knows of itself: `@@x`.
 //!
-//! The first five round trips of each WordPress page set and read such values. They are answered from this
-//! table and never reach the engine: where `SET sql_mode` takes a write lock, pages die of it.
+//! The first five round trips of each WordPress page set and read such values. They are answered from
+//! memory and never reach the engine: where `SET sql_mode` takes a write lock, pages die of it.
 //!
 //! Each variable says what setting it does. Some change how statements are read or run; some are taken
 //! without effect, because nothing here depends on them; the others are facts, and refuse.
@@ -14,9 +14,9 @@ use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_sql::Value;
 
 use super::charsets;
+use super::known_variables::{KNOWN, Rule, known};
 use super::literals::Rules;
-use super::login::VERSION;
-use super::sql_mode::{self, SqlMode};
+use super::sql_mode::SqlMode;
 use super::time_limit;
 
 /// Longest value of one, in bytes.
@@ -25,204 +25,13 @@ const VALUE_BYTES_MAX: usize = 2 << 10;
 /// How fresh reads must be. The server checks its values.
 pub const FRESHNESS: &str = "tidegate_freshness";
 
-/// What setting a variable does.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Rule {
-    /// It is a fact of this server.
-    Fact,
-    /// A fact that is `0` or `1`.
-    FixedSwitch,
-    /// It is kept and shown, and nothing depends on it.
-    Free,
-    /// One of these, in small letters. Anything else would mean something that is not done here.
-    Only(&'static [&'static str]),
-    /// A whole number.
-    Number,
-    /// Seconds, with or without a fraction.
-    Seconds,
-    /// `0` or `1`.
-    Switch,
-    /// The name of a character set.
-    Charset,
-    /// `sql_mode`.
-    Mode,
-    /// `time_zone`.
-    Zone,
-}
-
-/// Name, value and rule of each.
-const KNOWN: &[(&str, &str, Rule)] = &[
-    ("auto_increment_increment", "1", Rule::Only(&["1"])),
-    ("auto_increment_offset", "1", Rule::Only(&["1"])),
-    ("autocommit", "1", Rule::Switch),
-    ("big_tables", "0", Rule::Switch),
-    (
-        "binlog_format",
-        "ROW",
-        Rule::Only(&["row", "statement", "mixed"]),
-    ),
-    (
-        "binlog_row_image",
-        "FULL",
-        Rule::Only(&["full", "minimal", "noblob"]),
-    ),
-    (
-        "block_encryption_mode",
-        "aes-128-ecb",
-        Rule::Only(&["aes-128-ecb"]),
-    ),
-    ("bulk_insert_buffer_size", "8388608", Rule::Number),
-    ("character_set_client", "utf8mb4", Rule::Charset),
-    ("character_set_connection", "utf8mb4", Rule::Charset),
-    ("character_set_database", "utf8mb4", Rule::Charset),
-    ("character_set_filesystem", "binary", Rule::Fact),
-    ("character_set_results", "utf8mb4", Rule::Charset),
-    ("character_set_server", "utf8mb4", Rule::Charset),
-    ("character_set_system", "utf8mb3", Rule::Fact),
-    ("collation_connection", "utf8mb4_0900_ai_ci", Rule::Free),
-    ("collation_database", "utf8mb4_0900_ai_ci", Rule::Free),
-    ("collation_server", "utf8mb4_0900_ai_ci", Rule::Free),
-    ("completion_type", "NO_CHAIN", Rule::Only(&["no_chain"])),
-    ("datadir", "", Rule::Fact),
-    ("default_storage_engine", "InnoDB", Rule::Free),
-    ("default_tmp_storage_engine", "InnoDB", Rule::Free),
-    ("default_week_format", "0", Rule::Only(&["0"])),
-    ("div_precision_increment", "4", Rule::Only(&["4"])),
-    ("eq_range_index_dive_limit", "200", Rule::Number),
-    ("error_count", "0", Rule::Fact),
-    ("event_scheduler", "DISABLED", Rule::Fact),
-    (
-        "explicit_defaults_for_timestamp",
-        "1",
-        Rule::Only(&["1", "on"]),
-    ),
-    ("foreign_key_checks", "1", Rule::Switch),
-    ("ft_min_word_len", "3", Rule::Fact),
-    ("general_log", "0", Rule::FixedSwitch),
-    ("group_concat_max_len", "18446744073709551615", Rule::Number),
-    ("gtid_executed", "", Rule::Fact),
-    ("gtid_mode", "OFF", Rule::Fact),
-    ("gtid_purged", "", Rule::Fact),
-    ("have_query_cache", "NO", Rule::Fact),
-    ("hostname", "localhost", Rule::Fact),
-    ("information_schema_stats_expiry", "0", Rule::Number),
-    ("init_connect", "", Rule::Fact),
-    ("innodb_autoinc_lock_mode", "1", Rule::Fact),
-    ("innodb_buffer_pool_size", "0", Rule::Fact),
-    ("innodb_default_row_format", "dynamic", Rule::Fact),
-    ("innodb_file_per_table", "ON", Rule::Fact),
-    ("innodb_flush_log_at_trx_commit", "1", Rule::Fact),
-    ("innodb_ft_min_token_size", "3", Rule::Fact),
-    ("innodb_lock_wait_timeout", "50", Rule::Number),
-    ("innodb_page_size", "16384", Rule::Fact),
-    ("innodb_read_only", "0", Rule::FixedSwitch),
-    ("innodb_rollback_on_timeout", "0", Rule::FixedSwitch),
-    ("innodb_stats_on_metadata", "0", Rule::FixedSwitch),
-    ("innodb_stats_persistent", "0", Rule::FixedSwitch),
-    ("innodb_strict_mode", "1", Rule::Switch),
-    ("innodb_version", "8.0.36", Rule::Fact),
-    ("interactive_timeout", "28800", Rule::Number),
-    ("join_buffer_size", "262144", Rule::Number),
-    ("key_buffer_size", "0", Rule::Fact),
-    ("lc_messages", "en_US", Rule::Free),
-    ("lc_time_names", "en_US", Rule::Only(&["en_us"])),
-    ("license", env!("CARGO_PKG_LICENSE"), Rule::Fact),
-    ("local_infile", "1", Rule::FixedSwitch),
-    ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
-    ("log_bin", "0", Rule::FixedSwitch),
-    ("log_bin_trust_function_creators", "0", Rule::FixedSwitch),
-    ("log_replica_updates", "0", Rule::FixedSwitch),
-    ("log_slave_updates", "0", Rule::FixedSwitch),
-    ("long_query_time", "10.000000", Rule::Seconds),
-    ("lower_case_table_names", "2", Rule::Fact),
-    ("max_allowed_packet", "67108864", Rule::Fact),
-    ("max_connections", "1000", Rule::Fact),
-    ("max_error_count", "64", Rule::Number),
-    ("max_execution_time", "0", Rule::Number),
-    ("max_heap_table_size", "16777216", Rule::Number),
-    (
-        "max_join_size",
-        "18446744073709551615",
-        Rule::Only(&["18446744073709551615"]),
-    ),
-    ("max_sort_length", "1024", Rule::Number),
-    ("max_statement_time", "0.000000", Rule::Seconds),
-    ("max_user_connections", "0", Rule::Fact),
-    ("net_buffer_length", "16384", Rule::Number),
-    ("net_read_timeout", "30", Rule::Number),
-    ("net_write_timeout", "60", Rule::Number),
-    ("optimizer_prune_level", "1", Rule::Number),
-    ("optimizer_search_depth", "62", Rule::Number),
-    ("optimizer_switch", "", Rule::Free),
-    ("performance_schema", "0", Rule::FixedSwitch),
-    ("port", "3306", Rule::Fact),
-    ("protocol_version", "10", Rule::Fact),
-    ("query_cache_size", "0", Rule::Free),
-    ("query_cache_type", "OFF", Rule::Free),
-    ("range_optimizer_max_mem_size", "8388608", Rule::Number),
-    ("read_buffer_size", "131072", Rule::Number),
-    ("read_only", "0", Rule::FixedSwitch),
-    ("read_rnd_buffer_size", "262144", Rule::Number),
-    ("server_id", "1", Rule::Fact),
-    ("skip_name_resolve", "1", Rule::FixedSwitch),
-    ("slow_query_log", "0", Rule::FixedSwitch),
-    ("sort_buffer_size", "262144", Rule::Number),
-    ("sql_auto_is_null", "0", Rule::Only(&["0", "off"])),
-    ("sql_big_selects", "1", Rule::Switch),
-    ("sql_buffer_result", "0", Rule::Switch),
-    (
-        "sql_generate_invisible_primary_key",
-        "0",
-        Rule::Only(&["0", "off"]),
-    ),
-    ("sql_log_bin", "1", Rule::Switch),
-    ("sql_log_off", "0", Rule::Switch),
-    ("sql_mode", sql_mode::DEFAULT, Rule::Mode),
-    ("sql_notes", "1", Rule::Switch),
-    ("sql_quote_show_create", "1", Rule::Only(&["1", "on"])),
-    ("sql_require_primary_key", "0", Rule::Only(&["0", "off"])),
-    ("sql_safe_updates", "0", Rule::Only(&["0", "off"])),
-    ("sql_select_limit", "18446744073709551615", Rule::Number),
-    ("sql_warnings", "0", Rule::Switch),
-    ("storage_engine", "InnoDB", Rule::Free),
-    ("super_read_only", "0", Rule::FixedSwitch),
-    ("sync_binlog", "0", Rule::Fact),
-    ("system_time_zone", "UTC", Rule::Fact),
-    ("thread_cache_size", "0", Rule::Fact),
-    (FRESHNESS, "any", Rule::Free),
-    (
-        "tidegate_transactions",
-        "serial",
-        Rule::Only(&["serial", "concurrent"]),
-    ),
-    ("time_zone", "SYSTEM", Rule::Zone),
-    ("timestamp", "0", Rule::Free),
-    ("tmp_table_size", "16777216", Rule::Number),
-    ("tmpdir", "", Rule::Fact),
-    ("transaction_isolation", "REPEATABLE-READ", Rule::Free),
-    ("transaction_read_only", "0", Rule::Switch),
-    ("tx_isolation", "REPEATABLE-READ", Rule::Free),
-    ("tx_read_only", "0", Rule::Switch),
-    ("unique_checks", "1", Rule::Switch),
-    ("version", VERSION, Rule::Fact),
-    ("version_comment", "Tidegate", Rule::Fact),
-    (
-        "version_compile_machine",
-        std::env::consts::ARCH,
-        Rule::Fact,
-    ),
-    ("version_compile_os", "Linux", Rule::Fact),
-    ("wait_timeout", "28800", Rule::Number),
-    ("warning_count", "0", Rule::Fact),
-];
-
 /// MySQL's default for `lock_wait_timeout`, a year. It stands for no limit of its own.
 const TABLE_LOCK_WAIT_DEFAULT: &str = "31536000";
 
 /// The variables of one session.
 #[derive(Debug, Clone)]
 pub struct Variables {
-    /// All of the server's, by name in order.
+    /// The variables that a session or the configuration can set, sorted by name.
     system: Vec<(String, String)>,
     mode: SqlMode,
     zone: Zone,
@@ -253,6 +62,10 @@ pub struct Usual {
     pub concat_bytes_max: Option<i64>,
     /// `sql_select_limit`.
     pub select_limit: Option<i64>,
+    /// `sql_safe_updates`.
+    pub has_safe_updates: bool,
+    /// `max_join_size`, unless `sql_big_selects` lifts it.
+    pub examined_rows_max: Option<i64>,
     /// `max_execution_time`.
     pub select_time_max: Option<Duration>,
     /// MariaDB's `max_statement_time`.
@@ -274,12 +87,11 @@ pub struct Usual {
 impl Variables {
     /// As a session begins, with those values that the configuration gives.
     pub fn new(given: &[(&str, String)]) -> Self {
-        let value = |name: &str, known: &str| {
-            let given = given.iter().find(|(of, _)| *of == name);
-            given.map_or_else(|| known.to_owned(), |(_, value)| value.clone())
-        };
-        let system = KNOWN.iter();
-        let system = system.map(|(name, known, _)| ((*name).to_owned(), value(name, known)));
+        let system = KNOWN.iter().filter_map(|&(name, default, rule)| {
+            let given = given.iter().find(|it| it.0 == name).map(|it| it.1.as_str());
+            let value = given.or(rule.is_settable().then_some(default))?;
+            Some((name.to_owned(), value.to_owned()))
+        });
         let mut variables = Self {
             system: system.collect(),
             mode: SqlMode::default(),
@@ -296,18 +108,17 @@ impl Variables {
         self.usual
     }
 
-    /// All of the server's.
+    /// Returns those that a session or the configuration can set.
     pub fn all(&self) -> &[(String, String)] {
         &self.system
     }
 
     /// Those that a session can set, as far as they differ from their built-in values.
     pub fn settings(&self) -> Vec<(String, String)> {
-        let all = self.system.iter().zip(KNOWN);
-        let set = all.filter(|((_, value), (_, usual, rule))| {
-            !matches!(rule, Rule::Fact | Rule::FixedSwitch) && value != usual
+        let set = self.system.iter().filter(|(name, value)| {
+            known(name).is_some_and(|(_, usual, rule)| rule.is_settable() && value != usual)
         });
-        set.map(|(it, _)| it.clone()).collect()
+        set.cloned().collect()
     }
 
     /// Replaces its [settings](Self::settings).
@@ -320,24 +131,17 @@ impl Variables {
             .try_for_each(|(name, value)| self.set(&name, Some(&value.into())))
     }
 
-    /// The same as SHOW VARIABLES prints them: a switch is ON or OFF.
+    /// Returns all variables as SHOW VARIABLES prints them: a switch is ON or OFF.
     pub fn shown(&self) -> Vec<(String, String)> {
-        let shown = self
-            .system
-            .iter()
-            .zip(KNOWN)
-            .map(|((name, value), (.., rule))| {
-                let is_switch = matches!(
-                    rule,
-                    Rule::Switch | Rule::FixedSwitch | Rule::Only([_, "on" | "off"])
-                );
-                let value = match switch(value).filter(|_| is_switch) {
-                    Some("1") => "ON",
-                    Some(_) => "OFF",
-                    None => value,
-                };
-                (name.clone(), value.to_owned())
-            });
+        let shown = KNOWN.iter().map(|&(name, default, rule)| {
+            let value = self.system(name).unwrap_or(default);
+            let value = match switch(value).filter(|_| rule.is_switch()) {
+                Some("1") => "ON",
+                Some(_) => "OFF",
+                None => value,
+            };
+            (name.to_owned(), value.to_owned())
+        });
         shown.collect()
     }
 
@@ -389,8 +193,10 @@ impl Variables {
 
     /// A variable of the server, as text.
     pub fn system(&self, name: &str) -> Option<&str> {
-        let at = self.place(name)?;
-        Some(&self.system[at].1)
+        match self.place(name) {
+            Some(at) => Some(&self.system[at].1),
+            None => known(name).map(|it| it.1),
+        }
     }
 
     /// True for a variable that is switched on.
@@ -405,6 +211,7 @@ impl Variables {
         // Numbers are numbers, but for those that count with fractions.
         Ok(match value.parse::<i64>() {
             Ok(number) => Value::Integer(number),
+            Err(_) if matches!(known(&name), Some((.., Rule::Null))) => Value::Null,
             Err(_) => Value::from(value),
         })
     }
@@ -412,18 +219,18 @@ impl Variables {
     /// Sets a variable of the server for this session. `None` stands for DEFAULT.
     pub fn set(&mut self, name: &str, value: Option<&Value>) -> Result<(), MysqlError> {
         let name = system_name(name);
-        let at = self.place(&name).ok_or_else(|| unknown(&name))?;
-        let (_, default, rule) = KNOWN[at];
+        let (_, default, rule) = known(&name).ok_or_else(|| unknown(&name))?;
         let text = value.map_or_else(|| default.to_owned(), text_of);
         let set = match rule {
-            _ if text == self.system[at].1 => return Ok(()),
-            Rule::Fact | Rule::FixedSwitch => {
+            _ if rule != Rule::State && self.system(&name) == Some(text.as_str()) => return Ok(()),
+            Rule::Flag if switch(&text) == self.system(&name) => return Ok(()),
+            Rule::Fact | Rule::Flag | Rule::Null | Rule::State => {
                 let message = format!("Variable '{name}' is a read only variable");
                 return Err(MysqlError::of(errors::INCORRECT_GLOBAL_LOCAL_VAR, message));
             }
             Rule::Free => Some(text.clone()),
             Rule::Only(words) => {
-                let is_known = words.contains(&text.to_ascii_lowercase().as_str());
+                let is_known = words.split('|').any(|it| it.eq_ignore_ascii_case(&text));
                 is_known.then(|| text.clone())
             }
             Rule::Number => text.parse::<u64>().ok().map(|number| number.to_string()),
@@ -439,7 +246,7 @@ impl Variables {
             }
             Rule::Zone => self.set_zone(&text),
         };
-        let Some(set) = set else {
+        let (Some(set), Some(at)) = (set, self.place(&name)) else {
             return Err(wrong(&name, &text, rule));
         };
         self.system[at].1 = set;
@@ -473,6 +280,11 @@ impl Variables {
             slow_from: time_limit::seconds(text("long_query_time")).unwrap_or(Duration::MAX),
             concat_bytes_max: text("group_concat_max_len").parse().ok(),
             select_limit: text("sql_select_limit").parse().ok(),
+            has_safe_updates: self.is_on("sql_safe_updates"),
+            examined_rows_max: text("max_join_size")
+                .parse()
+                .ok()
+                .filter(|_| !self.is_on("sql_big_selects")),
             autocommit: self.is_on("autocommit"),
             read_only: self.is_on("transaction_read_only"),
             foreign_key_checks: self.is_on("foreign_key_checks"),

@@ -239,6 +239,7 @@ impl Writer<'_> {
         let dropped = drop_key(&mut change.new, from)?;
         let renamed = Key {
             is_loose: key.is_loose,
+            descending: key.descending,
             ..Key::new(to.to_owned(), key.kind, key.parts)
         };
         let made = self.add_key(&mut change.new, renamed)?;

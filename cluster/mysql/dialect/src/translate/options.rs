@@ -1,8 +1,8 @@
 //! Statements that are accepted and change nothing, and those that cannot be.
 
-use sqlparser::ast::Statement;
+use sqlparser::ast::{ObjectType, Statement};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_database};
+use tidegate_mysql_schema::types::{Context, MysqlError, Plan};
 
 use crate::conditional::excused;
 
@@ -13,6 +13,12 @@ pub(super) fn without_effect(statement: &Statement) -> Result<Plan, MysqlError> 
         Statement::Analyze(_) | Statement::OptimizeTable { .. } | Statement::Flush { .. } => {
             Ok(Plan::Nothing)
         }
+        Statement::Drop {
+            object_type: ObjectType::Database | ObjectType::Schema,
+            ..
+        } => Err(MysqlError::unsupported(
+            "DROP DATABASE on a cluster with one database (drop its tables, or run `tidegate db enable`)",
+        )),
         Statement::Drop { object_type, .. } => {
             Err(MysqlError::unsupported(&format!("DROP {object_type}")))
         }
@@ -46,7 +52,10 @@ pub(super) fn create_database(
     if !name.eq_ignore_ascii_case(context.database) {
         return Err(MysqlError::of(
             errors::DBACCESS_DENIED,
-            unknown_database(name).message,
+            format!(
+                "Can't create database '{name:.100}' (this cluster has only '{}': run `tidegate db enable` to allow more)",
+                context.database
+            ),
         ));
     }
 

@@ -10,8 +10,10 @@ use tidegate_mysql_query::naming::can_stand_for;
 use tidegate_mysql_schema::definition::{Charset, ColumnDefinition, Table};
 use tidegate_mysql_schema::definitions::View;
 use tidegate_mysql_schema::grammar::syntax;
+use tidegate_mysql_schema::reader::Reader;
 use tidegate_mysql_schema::spelling::names as texts;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan, unknown_table};
+use tidegate_mysql_schema::view_clauses::{ColumnList, ViewClauses};
 use tidegate_mysql_schema::{parsing, titles};
 use tidegate_sql::names;
 
@@ -28,9 +30,10 @@ struct Head {
     length: usize,
 }
 
-/// CREATE VIEW and ALTER VIEW. `tokens` are those behind VIEW.
+/// CREATE VIEW and ALTER VIEW. `options` reads the statement up to VIEW, and `tokens` are those behind it.
 pub fn define_view(
     input: Input<'_>,
+    options: Reader,
     tokens: &[TokenWithSpan],
     (alters, replaces): (bool, bool),
     context: &Context<'_>,
@@ -65,6 +68,7 @@ pub fn define_view(
     check_storable(tokens)?;
     let query = &input.shape[place];
     let (_, outputs, has_star) = writer.query_of_view(query)?;
+    let has_list = !head.columns.is_empty();
     let columns = listed_columns(writer.columns_of_result(&outputs), head.columns, has_star)?;
     let (charset, collation) = Charset::default().resolved();
     let name = known.map_or(name, |known| known.table.name.clone());
@@ -85,7 +89,14 @@ pub fn define_view(
             read.push(named);
         }
     }
-    table.comment = View::freeze(&read);
+    let mut clauses = ViewClauses::read(options, known.filter(|_| alters))?;
+    clauses.list = match has_star {
+        _ if has_list || has_respelled_name(&table, query) => ColumnList::Always,
+        true if names_view(tokens, context) => ColumnList::Always,
+        true => ColumnList::AfterChange,
+        false => ColumnList::Never,
+    };
+    table.comment = View::freeze(&read) + clauses.record().as_str();
     check_names(&table)?;
     let view = View {
         table,
@@ -95,6 +106,23 @@ pub fn define_view(
         &view.table.name,
         Some(view.stored_text()),
     )))
+}
+
+/// Tells whether a column is named by an expression that the stored query spells otherwise than the client did.
+fn has_respelled_name(table: &Table, query: &str) -> bool {
+    table.columns.iter().any(|column| {
+        column
+            .name
+            .contains(|c: char| !c.is_alphanumeric() && c != '_')
+            && !query.contains(&column.name)
+    })
+}
+
+fn names_view(tokens: &[TokenWithSpan], context: &Context<'_>) -> bool {
+    tokens.iter().any(|it| match &it.token {
+        Token::Word(word) => context.definitions.view(&word.value).is_some(),
+        _ => false,
+    })
 }
 
 /// Gives the columns of a view's query the names of its column list, if it has one.

@@ -36,7 +36,12 @@ fn part_row(
         key.name.as_str().into(),
         number(at + 1),
         expression.map_or(name.as_str().into(), |_| Value::Null),
-        "A".into(),
+        if key.descending.contains(&at) {
+            "D"
+        } else {
+            "A"
+        }
+        .into(),
         Value::Integer(0),
         prefix.map_or(Value::Null, |n| {
             Value::Integer(i64::try_from(n).unwrap_or(0))

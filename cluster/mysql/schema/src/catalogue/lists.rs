@@ -3,6 +3,9 @@
 use tidegate_sql::value::Value;
 
 use super::Listing;
+use super::description::{entries, first_word};
+use crate::definition::pads;
+use crate::spelling::default_collation;
 
 /// `SHOW ENGINES`
 pub fn engines() -> Listing {
@@ -20,16 +23,13 @@ pub fn engines() -> Listing {
 pub fn charsets() -> Listing {
     let mut listing = Listing::new("Charset Description _ #Maxlen");
     listing.columns[2].0 = "Default collation".into();
-    for (name, description, collation, length) in [
-        ("utf8mb4", "UTF-8 Unicode", "utf8mb4_0900_ai_ci", 4),
-        ("utf8mb3", "UTF-8 Unicode", "utf8mb3_general_ci", 3),
-        ("binary", "Binary pseudo charset", "binary", 1),
-    ] {
+    for (name, rest) in entries("charset") {
+        let (length, description) = first_word(rest);
         listing.push(vec![
             name.into(),
             description.into(),
-            collation.into(),
-            Value::Integer(length),
+            default_collation(name).into(),
+            length.parse().map_or(Value::Null, Value::Integer),
         ]);
     }
     listing
@@ -38,30 +38,18 @@ pub fn charsets() -> Listing {
 /// `SHOW COLLATION`
 pub fn collations() -> Listing {
     let mut listing = Listing::new("Collation Charset #Id Default Compiled #Sortlen Pad_attribute");
-    for (name, id) in [
-        ("utf8mb4_0900_ai_ci", 255),
-        ("utf8mb4_bin", 46),
-        ("utf8mb4_general_ci", 45),
-        ("utf8mb4_unicode_520_ci", 246),
-        ("utf8mb4_unicode_ci", 224),
-        ("utf8mb3_general_ci", 33),
-        ("binary", 63),
-    ] {
+    for (name, id) in entries("collation") {
         let charset = name.split('_').next().unwrap_or(name);
-        let default = if matches!(id, 255 | 33 | 63) {
+        let default = if name == default_collation(charset) {
             "Yes"
         } else {
             ""
         };
-        let pad = if id == 255 || id == 63 {
-            "NO PAD"
-        } else {
-            "PAD SPACE"
-        };
+        let pad = if pads(name) { "PAD SPACE" } else { "NO PAD" };
         listing.push(vec![
             name.into(),
             charset.into(),
-            Value::Integer(id),
+            id.parse().map_or(Value::Null, Value::Integer),
             default.into(),
             "Yes".into(),
             Value::Integer(1),
@@ -81,10 +69,10 @@ pub fn empty(words: &str) -> Option<Listing> {
         }
         "PLUGINS" => "Name Status Type Library License",
         "OPEN TABLES" => "Database Table #In_use #Name_locked",
-        "MASTER STATUS" | "BINARY LOG STATUS" => {
-            "File #Position Binlog_Do_DB Binlog_Ignore_DB Executed_Gtid_Set"
-        }
+        "MASTER STATUS" => "File #Position Binlog_Do_DB Binlog_Ignore_DB Executed_Gtid_Set",
         "SLAVE STATUS" | "REPLICA STATUS" => "Replica_IO_State",
+        "SLAVE HOSTS" => "#Server_id Host #Port #Master_id Slave_UUID",
+        "REPLICAS" => "#Server_Id Host #Port #Source_Id Replica_UUID",
         _ => return None,
     };
     Some(Listing::new(names))

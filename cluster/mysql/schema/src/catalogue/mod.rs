@@ -5,6 +5,7 @@
 //! sum works on it.
 
 mod columns;
+pub mod description;
 mod estimates;
 mod json_plan;
 mod keys;
@@ -57,7 +58,7 @@ impl Listing {
     pub fn has_sizes(&self) -> bool {
         self.columns
             .iter()
-            .any(|(name, _)| names::same(name, "DATA_LENGTH"))
+            .any(|(name, _)| names::same(name, "AUTO_INCREMENT"))
     }
 
     /// The columns as the client sees them.

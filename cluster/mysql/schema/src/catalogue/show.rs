@@ -1,17 +1,18 @@
 //! SHOW and DESCRIBE, read word by word: the parser takes them and loses parts.
 
+use std::collections::BTreeMap;
+
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::patterns::matches_like;
 
-use super::super::column_type::quote_name;
 use super::super::definition::{Table, session_zone};
 use super::super::definitions::{Definitions, View};
 use super::super::mark::{called, is_temporary};
 use super::super::types::{
     Answers, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database, unknown_table,
 };
-use super::{Listing, columns, keys, lists, programs, tables};
+use super::{Listing, columns, description, keys, lists, programs, tables};
 use crate::program::{Kind, unknown};
 use crate::quoting::with_ansi_quotes;
 use crate::reader::Reader;
@@ -198,22 +199,8 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
             ];
             words.filter(listing, 0)
         }
-        "VARIABLES" | "STATUS" => {
-            let mut listing = Listing::new("Variable_name Value");
-            let is_status = |name: &str| name.starts_with(|c: char| c.is_ascii_uppercase());
-            let rows = context
-                .variables
-                .iter()
-                .filter(|(name, _)| is_status(name) == (word == "STATUS"));
-            listing.rows = rows
-                .map(|(name, value)| vec![name.as_str().into(), value.as_str().into()])
-                .collect();
-            listing
-                .rows
-                .sort_by(|a, b| a[0].as_text().cmp(&b[0].as_text()));
-            words.filter(listing, 0)
-        }
-
+        "VARIABLES" | "STATUS" => words.filter(variables(word == "STATUS", context), 0),
+        "BINARY" if words.take("LOG") => other("MASTER", words, context),
         "ENGINES" => words.filter(lists::engines(), 0),
         "STORAGE" if words.take("ENGINES") => words.filter(lists::engines(), 0),
         "CHARSET" => words.filter(lists::charsets(), 0),
@@ -236,6 +223,24 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
         }
         _ => other(&word, words, context),
     }
+}
+
+/// Lists the variables or the status values. A status that the server does not count has a neutral value.
+fn variables(wants_status: bool, context: &Context<'_>) -> Listing {
+    let mut all: BTreeMap<&str, &str> = BTreeMap::new();
+    for (name, value) in context.variables {
+        if name.starts_with(|c: char| c.is_ascii_uppercase()) == wants_status {
+            all.insert(name, value);
+        }
+    }
+    for (name, neutral) in description::entries("status").filter(|_| wants_status) {
+        all.entry(name).or_insert(neutral);
+    }
+    let mut listing = Listing::new("Variable_name Value");
+    for (name, value) in all {
+        listing.push(vec![name.into(), value.into()]);
+    }
+    listing
 }
 
 /// Lists that are empty, with one or two words for a name.
@@ -293,7 +298,7 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
     let name = words.table(context)?;
     let table = table(&name, context)?;
     if let Some(view) = context.definitions.view(&name).filter(|_| table.is_view) {
-        return Ok(Shown::Plan(plan(&create_view(view))));
+        return Ok(Shown::Plan(plan(&create_view(view, context.definitions))));
     }
     if wants_view {
         let message = format!("'{}.{name}' is not VIEW", context.database);
@@ -344,20 +349,10 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
     }])))
 }
 
-fn create_view(view: &View) -> Listing {
+fn create_view(view: &View, definitions: &Definitions) -> Listing {
     let mut listing = Listing::new("View _ character_set_client collation_connection");
     listing.columns[1].0 = "Create View".into();
-    let columns = view
-        .table
-        .columns
-        .iter()
-        .map(|column| quote_name(&column.name));
-    let text = format!(
-        "CREATE ALGORITHM=UNDEFINED SQL SECURITY INVOKER VIEW {} ({}) AS {}",
-        quote_name(&view.table.name),
-        Vec::from_iter(columns).join(","),
-        view.query
-    );
+    let text = view.shown(definitions);
     let row: [&str; 4] = [&view.table.name, &text, "utf8mb4", "utf8mb4_general_ci"];
     listing.push(row.map(Into::into).into());
     listing

@@ -93,16 +93,17 @@ pub fn views<'v>(database: &str, views: impl Iterator<Item = &'v View>) -> Listi
         "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME VIEW_DEFINITION CHECK_OPTION IS_UPDATABLE DEFINER \
          SECURITY_TYPE CHARACTER_SET_CLIENT COLLATION_CONNECTION",
     );
-    for View { table, query } in views {
+    for view in views {
+        let clauses = view.clauses();
         let row: [&str; 10] = [
             "def",
             database,
-            &table.name,
-            query,
+            &view.table.name,
+            &view.query,
             "NONE",
             "NO",
-            "",
-            "INVOKER",
+            &clauses.definer,
+            &clauses.security,
             "utf8mb4",
             "utf8mb4_general_ci",
         ];

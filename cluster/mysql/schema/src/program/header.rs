@@ -36,7 +36,12 @@ impl Reader {
         }
         // Where the tokens of an account end depends on which of its parts are quoted.
         let mut account = String::new();
-        while !self.is_at_end() && !self.is_at("AGGREGATE") && Kind::of(&self.peek()).is_none() {
+        while !self.is_at_end()
+            && !["AGGREGATE", "SQL SECURITY", "VIEW"]
+                .iter()
+                .any(|it| self.is_at(it))
+            && Kind::of(&self.peek()).is_none()
+        {
             account += &self
                 .text()
                 .unwrap_or_else(|| self.parser.next_token().token.to_string());
