@@ -128,6 +128,10 @@ impl Session {
     ) -> Result<(), MysqlError> {
         // Applications say IF NOT EXISTS as they start, whatever their role.
         match self.resolve_anew(name).await {
+            // The name of the empty schema is reserved, which is reported below.
+            Ok(Found::Here(server)) if server.name().is_none() => {
+                self.require(name, Role::Schema)?
+            }
             Ok(_) => return Err(exists(name)),
             Err(error) if error.is(errors::BAD_DB) => self.require(name, Role::Schema)?,
             Err(error) => return Err(error),

@@ -84,7 +84,7 @@ fn begins_with(shape: &str, verbs: &[&str]) -> bool {
 }
 
 fn reads_tables(shape: &str) -> bool {
-    begins_with(shape, &["SELECT", "WITH", "("]) && each_word(shape).any(|word| word.is("FROM"))
+    begins_with(shape, &["SELECT", "WITH"]) && each_word(shape).any(|word| word.is("FROM"))
 }
 
 fn has_clause(shape: &str, keyword: &str) -> bool {

@@ -89,7 +89,8 @@ impl Variables {
     pub fn new(given: &[(&str, String)]) -> Self {
         let system = KNOWN.iter().filter_map(|&(name, default, rule)| {
             let given = given.iter().find(|it| it.0 == name).map(|it| it.1.as_str());
-            let value = given.or(rule.is_settable().then_some(default))?;
+            // The translation of VERSION() reads its variable.
+            let value = given.or((rule.is_settable() || name == "version").then_some(default))?;
             Some((name.to_owned(), value.to_owned()))
         });
         let mut variables = Self {

@@ -219,6 +219,8 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
                 )
                 .into(),
             ]);
+            // Percona's tools look for this before they ask for the process list, which any session may do.
+            listing.push(vec!["GRANT PROCESS ON *.* TO CURRENT_USER".into()]);
             Ok(Shown::Plan(plan(&listing)))
         }
         _ => other(&word, words, context),
