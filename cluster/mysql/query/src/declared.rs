@@ -2,7 +2,7 @@
 
 use sqlparser::ast::{Expr, Value as Literal};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::declared::{Fitting, STORED, TYPED, table_of_word};
+use tidegate_mysql_schema::declared::{Fitting, TYPED, table_of_word};
 use tidegate_mysql_schema::definition::{Form, Table};
 use tidegate_mysql_schema::types::{Content, MysqlError};
 
@@ -13,7 +13,7 @@ use super::{Translator, Within};
 
 /// Returns true for the name of such a call.
 pub(super) fn is_declared_call(name: &str) -> bool {
-    name == TYPED || name == STORED || Fitting::named(name).is_some()
+    name == TYPED || Fitting::named(name).is_some()
 }
 
 impl Translator<'_> {
@@ -26,10 +26,6 @@ impl Translator<'_> {
         self.statement.has_unchecked_types = true;
         let (table, expr) = match args {
             _ if self.is_in_definition() => return Err(refused()),
-            [column] if name == STORED => {
-                let column = self.expression(column)?;
-                return Ok(Typed::new(column.operand().bare().clone(), Class::Text).over([&column]));
-            }
             [Expr::Identifier(word), expr] => {
                 self.spend(word.value.len())?;
                 (table_of_word(&word.value).ok_or_else(refused)?, *expr)
@@ -38,9 +34,9 @@ impl Translator<'_> {
         };
         let (value, column) = (self.expression(expr)?, &table.columns[0]);
         let ty = Type::of_column(&table, column);
-        if let Some(how) = Fitting::named(name) {
+        if name != TYPED {
             let fit = self.statement.fit.ok_or_else(refused)?;
-            let is_strict = self.context.modes.strict && how != Fitting::Ignore;
+            let is_strict = self.context.modes.strict;
             let sql = fit(self, &table, &value, is_strict)?;
             return Ok(Typed::of(compose("({})", &[&sql]), ty).over([&value]));
         }

@@ -135,7 +135,12 @@ impl Translator<'_> {
             )?);
         }
         let sql = (all.joined(", ") + ")").marked(Trait::StoredCall);
-        Ok(self.read_as(&result, sql).over(&args))
+        let mut made = self.read_as(&result, sql).over(&args);
+        // Only beside a column or a variable does 24 mean the year 2024.
+        if made.is_year() {
+            made.origin = None;
+        }
+        Ok(made)
     }
 
     /// Writes a call up to its own arguments.

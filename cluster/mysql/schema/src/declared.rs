@@ -14,8 +14,6 @@ use super::types::{Modes, MysqlError, Parameter};
 
 /// The function that reads a value in stored form as a column of its type is read.
 pub const TYPED: &str = "tidegate_typed";
-/// The function that gives a column in stored form.
-pub const STORED: &str = "tidegate_stored";
 /// The first parameter of a step that calls stored functions. The session binds their results to it.
 pub const RESULTS: Parameter = Parameter::Kept(usize::MAX);
 
@@ -26,8 +24,6 @@ pub enum Fitting {
     Assignment,
     /// So is any other warning of its query.
     Write,
-    /// A value that does not fit is adjusted, with a warning.
-    Ignore,
 }
 
 impl Fitting {
@@ -36,13 +32,12 @@ impl Fitting {
         match self {
             Self::Assignment => "tidegate_assigned",
             Self::Write => "tidegate_written",
-            Self::Ignore => "tidegate_ignored",
         }
     }
 
     /// Finds one by the name of its function.
     pub fn named(name: &str) -> Option<Self> {
-        [Self::Assignment, Self::Write, Self::Ignore]
+        [Self::Assignment, Self::Write]
             .into_iter()
             .find(|it| it.function() == name)
     }
@@ -85,23 +80,13 @@ impl Declared {
 
     /// Returns an expression with one `?`, whose value is in stored form.
     pub fn parameter(&self) -> String {
-        self.read_back("?")
+        format!("{TYPED}({}, ?)", self.0)
     }
 
     /// Returns an item of a select list that gives the expression in stored form.
     pub fn fitted(&self, expression: &str, how: Fitting) -> String {
         format!("{}({}, ({expression}))", how.function(), self.0)
     }
-
-    /// Returns such an item as an operand.
-    pub fn read_back(&self, fitted: &str) -> String {
-        format!("{TYPED}({}, {fitted})", self.0)
-    }
-}
-
-/// Returns an item of a select list that gives a table's column as it is stored.
-pub fn stored(column: &str) -> String {
-    format!("{STORED}({column})")
 }
 
 /// Returns a table whose first column has the type of a variable.
