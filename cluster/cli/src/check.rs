@@ -24,11 +24,17 @@ pub struct CheckArgs {
     /// Character encoding of the file, such as `windows-1252`; not needed for UTF-8 or with a byte order mark
     #[arg(long, value_parser = text::encoding, value_name = "NAME")]
     encoding: Option<&'static Encoding>,
+    /// Checks a dump of MySQL or MariaDB by loading it into a temporary node, which needs room in TMPDIR
+    #[arg(long, conflicts_with = "encoding")]
+    mysql: bool,
 }
 
-/// Judges without running anything; exit code 1 when a statement would be refused.
+/// Judges without a cluster; exit code 1 when a statement would be refused.
 pub fn run(args: &CheckArgs, output: Output) -> Result<Exit, Failure> {
     let name = &args.file;
+    if args.mysql {
+        return super::block_on(super::rehearsal::run(name, output));
+    }
     if is_database(Path::new(name)) {
         return import::run(&ImportArgs::dry_run(name.into()), output);
     }

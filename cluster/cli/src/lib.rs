@@ -31,6 +31,7 @@ mod moving;
 mod pages;
 mod progress;
 mod recover;
+mod rehearsal;
 mod restore;
 mod roles;
 mod scrub;
@@ -121,7 +122,7 @@ enum Command {
     Scrub(scrub::ScrubArgs),
     /// Imports an existing SQLite database file into a new data directory
     Import(import::ImportArgs),
-    /// Reports which statements of an SQL script would be refused, and why
+    /// Reports which statements of an SQL script or a MySQL dump would be refused, and why
     Check(check::CheckArgs),
     /// Proves that two MySQL, MariaDB or Tidegate databases hold the same rows, or names those that differ
     Compare(compare::CompareArgs),

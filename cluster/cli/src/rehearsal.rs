@@ -1,0 +1,89 @@
+//! `tidegate check --mysql`: loads a dump into a private node, and lists what that node refuses.
+
+mod findings;
+mod node;
+mod outline;
+mod parts;
+mod script;
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::time::{Duration, Instant};
+
+use mysql_async::Error;
+use tidegate_shell::meter::Meter;
+
+use crate::interrupt::Interrupt;
+use crate::{Exit, Failure, Output};
+use findings::{Cause, Findings};
+use node::PrivateNode;
+use outline::Outline;
+use script::{Script, Statement};
+
+const SHOW_EVERY: Duration = Duration::from_millis(200);
+
+/// Checks the file with this name, or standard input for `-`.
+pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
+    let unreadable = |error: std::io::Error| Failure::usage(format!("{name}: {error}"));
+    let (input, size): (Box<dyn BufRead>, u64) = if name == "-" {
+        (Box::new(std::io::stdin().lock()), 0)
+    } else {
+        let file = File::open(name).map_err(unreadable)?;
+        let size = file.metadata().map_err(unreadable)?.len();
+        (Box::new(BufReader::new(file)), size)
+    };
+    let mut script = Script::open(input).map_err(unreadable)?;
+    let _interrupt = Interrupt::listen()?;
+    let mut node = Box::pin(PrivateNode::start()).await?;
+    let (mut meter, mut shown) = (Meter::new(output), Instant::now());
+    let mut findings = Findings::default();
+    let stop = loop {
+        let statement = match script.next_statement() {
+            Ok(Some(statement)) => statement,
+            Ok(None) => break None,
+            Err(error) => break Some(error.to_string()),
+        };
+        if findings.is_full() {
+            break Some("the list of problems is full".to_owned());
+        }
+        if let Err(error) = rehearse(&mut node, &statement, &mut findings).await {
+            break Some(format!("the temporary node failed: {error}{}", node.log()));
+        }
+        if shown.elapsed() >= SHOW_EVERY {
+            shown = Instant::now();
+            let share = (script.bytes * 100).checked_div(size);
+            let share = share.map(|share| format!(": {share}%")).unwrap_or_default();
+            meter.show(&format!("Checking line {}{share}", script.line));
+        }
+    };
+    drop(meter);
+    node.close().await;
+    findings.stopped = stop.map(|why| format!("The check stopped at line {}: {why}", script.line));
+    findings.print(name, output);
+    Ok(findings.exit())
+}
+
+async fn rehearse(
+    node: &mut PrivateNode,
+    statement: &Statement,
+    findings: &mut Findings,
+) -> Result<(), Error> {
+    findings.statements += 1;
+    let outline = Outline::of(&statement.text);
+    findings.needs_named_databases |= outline.creates("DATABASE") || outline.creates("SCHEMA");
+    if statement.is_command || outline.reads_local_file {
+        findings.skip(statement);
+    } else if let Some(error) = node.refusal(&statement.text).await?
+        && !findings.fold(&outline, &error)
+    {
+        let mut causes = Vec::new();
+        if outline.creates("TABLE") {
+            causes = parts::refused(node, statement).await?;
+        }
+        if causes.iter().all(|cause| cause.code != error.code) {
+            causes.insert(0, Cause::new(statement.line, b"", error));
+        }
+        findings.add(statement, outline, causes);
+    }
+    Ok(())
+}
