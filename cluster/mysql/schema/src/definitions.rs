@@ -756,6 +756,7 @@ fn index_key(name: &str, table: &str, sql: &str) -> Option<Key> {
             KeyKind::Plain
         },
         parts: parts.collect(),
+        descending: Vec::new(),
         index: is_named_after(name, table).then(|| name.to_owned()),
         marker: None,
         is_loose: false,
