@@ -22,22 +22,11 @@ class MySql8(Server):
     def __init__(self) -> None:
         super().__init__("MySQL")
         common = [f"{MYSQL8}/mysqld", "--no-defaults", f"--user={getpass.getuser()}"]
-        common += [
-            f"--datadir={self.directory}/data",
-            f"--tmpdir={self.directory}",
-            "--innodb-redo-log-capacity=8M",
-        ]
-        subprocess.run(
-            [*common, "--initialize-insecure"], check=True, capture_output=True
-        )
+        common += [f"--datadir={self.directory}/data", f"--tmpdir={self.directory}", "--innodb-redo-log-capacity=8M"]
+        subprocess.run([*common, "--initialize-insecure"], check=True, capture_output=True)
         setup = self.directory / "setup.sql"
         setup.write_text("CREATE DATABASE tidegate;\n")
-        self.command = [
-            *common,
-            f"--socket={self.directory}/socket",
-            f"--init-file={setup}",
-            "--loose-mysqlx=OFF",
-        ]
+        self.command = [*common, f"--socket={self.directory}/socket", f"--init-file={setup}", "--loose-mysqlx=OFF"]
         self.command += [f"--bind-address={HOST}", f"--port={self.mysql_port}"]
 
     def is_ready(self) -> bool:
@@ -50,14 +39,7 @@ class MySql8(Server):
 
 def client(program: str, port: int, *arguments: str, text: str = "") -> str:
     command = [program, "--no-defaults", f"-h{HOST}", f"-P{port}", *arguments]
-    done = subprocess.run(
-        command,
-        input=text,
-        capture_output=True,
-        text=True,
-        timeout=DEADLINE_SECONDS,
-        check=False,
-    )
+    done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=DEADLINE_SECONDS, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -72,30 +54,15 @@ class Description(OnPair):
         self.refused(" ", 1065)
 
     def test_unimplemented_settings_are_refused(self) -> None:
-        self.assertEqual(
-            self.ours.run("SELECT @@socket, @@secure_file_priv, @@profiling"),
-            [(None, None, 0)],
-        )
-        self.assertEqual(
-            self.ours.run("SELECT LEFT(VERSION(), 2), @@identity"), [("8.", 0)]
-        )
+        self.assertEqual(self.ours.run("SELECT @@socket, @@secure_file_priv, @@profiling"), [(None, None, 0)])
+        self.assertEqual(self.ours.run("SELECT LEFT(VERSION(), 2), @@identity"), [("8.", 0)])
         self.ours.run("SET profiling = OFF, myisam_sort_buffer_size = 4096")
-        for setting in (
-            "insert_id = 5",
-            "last_insert_id = 0",
-            "innodb_ft_enable_stopword = 0",
-        ):
+        for setting in ("insert_id = 5", "last_insert_id = 0", "innodb_ft_enable_stopword = 0"):
             self.refused(f"SET {setting}", 1238)
 
     def test_the_questions_of_operators_tools_are_answered(self) -> None:
-        self.assertEqual(
-            self.ours.run("SHOW GLOBAL STATUS LIKE 'Opened_tables'"),
-            [("Opened_tables", "0")],
-        )
-        self.assertEqual(
-            self.ours.run("SHOW COLLATION LIKE 'latin1_swedish_ci'")[0][1:4],
-            ("latin1", 8, "Yes"),
-        )
+        self.assertEqual(self.ours.run("SHOW GLOBAL STATUS LIKE 'Opened_tables'"), [("Opened_tables", "0")])
+        self.assertEqual(self.ours.run("SHOW COLLATION LIKE 'latin1_swedish_ci'")[0][1:4], ("latin1", 8, "Yes"))
         for sql in (
             "SELECT page_size FROM information_schema.innodb_cmp",
             "SHOW SLAVE HOSTS",
@@ -109,9 +76,7 @@ class Description(OnPair):
         self.assertIn("tidegate compare", self.refused("CHECKSUM TABLE t"))
 
     def test_the_schema_mysql_is_empty(self) -> None:
-        self.ours.script(
-            "CREATE TABLE kept (a INT)", "BEGIN", "INSERT INTO kept VALUES (1)"
-        )
+        self.ours.script("CREATE TABLE kept (a INT)", "BEGIN", "INSERT INTO kept VALUES (1)")
         self.refused("USE mysql")
         self.ours.script("COMMIT", "USE mysql")
         self.assertEqual(self.ours.run("SHOW TABLES"), [])
@@ -120,43 +85,24 @@ class Description(OnPair):
         self.refused("CREATE TABLE other (a INT)", 1044)
 
     def test_safe_updates_need_a_key_or_a_limit(self) -> None:
-        self.ours.script(
-            "CREATE TABLE s (id INT PRIMARY KEY, a INT)",
-            "INSERT INTO s VALUES (1, 1), (2, 2), (3, 3)",
-        )
+        self.ours.script("CREATE TABLE s (id INT PRIMARY KEY, a INT)", "INSERT INTO s VALUES (1, 1), (2, 2), (3, 3)")
         self.ours.run("SET sql_safe_updates = 1, max_join_size = 5")
-        for sql in (
-            "DELETE FROM s",
-            "DELETE FROM s WHERE 1",
-            "UPDATE s SET a = 0",
-            "UPDATE s SET a = 0 WHERE a = 1",
-        ):
+        for sql in ("DELETE FROM s", "DELETE FROM s WHERE 1", "UPDATE s SET a = 0", "UPDATE s SET a = 0 WHERE a = 1"):
             self.refused(sql, 1175)
         self.refused("SELECT * FROM s, s t", 1104)
-        self.ours.script(
-            "UPDATE s SET a = 9 WHERE id = 1", "DELETE FROM s WHERE a = 2 LIMIT 1"
-        )
+        self.ours.script("UPDATE s SET a = 9 WHERE id = 1", "DELETE FROM s WHERE a = 2 LIMIT 1")
         self.assertEqual(self.ours.run("SELECT a FROM s ORDER BY id"), [(9,), (3,)])
 
     def test_a_descending_part_follows_its_column(self) -> None:
-        self.through_replica.run(
-            "CREATE TABLE d (a INT, b INT, c INT, KEY k (a, b DESC, c))"
-        )
+        self.through_replica.run("CREATE TABLE d (a INT, b INT, c INT, KEY k (a, b DESC, c))")
         for change in ("DROP a", "CHANGE b e INT", "RENAME KEY k TO l"):
             self.through_replica.run(f"ALTER TABLE d {change}")
         self.assertIn("KEY `l` (`e` DESC,`c`)", self.shown("d"))
-        self.assertEqual(
-            [row[5] for row in self.ours.run("SHOW INDEX FROM d")], ["D", "A"]
-        )
+        self.assertEqual([row[5] for row in self.ours.run("SHOW INDEX FROM d")], ["D", "A"])
 
     def test_a_view_has_a_column_list_only_if_it_needs_one(self) -> None:
-        self.through_replica.script(
-            "CREATE TABLE b (a INT)", "CREATE VIEW v AS SELECT * FROM b"
-        )
-        self.assertEqual(
-            self.shown("v"),
-            "CREATE ALGORITHM=UNDEFINED SQL SECURITY DEFINER VIEW `v` AS SELECT * FROM b",
-        )
+        self.through_replica.script("CREATE TABLE b (a INT)", "CREATE VIEW v AS SELECT * FROM b")
+        self.assertEqual(self.shown("v"), "CREATE ALGORITHM=UNDEFINED SQL SECURITY DEFINER VIEW `v` AS SELECT * FROM b")
         self.through_replica.run("ALTER TABLE b ADD c INT")
         self.assertIn("`v` (`a`) AS", self.shown("v"))
 
@@ -180,16 +126,8 @@ class Makers(OnPair):
             client(shell, target, *login, text=text)
         self.assertEqual([theirs.run(sql)[0][:2] for sql in questions], before)
         self.assertIn("(`s`(3) DESC,`id`)", str(theirs.run("SHOW CREATE TABLE t")))
-        self.assertEqual(
-            client(
-                shell, here, *login, "--safe-updates", "-Ne", "SELECT s FROM tidegate.t"
-            ),
-            "a\n",
-        )
-        self.assertNotIn(
-            "CREATE TABLE",
-            client(dump, here, *login, "--events", "--databases", "mysql"),
-        )
+        self.assertEqual(client(shell, here, *login, "--safe-updates", "-Ne", "SELECT s FROM tidegate.t"), "a\n")
+        self.assertNotIn("CREATE TABLE", client(dump, here, *login, "--events", "--databases", "mysql"))
 
     @unittest.skipUnless(shutil.which("mariadbd"), "mariadbd is not installed")
     def test_a_dump_of_mariadb_comes_back(self) -> None:
@@ -202,11 +140,7 @@ class Makers(OnPair):
         server.wait_ready()
         theirs = self.enterContext(MySql(server.mysql_port, user="root", password=""))
         for sql in ("SHOW VARIABLES", "SHOW STATUS", "SHOW COLLATION LIKE 'utf8%'"):
-            self.assertEqual(
-                {row[0] for row in theirs.run(sql)}
-                - {row[0] for row in self.ours.run(sql)},
-                set(),
-            )
+            self.assertEqual({row[0] for row in theirs.run(sql)} - {row[0] for row in self.ours.run(sql)}, set())
         for (table,) in theirs.run("SHOW TABLES FROM information_schema"):
             names = []
             for session in (self.ours, theirs):
