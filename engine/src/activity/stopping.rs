@@ -141,6 +141,16 @@ impl Activity {
         self.lock().stop.due().is_some()
     }
 
+    /// Stops a statement between two statements of the engine, if it must stop. Returns the message for its client.
+    #[doc(hidden)]
+    pub fn take_due_stop(&self) -> Option<String> {
+        let mut state = self.lock();
+        state.stop.due()?;
+        let (cause, why) = state.take_stop()?;
+        state.stop.cause = Some(cause);
+        Some(why)
+    }
+
     /// Why the running statement, or the last one, was interrupted.
     pub fn interruption(&self) -> Option<Cause> {
         self.lock().stop.cause

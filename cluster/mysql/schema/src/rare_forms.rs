@@ -6,21 +6,18 @@ use crate::parsing::{is, keyword};
 use crate::types::MysqlError;
 
 /// Statements, by their first word.
-const STATEMENTS: [&str; 16] = [
+const STATEMENTS: [&str; 13] = [
     "BINLOG",
     "CACHE",
     "CHANGE",
     "CLONE",
-    "GET",
     "HELP",
     "IMPORT",
     "INSTALL",
     "PURGE",
     "RESET",
-    "RESIGNAL",
     "RESTART",
     "SHUTDOWN",
-    "SIGNAL",
     "STOP",
     "UNINSTALL",
 ];

@@ -9,9 +9,9 @@ use crate::reader::Reader;
 use crate::types::{Answers, Context, MysqlError, Plan, Step, unknown_table};
 use crate::{catalogue, upgrade};
 
-const VERBS: [&str; 15] = [
+const VERBS: [&str; 14] = [
     "ALTER", "ANALYZE", "CHECK", "CHECKSUM", "CREATE", "DROP", "GRANT", "HANDLER", "LOAD",
-    "OPTIMIZE", "PREPARE", "RENAME", "REPAIR", "REVOKE", "XA",
+    "OPTIMIZE", "RENAME", "REPAIR", "REVOKE", "XA",
 ];
 /// They say how thoroughly a table is checked.
 const OPTIONS: [&str; 7] = [
@@ -52,9 +52,7 @@ pub fn plan(
         ("CHECKSUM", "TABLE") => Err(MysqlError::unsupported(
             "CHECKSUM TABLE (use `tidegate compare`)",
         )),
-        ("HANDLER" | "XA" | "PREPARE" | "GRANT" | "REVOKE", _) => {
-            Err(MysqlError::unsupported(&first))
-        }
+        ("HANDLER" | "XA" | "GRANT" | "REVOKE", _) => Err(MysqlError::unsupported(&first)),
         ("CREATE" | "ALTER" | "DROP" | "RENAME", "USER" | "ROLE") => Err(MysqlError::unsupported(
             &format!("{first} {second} (use `tidegate token`)"),
         )),

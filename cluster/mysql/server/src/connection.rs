@@ -305,7 +305,11 @@ impl Connection {
                 }
                 routed?;
                 let text = statement.shape.as_bytes();
-                let answer = self.answer(text, &statement, &given).await??;
+                let answer = self.answer(text, &statement, &given).await?;
+                if !self.session.programs.results.is_empty() {
+                    Box::pin(self.show_results(Form::Binary)).await?;
+                }
+                let answer = answer?;
                 return self.show(answer, Form::Binary, false).await;
             }
             Command::Statistics => {
@@ -479,7 +483,11 @@ impl Connection {
                 }
                 continue;
             }
-            let answer = self.answer(own, &statement, &[]).await??;
+            let answer = self.answer(own, &statement, &[]).await?;
+            if !self.session.programs.results.is_empty() {
+                Box::pin(self.show_results(Form::Text)).await?;
+            }
+            let answer = answer?;
             let has_more = has_more && !self.is_over();
             self.show(answer, Form::Text, has_more).await?;
             if !has_more {

@@ -19,6 +19,7 @@
 //! | `surveying` | the catalogue of several databases in one query |
 //! | `sharding`, `packing` | when a session goes to another shard, and what goes along |
 //! | `crossing`, `forwarding`, `hosting` | what is said in a tunnel; the entry node's side; the owner's |
+//! | `programs`, `program_state` | the bodies of stored programs; CALL, SIGNAL and PREPARE |
 //! | `script` | a session without a connection, for migrations |
 //! | `processes` | PROCESSLIST, KILL and time limits |
 //! | `temporary` | temporary tables and their cleanup |
@@ -58,6 +59,8 @@ mod planning;
 mod plans;
 mod prepared;
 mod processes;
+mod program_state;
+mod programs;
 mod raised;
 mod read_lock;
 mod reading;
@@ -114,6 +117,7 @@ pub struct MysqlServer {
     guards: Guards,
     config: MysqlConfig,
     plans: Plans,
+    bodies: program_state::Bodies,
     claims: Claims,
     snapshots: reading::Snapshots,
     shared_snapshots: shared_snapshots::SharedSnapshots,
@@ -145,6 +149,7 @@ impl MysqlServer {
             guards,
             config,
             plans: Plans::default(),
+            bodies: program_state::Bodies::default(),
             claims: Claims::default(),
             snapshots: reading::Snapshots::default(),
             shared_snapshots: shared_snapshots::SharedSnapshots::default(),

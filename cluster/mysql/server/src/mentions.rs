@@ -130,6 +130,12 @@ impl Mentions {
         let Some(verb) = words.peek().copied() else {
             return found;
         };
+        if verb.is("CALL")
+            && let Some(procedure) = paths().get(1)
+        {
+            found.table(procedure);
+            return found;
+        }
         if verb.is("SHOW") {
             found.show(&paths());
             return found;

@@ -15,7 +15,7 @@ use tidegate_mysql_dialect::{
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
-use tidegate_mysql_schema::program::Authorship;
+use tidegate_mysql_schema::program::{Authorship, Kind};
 use tidegate_mysql_schema::time_contents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
@@ -149,6 +149,30 @@ impl Session {
                 Ok(self.plan_for(&schema.definitions, shape, given).await)
             }
             confirmed => confirmed.map(|()| plan),
+        }
+    }
+
+    /// The definitions for a CALL. A replica confirms them as for a write, unless the procedure only reads.
+    pub(super) async fn definitions_for_call(
+        &mut self,
+        name: &str,
+    ) -> Result<Arc<Definitions>, MysqlError> {
+        let schema = self.schema("DELETE").await?;
+        if self.programs.within().is_some() {
+            return Ok(schema.definitions);
+        }
+        let known = schema.definitions.program(Kind::Procedure, name);
+        let only_reads =
+            known.is_some_and(|it| self.body_of(it, None).is_ok_and(|body| !body.has_effects()));
+        let like = if only_reads { "SELECT" } else { "DELETE" };
+        match self
+            .confirm(&schema, like, &Plan::Refuse(schema_changed()))
+            .await
+        {
+            Err(refusal) if is_schema_changed(&refusal) => {
+                Ok(self.current_schema(Verb::of(like)).await?.definitions)
+            }
+            confirmed => confirmed.map(|()| schema.definitions),
         }
     }
 

@@ -24,6 +24,8 @@ const PARAMETER_BYTES: usize = 2 + size_of::<Option<Vec<u8>>>();
 /// Those of one connection, by number.
 pub struct Prepared {
     statements: HashMap<u32, One>,
+    /// The numbers of those that PREPARE has named, by their names in lower case.
+    names: HashMap<String, u32>,
     last: u32,
     /// Of their texts,
     text_bytes: usize,
@@ -60,6 +62,7 @@ impl Prepared {
     pub fn new(memory: Retained) -> Self {
         Self {
             statements: HashMap::new(),
+            names: HashMap::new(),
             last: 0,
             text_bytes: 0,
             bytes: 0,
@@ -117,6 +120,31 @@ impl Prepared {
         Ok(self.last)
     }
 
+    /// Keeps a statement under a name that no other has.
+    pub fn add_named(
+        &mut self,
+        name: String,
+        statement: Statement,
+        home: Option<String>,
+    ) -> Result<(), MysqlError> {
+        let id = self.add(statement)?;
+        self.set_home(id, home);
+        self.names.insert(name, id);
+        Ok(())
+    }
+
+    /// Returns the statement of this name, and its [home](Self::home).
+    pub fn named(&self, name: &str) -> Option<(&Statement, Option<String>)> {
+        let one = self.statements.get(self.names.get(name)?)?;
+        Some((&one.statement, one.home.clone()))
+    }
+
+    /// Returns false if no statement has this name.
+    pub fn close_named(&mut self, name: &str) -> bool {
+        let id = self.names.get(name).copied();
+        id.inspect(|id| self.close(*id)).is_some()
+    }
+
     /// Its tables are in this database, whichever is selected later.
     pub fn set_home(&mut self, id: u32, home: Option<String>) {
         if let Some(one) = self.statements.get_mut(&id) {
@@ -132,6 +160,7 @@ impl Prepared {
     /// Forgets a statement; one that is not known is no error.
     pub fn close(&mut self, id: u32) {
         if let Some(one) = self.statements.remove(&id) {
+            self.names.retain(|_, named| *named != id);
             self.text_bytes -= one.text_bytes;
             self.bytes -= one.bytes + one.long_bytes;
         }
@@ -204,6 +233,8 @@ impl Prepared {
                 long.clone().map(Bytes).pack(out);
             }
         }
+        // Earlier releases neither send nor read the names.
+        Vec::from_iter(self.names.clone()).pack(out);
     }
 
     /// Takes what was packed, if that fits.
@@ -221,6 +252,9 @@ impl Prepared {
             }
             one.long_bytes = one.long.iter().flatten().map(Vec::len).sum();
             self.bytes += one.long_bytes;
+        }
+        if !from.is_over() {
+            self.names = Vec::<(String, u32)>::unpack(from)?.into_iter().collect();
         }
         self.last = last;
         self.memory.resize(self.bytes).then_some(())

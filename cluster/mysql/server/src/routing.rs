@@ -148,7 +148,17 @@ impl Session {
         {
             return Ok(());
         }
-        let home = home.unwrap_or_else(|| self.home());
+        // EXECUTE goes where its statement does.
+        let executes = each_word(&statement.shape)
+            .next()
+            .is_some_and(|it| it.is("EXECUTE"));
+        let named = executes
+            .then(|| self.executed_statement(&statement.shape).map(Box::new))
+            .transpose()?;
+        let (statement, home) = match &named {
+            Some(named) => (&named.0, named.1.clone()),
+            None => (statement, home.unwrap_or_else(|| self.home())),
+        };
         let routed = Box::pin(self.route_from(statement, given, home.as_deref())).await;
         // A move may have ended while it waited for its database.
         if routed.as_ref().is_err_and(ends_connection)

@@ -202,7 +202,10 @@ impl Session {
         &mut self,
         statement: &Statement,
     ) -> Result<Vec<Column>, MysqlError> {
-        if !statement.into.is_empty() || self.taker_of(&statement.shape).is_some() {
+        if statement.is_procedural()
+            || !statement.into.is_empty()
+            || self.taker_of(&statement.shape).is_some()
+        {
             return Ok(Vec::new());
         }
         match SessionCommand::read(statement)? {

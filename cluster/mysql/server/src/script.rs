@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use tidegate_access::auth::{Scope, Who};
 use tidegate_mysql_dialect::MysqlError;
-use tidegate_mysql_wire::bulk;
 use tidegate_mysql_wire::literals::{Rules, next};
+use tidegate_mysql_wire::login::can;
 use tidegate_mysql_wire::sql_mode::check_dates;
+use tidegate_mysql_wire::{bulk, delimiters};
 
 use super::handshake::Credential;
 use super::session::{Client, Session};
@@ -16,12 +17,15 @@ use super::{MysqlServer, write_memory};
 pub struct Script(Box<Session>);
 
 impl Script {
-    /// Splits a text into its statements.
+    /// Splits a text into its statements. It may have DELIMITER lines.
     pub fn split(text: &str) -> Result<Vec<String>, MysqlError> {
-        let (text, mut all, mut start, mut at) = (text.as_bytes(), Vec::new(), 0, 0);
-        while next(text, &mut at, Rules::default())?.is_some() {
-            all.push(String::from_utf8_lossy(text[start..at].trim_ascii()).into_owned());
-            start = at;
+        let mut all = Vec::new();
+        for text in delimiters::parts(text.as_bytes()) {
+            let (mut start, mut at) = (0, 0);
+            while next(text, &mut at, Rules::default())?.is_some() {
+                all.push(String::from_utf8_lossy(text[start..at].trim_ascii()).into_owned());
+                start = at;
+            }
         }
         Ok(all)
     }
@@ -37,7 +41,7 @@ impl Script {
             credential: Credential::Vouched(who.clone(), scope),
             who,
             user: "migration@localhost".to_owned(),
-            can: 0,
+            can: can::MULTI_RESULTS,
             connection: 0,
         };
         let mut session = Box::new(Session::new(server, client));
@@ -61,6 +65,8 @@ impl Script {
             }
             session.end_statement(running, &answer);
             drop(session.take_result_memory());
+            session.programs.results.clear();
+            session.conclude(answer.as_ref().err());
             session.rest();
             answer?;
         }

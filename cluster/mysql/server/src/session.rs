@@ -27,6 +27,7 @@ use super::handshake::Credential;
 use super::mentions::reads_database_variable;
 use super::planning::Verb;
 use super::prepared::Prepared;
+use super::program_state::Programs;
 use super::selection::Selection;
 use super::shared_snapshots::{ReadLock, Turn};
 use super::takeover::Patience;
@@ -86,6 +87,7 @@ pub struct Session {
     /// A row that ends with what the running statement has assigned with `:=`, by the numbers of its variables.
     pub(super) assigned: Vec<Value>,
     pub(super) prepared: Prepared,
+    pub(super) programs: Programs,
     pub(super) transaction: Transaction,
     /// Where the schema was read for the steps that are being taken, if the engine is to check that.
     pub(super) schema_read_at: Option<u64>,
@@ -169,6 +171,7 @@ impl Session {
             variables: Variables::new(&server.variables()),
             user_variables: UserVariables::new(server.front.bodies.retained()),
             prepared: Prepared::new(server.front.bodies.retained()),
+            programs: Programs::default(),
             root: server.clone(),
             selection: Selection::new(client.who.role),
             temporary_elsewhere: Vec::new(),
@@ -277,6 +280,10 @@ impl Session {
     ) -> Result<Answer, MysqlError> {
         // A packet may hold a million statements that wait for nothing.
         tokio::task::coop::consume_budget().await;
+        if statement.is_procedural() {
+            return self.answer_procedural(statement, given).await;
+        }
+        let evaluates = std::mem::take(&mut self.programs.evaluates);
         self.own_lock_wait = statement.lock_wait;
         if reads_database_variable(statement) {
             let mut definitions = Box::pin(self.local_schema()).await?.definitions;
@@ -323,12 +330,14 @@ impl Session {
                         asked.map(|_| Answer::NOTHING)
                     }
                     _ => {
-                        let limit = self.variables.usual().select_limit;
+                        let is_direct = self.programs.running.is_empty() && !evaluates;
+                        let limit = self.variables.usual().select_limit.filter(|_| is_direct);
                         let limited =
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
                         let shape = limited.as_ref().unwrap_or(&statement.shape);
-                        self.is_for_variables = !statement.into.is_empty();
-                        self.is_for_client = !self.is_for_variables
+                        self.is_for_variables = evaluates || !statement.into.is_empty();
+                        self.is_for_client = is_direct
+                            && !self.is_for_variables
                             && statement.assigned.is_empty()
                             && limit.is_some() == limited.is_some();
                         let mut answer = self.planned_or_restored(shape, &values).await;
@@ -345,7 +354,8 @@ impl Session {
         if self.streamed.is_some() && !matches!(answer, Ok(Answer::Rows { .. })) {
             Box::pin(self.abandon_rows()).await;
         }
-        if answer.as_ref().is_err_and(ends_transaction) {
+        // The statement that runs a trigger or a function may try again.
+        if answer.as_ref().is_err_and(ends_transaction) && self.programs.within().is_none() {
             Box::pin(self.lose()).await;
         }
         let answer = self.assign(statement, answer)?;

@@ -341,7 +341,7 @@ fn bits(written: &str) -> Option<Value> {
     ))
 }
 
-fn user_value(value: Value, kind: Option<ColumnKind>) -> UserValue {
+pub(super) fn user_value(value: Value, kind: Option<ColumnKind>) -> UserValue {
     match kind {
         Some(kind) if matches!(kind.wire, wire::DECIMAL | wire::LONGLONG | wire::BIT) => {
             UserValue::exact(value, kind.decimals.into())

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`packet`], [`login`], [`command`], [`reply`], [`value`] | the protocol's bytes |
 //! | [`literals`], `scanner`, `constants`, `numbers`, [`words`], [`bulk`] | a client's text: one statement after the other, its values as parameters |
+//! | [`tokens`], [`bodies`], [`delimiters`] | where the body of a stored program ends |
 //! | [`sql_mode`], [`charsets`] | the settings that change how that text is read |
 //! | [`session_commands`], `control`, [`variables`] | statements that the session answers itself |
 //! | [`load_data`], [`delimited`], [`load_inserts`] | LOAD DATA: the statement, the rows of its file, and their INSERTs |
@@ -11,6 +12,7 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+pub mod bodies;
 pub mod bulk;
 pub mod charsets;
 pub mod command;
@@ -18,6 +20,7 @@ mod constants;
 mod control;
 mod decimals;
 pub mod delimited;
+pub mod delimiters;
 #[doc(hidden)]
 pub mod fuzzing;
 mod known_variables;
@@ -34,6 +37,7 @@ pub mod select_limit;
 pub mod session_commands;
 pub mod sql_mode;
 mod time_limit;
+pub mod tokens;
 pub mod value;
 pub mod variables;
 pub mod words;

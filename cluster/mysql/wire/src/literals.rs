@@ -26,7 +26,9 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_mysql_schema::wording::Wording;
 use tidegate_sql::Value;
 
-use super::scanner::Scanner;
+use super::bodies;
+use super::scanner::{Scanner, Verb};
+use super::words::each_word;
 
 /// Memory is asked for once for so many values.
 const VALUES_AT_ONCE: usize = 16 << 10;
@@ -106,6 +108,11 @@ pub fn next_within(
             reserved += VALUES_AT_ONCE;
         }
     }
+    if scanner.verb == Verb::Other
+        && let Some(definition) = bodies::definition(text, at, rules)?
+    {
+        return Ok(Some(definition));
+    }
     if !scanner.assigned.is_empty() {
         // A variable may be read before the place that assigns it.
         let assigned = std::mem::take(&mut scanner.assigned);
@@ -135,6 +142,24 @@ pub fn is_over(text: &[u8], at: usize) -> bool {
 }
 
 impl Statement {
+    /// Returns true for CALL, SIGNAL, PREPARE and their kin, which have no plan.
+    pub fn is_procedural(&self) -> bool {
+        const VERBS: [&str; 7] = [
+            "CALL",
+            "SIGNAL",
+            "RESIGNAL",
+            "GET",
+            "PREPARE",
+            "EXECUTE",
+            "DEALLOCATE",
+        ];
+        let mut words = each_word(&self.shape);
+        words.next().is_some_and(|verb| {
+            VERBS.iter().any(|it| verb.is(it))
+                || (verb.is("DROP") && words.next().is_some_and(|it| it.is("PREPARE")))
+        })
+    }
+
     /// Returns how the client wrote the select lists, unless the shape has them unchanged.
     pub fn wording(&self) -> Option<Arc<Wording>> {
         let end = self.shape.floor_char_boundary(self.edits.last()?.0.end);

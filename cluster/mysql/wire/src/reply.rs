@@ -19,6 +19,7 @@ pub mod status {
     pub const AUTOCOMMIT: u16 = 1 << 1;
     pub const MORE_RESULTS: u16 = 1 << 3;
     pub const NO_BACKSLASH_ESCAPES: u16 = 1 << 9;
+    pub const OUT_PARAMETERS: u16 = 1 << 12;
 }
 
 /// The answer to one statement.

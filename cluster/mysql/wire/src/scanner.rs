@@ -18,7 +18,7 @@ use super::numbers;
 use super::time_limit;
 
 /// The version that conditional comments are compared with.
-const VERSION: u32 = 80_036;
+pub const VERSION: u32 = 80_036;
 /// From this length of a shape on, several blanks become one: the parser takes memory for each.
 const BLANKS_BYTES_MAX: usize = 64 << 10;
 /// Most differences between text and shape that are remembered for the names of columns.
@@ -91,7 +91,7 @@ pub enum Verb {
     Unknown,
     /// Its strings are values.
     Rows,
-    /// SET, whose values are scanned again one by one.
+    /// SET or CALL, whose values are scanned again one by one.
     Set,
     /// SHOW.
     Show,
@@ -436,7 +436,7 @@ impl<'a> Scanner<'a> {
         if self.verb == Verb::Unknown {
             self.verb = match () {
                 () if ABOUT_ROWS.iter().any(is) => Verb::Rows,
-                () if is(&"SET") => Verb::Set,
+                () if is(&"SET") || is(&"CALL") => Verb::Set,
                 () if is(&"SHOW") => Verb::Show,
                 () => Verb::Other,
             };

@@ -35,7 +35,6 @@ SELECT COUNT(*) FROM { OJ t a LEFT JOIN t b ON a.id = b.id }
 =! error 1235
 SIGNAL SQLSTATE '01000'
 => ok
-=! error 1235
 SELECT id FROM t WHERE
 => error 1064
 SELECT (1))

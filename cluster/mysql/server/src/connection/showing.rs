@@ -24,6 +24,17 @@ impl Connection {
         self.show_with(answer, form, status).await
     }
 
+    /// Sends the result sets of a CALL. Its own answer follows, with its warnings.
+    pub(super) async fn show_results(&mut self, form: Form) -> Result<(), Broken> {
+        let raised = std::mem::take(&mut self.session.diagnostics.raised);
+        for (answer, flags, _memory) in std::mem::take(&mut self.session.programs.results) {
+            let status = self.session.status() | status::MORE_RESULTS | flags;
+            self.show_with(answer, form, status).await?;
+        }
+        self.session.diagnostics.raised = raised;
+        Ok(())
+    }
+
     /// Sends the answer with these status flags.
     pub(super) async fn show_with(
         &mut self,

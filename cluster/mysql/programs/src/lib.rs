@@ -1,0 +1,25 @@
+//! Reads and interprets the bodies of MySQL's triggers, functions and procedures, without any I/O.
+//!
+//! A body becomes a list of operations with jumps. Its *leaves* are ordinary statements, in which local variables, NEW
+//! and OLD are parameters. A [`Machine`] keeps the state of one run, and the server runs the leaves.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `body`, `leaf`, `condition` | operations; statements, expressions and variables; what handlers catch |
+//! | `reader`, `places` | the grammar; where a name can be a variable |
+//! | `machine` | variables, jumps and handlers of one run |
+//!
+//! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
+
+mod body;
+mod condition;
+mod leaf;
+mod machine;
+mod places;
+mod reader;
+
+pub use body::{Argument, Body, Call, Field, Item, Operation, Signal, Target};
+pub use condition::Condition;
+pub use leaf::{Expression, Leaf, Local};
+pub use machine::Machine;
+pub use reader::{check, compile, compile_command};

@@ -1,0 +1,184 @@
+//! Runs leaves, computes expressions, and assigns their values.
+
+use tidegate_engine::Value;
+use tidegate_mysql_dialect::{Column, ColumnKind, MysqlError, wire};
+use tidegate_mysql_programs::{Expression, Local, Machine, Target};
+use tidegate_mysql_schema::declared::Fitting;
+use tidegate_mysql_wire::literals::{Slot, Statement};
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::sql_mode::check_dates;
+use tidegate_mysql_wire::value::ANY_TEXT;
+
+use super::Boxed;
+use crate::database_orders::is_order;
+use crate::session::Session;
+use crate::set::user_value;
+use crate::user_variables::UserValue;
+use crate::write_memory;
+
+pub(super) type Rows = (Vec<Column>, Vec<Vec<Value>>);
+
+impl Session {
+    pub(super) fn run_leaf<'a>(
+        &'a mut self,
+        statement: &'a Statement,
+        given: &'a [Value],
+    ) -> Boxed<'a, Answer> {
+        Box::pin(async move {
+            if self.program_depth() > 0 && is_order(&statement.shape) {
+                return Err(MysqlError::unsupported(
+                    "creating or dropping a database in a stored program",
+                ));
+            }
+            check_dates(self.rules(), statement, given)?;
+            let _memory = write_memory::reserve(statement, given)?;
+            self.answer(statement, given).await
+        })
+    }
+
+    /// Runs a query whose rows go to variables.
+    pub(super) async fn query_leaf(
+        &mut self,
+        statement: &Statement,
+        given: &[Value],
+    ) -> Result<Rows, MysqlError> {
+        let row_count = self.row_count;
+        self.programs.evaluates = true;
+        let answer = self.run_leaf(statement, given).await;
+        (self.programs.evaluates, self.row_count) = (false, row_count);
+        drop(self.take_result_memory());
+        Ok(match answer? {
+            Answer::Rows { columns, rows } => (columns, rows),
+            Answer::Done { .. } => Rows::default(),
+        })
+    }
+
+    /// Runs the query of an expression, which `FOUND_ROWS()` does not count.
+    pub(super) async fn scalar_leaf(
+        &mut self,
+        statement: &Statement,
+        given: &[Value],
+    ) -> Result<(Value, ColumnKind), MysqlError> {
+        let found_rows = self.found_rows;
+        let (columns, rows) = self.query_leaf(statement, given).await?;
+        self.found_rows = found_rows;
+        let value = rows.into_iter().flatten().next().unwrap_or(Value::Null);
+        Ok((value, columns.first().map_or(ANY_TEXT, |it| it.kind)))
+    }
+
+    /// Returns the value of an expression as a user variable holds it.
+    pub(super) async fn untyped_value(
+        &mut self,
+        machine: &Machine<'_>,
+        expression: &Expression,
+    ) -> Result<UserValue, MysqlError> {
+        if let Some(value) = machine.certain(expression) {
+            return Ok(value.into());
+        }
+        let leaf = &expression.leaf;
+        let (value, kind) = self
+            .scalar_leaf(&leaf.statement, &machine.given(leaf))
+            .await?;
+        Ok(user_value(value, Some(kind)))
+    }
+
+    /// Returns the value of an expression as this variable stores it.
+    pub(super) async fn typed_value(
+        &mut self,
+        machine: &Machine<'_>,
+        expression: &Expression,
+        to: &Local,
+        how: Fitting,
+    ) -> Result<Value, MysqlError> {
+        if let Some(value) = machine.certain_for(expression, to) {
+            return Ok(value);
+        }
+        let (statement, given) = (expression.fitted(to, how), machine.given(&expression.leaf));
+        Ok(self.scalar_leaf(&statement, &given).await?.0)
+    }
+
+    /// Assigns an expression, whose variables are those of `source` if that is given.
+    pub(super) async fn assign_expression(
+        &mut self,
+        machine: &mut Machine<'_>,
+        target: &Target,
+        expression: &Expression,
+        source: Option<&Machine<'_>>,
+    ) -> Result<(), MysqlError> {
+        let source = source.unwrap_or(&*machine);
+        match target {
+            Target::Local(at) => {
+                let value = self
+                    .typed_value(
+                        source,
+                        expression,
+                        &machine.body.locals[*at],
+                        Fitting::Write,
+                    )
+                    .await?;
+                machine.values[*at] = value;
+                Ok(())
+            }
+            Target::User(name) => {
+                let value = self.untyped_value(source, expression).await?;
+                self.assign_user(name, value)
+            }
+        }
+    }
+
+    /// Assigns a value of a result.
+    pub(super) async fn assign_cell(
+        &mut self,
+        machine: &mut Machine<'_>,
+        target: &Target,
+        value: Value,
+        kind: ColumnKind,
+    ) -> Result<(), MysqlError> {
+        let value = user_value(value, Some(kind));
+        let at = match target {
+            Target::User(name) => return self.assign_user(name, value),
+            Target::Local(at) => *at,
+        };
+        let local = &machine.body.locals[at];
+        if value.digits.is_none() && local.keeps(&value.value) {
+            machine.values[at] = value.value;
+            return Ok(());
+        }
+        let operand = operand(&value, kind, local);
+        let statement = Statement {
+            shape: format!(
+                "SELECT {}",
+                local.declared.fitted(&operand, Fitting::Assignment)
+            ),
+            slots: vec![Slot::Given],
+            ..Statement::default()
+        };
+        let given = [value.digits.map_or(value.value, Value::Text)];
+        machine.values[at] = self.scalar_leaf(&statement, &given).await?.0;
+        Ok(())
+    }
+
+    fn assign_user(&mut self, name: &str, value: UserValue) -> Result<(), MysqlError> {
+        let staged = self.user_variables.stage(name, value);
+        self.user_variables.settle(staged.is_ok());
+        staged
+    }
+}
+
+/// Returns a parameter with as much of its column's type as matters for this variable.
+fn operand(value: &UserValue, kind: ColumnKind, to: &Local) -> String {
+    let (class, decimals) = (to.column.kind.class(), kind.decimals.min(6));
+    let cast = match (&value.digits, kind.wire) {
+        (Some(digits), _) => format!(
+            "DECIMAL(65,{})",
+            digits.split_once('.').map_or(0, |it| it.1.len().min(30))
+        ),
+        (_, wire::DATE) if class.is_number() => "DATE".to_owned(),
+        (_, wire::DATETIME | wire::TIMESTAMP) if class.is_number() => {
+            format!("DATETIME({decimals})")
+        }
+        (_, wire::TIME) if class.is_number() || class.is_time() => format!("TIME({decimals})"),
+        _ => return "?".to_owned(),
+    };
+    format!("CAST(? AS {cast})")
+}
