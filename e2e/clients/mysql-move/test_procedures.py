@@ -6,8 +6,8 @@ from collections.abc import Callable
 import pymysql
 from harness.mysql import MySql
 from harness.ports import HOST
-from harness.servers import DEADLINE_SECONDS
 from harness.sessions import SqlError
+from harness.waiting import DEADLINE_SECONDS
 from moving import Compared, OnPair, outcome
 from pymysql.constants import CLIENT
 
