@@ -9,10 +9,11 @@ use tidegate_engine::functions::convert;
 use tidegate_engine::locking::{Extent, LockCommand, LockMode, OnLocked, locking_read_of};
 use tidegate_engine::{Rights, Value, names};
 use tidegate_front::error::WireError;
+use tidegate_mysql_dialect::row_plan::{RowPlan, Work};
 use tidegate_mysql_dialect::{Answers, Definitions, MysqlError, Plan, Step};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
-use tidegate_mysql_wire::words::words;
+use tidegate_mysql_wire::words::{each_word, words};
 
 use super::error::{conflicting_read_lock, no_database, read_only};
 use super::mentions::defined_program;
@@ -60,6 +61,27 @@ pub(super) fn mark_locking_reads(shape: &str, plan: &mut Plan) {
             },
             _ => continue,
         };
+        step.sql = locking_read_of(extent, &step.sql, mode, on_locked);
+    }
+}
+
+/// Makes locking reads of a row plan's sources. The rows that they find then stay as they are until their turn.
+pub(super) fn mark_row_locks(shape: &str, plan: &mut RowPlan) {
+    let clause = clause_of(shape);
+    let (extent, mode) = match (&plan.work, clause) {
+        (Work::Insert(_), Some((_, mode, _))) => (Extent::Everything, mode),
+        (Work::Insert(_), None) if each_word(shape).any(|word| word.is("FROM")) => {
+            (Extent::Everything, LockMode::Shared)
+        }
+        (Work::Insert(_), None) => return,
+        (_, Some(_)) => (Extent::Everything, LockMode::Exclusive),
+        (_, None) => (Extent::OuterQuery, LockMode::Exclusive),
+    };
+    let on_locked = match clause {
+        Some((.., OnLocked::Fail)) => OnLocked::Fail,
+        _ => OnLocked::Wait,
+    };
+    for step in &mut plan.sources {
         step.sql = locking_read_of(extent, &step.sql, mode, on_locked);
     }
 }

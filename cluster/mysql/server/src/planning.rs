@@ -22,9 +22,8 @@ use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::{each_word, words};
 
 use super::MysqlServer;
-use super::by_row::mark_row_locks;
 use super::error::{ends_transaction, is_schema_changed, schema_changed};
-use super::locks::{clause_of, mark_locking_reads};
+use super::locks::{clause_of, mark_locking_reads, mark_row_locks};
 use super::mentions::defined_program;
 use super::plans::Key;
 use super::session::Session;

@@ -1,38 +1,15 @@
-//! The locks of a write by row, and those that LOCK TABLES takes for triggers.
+//! The locks that LOCK TABLES takes for triggers.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use tidegate_engine::locking::{Extent, LockMode, OnLocked, locking_read_of};
-use tidegate_mysql_dialect::row_plan::{RowPlan, Work};
+use tidegate_engine::locking::LockMode;
 use tidegate_mysql_dialect::{Definitions, MysqlError};
 use tidegate_mysql_schema::program::{Kind, Program};
 use tidegate_mysql_wire::words::each_word;
 
-use crate::locks::clause_of;
 use crate::planning::Verb;
 use crate::session::Session;
-
-/// Makes locking reads of the sources. The rows that they find then stay as they are until their turn.
-pub(crate) fn mark_row_locks(shape: &str, plan: &mut RowPlan) {
-    let clause = clause_of(shape);
-    let (extent, mode) = match (&plan.work, clause) {
-        (Work::Insert(_), Some((_, mode, _))) => (Extent::Everything, mode),
-        (Work::Insert(_), None) if each_word(shape).any(|word| word.is("FROM")) => {
-            (Extent::Everything, LockMode::Shared)
-        }
-        (Work::Insert(_), None) => return,
-        (_, Some(_)) => (Extent::Everything, LockMode::Exclusive),
-        (_, None) => (Extent::OuterQuery, LockMode::Exclusive),
-    };
-    let on_locked = match clause {
-        Some((.., OnLocked::Fail)) => OnLocked::Fail,
-        _ => OnLocked::Wait,
-    };
-    for step in &mut plan.sources {
-        step.sql = locking_read_of(extent, &step.sql, mode, on_locked);
-    }
-}
 
 impl Session {
     /// Adds the tables that the triggers of the written ones reach. The first table that a write names is its target.

@@ -9,5 +9,4 @@ mod rows;
 mod state;
 mod steps;
 
-pub(crate) use locking::mark_row_locks;
 pub(crate) use state::RowWrite;

@@ -43,7 +43,7 @@ impl Session {
             }
             for row in rows {
                 tokio::task::coop::consume_budget().await;
-                self.check_write_time()?;
+                self.check_stop()?;
                 self.take_row(job, row, tally).await?;
                 drop(self.take_result_memory());
             }
