@@ -24,8 +24,6 @@ statement (EXPLAIN shows how) or rejects it.
 
 ## Differences from SQLite
 
-The first three lists are grouped by reason. The sections after them describe single features.
-
 ### Left open by SQLite
 
 - A subquery, view or WITH table that is a UNION, EXCEPT or INTERSECT can have another affinity for a column in each
@@ -270,10 +268,10 @@ fn page(
     page.push_str("\n## Rejected statements\n\n");
     writeln!(
         page,
-        "{} forms are tested to be rejected:\n",
+        "The error names one of the reasons below, and explains why the statement cannot run.\n\
+         [`e2e/sql/refused.sql`](../e2e/sql/refused.sql) has examples of {} forms.",
         count(refused)
     )?;
-    write_refused(&mut page, refused)?;
     writeln!(page, "\n{}", statement_gate::reference().trim_end())?;
     page.push_str("\n## Not implemented by the engine\n\nThese return an error.\n\n");
     for section in lacks {
@@ -291,21 +289,6 @@ fn page(
     Ok(page)
 }
 
-fn write_refused(page: &mut String, refused: &[Section]) -> std::fmt::Result {
-    page.push_str("| form | reason | for example |\n|---|---|---|\n");
-    for form in refused.iter().flat_map(Section::counted) {
-        let mut first = form.statements.iter().filter_map(|s| match &s.expect {
-            Expect::Refused(reason) => Some((reason, &s.sql)),
-            _ => None,
-        });
-        if let Some((reason, sql)) = first.next() {
-            let name = escape(form.name.as_deref().unwrap_or_default());
-            writeln!(page, "| {name} | `{reason}` | {} |", escape(&code(sql)))?;
-        }
-    }
-    Ok(())
-}
-
 fn code(sql: &str) -> String {
     let line = sql.trim_end_matches(';').replace('\n', " ");
     let mut short: String = line.chars().take(90).collect();
@@ -313,8 +296,4 @@ fn code(sql: &str) -> String {
         short.push('…');
     }
     format!("`{short}`")
-}
-
-fn escape(text: &str) -> String {
-    text.replace('|', "\\|")
 }

@@ -17,7 +17,7 @@ does not implement that. An unknown PRAGMA is an error, whereas
 SQLite ignores it.
 ";
 
-/// Markdown: what is refused and why, PRAGMAs, functions, limits.
+/// Markdown: what is refused and what to do instead, PRAGMAs, functions, limits.
 pub fn reference() -> String {
     let mut text = String::new();
     write_all(&mut text).expect("writing to a string does not fail");
@@ -26,12 +26,12 @@ pub fn reference() -> String {
 
 fn write_all(out: &mut String) -> std::fmt::Result {
     out.write_str("### Reasons and alternatives\n\n")?;
-    out.write_str("| reason | what | why | instead |\n|---|---|---|---|\n")?;
+    out.write_str("| reason | what | instead |\n---|---|---|\n")?;
     for refusal in refusals::all() {
         writeln!(
             out,
-            "| `{}` | {} | {} | {} |",
-            refusal.reason, refusal.what, refusal.why, refusal.instead
+            "| `{}` | {} | {} |",
+            refusal.reason, refusal.what, refusal.instead
         )?;
     }
     out.write_str("\n### Unsupported features\n\n| feature | instead |\n|---|---|\n")?;
