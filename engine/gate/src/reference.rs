@@ -26,7 +26,7 @@ pub fn reference() -> String {
 
 fn write_all(out: &mut String) -> std::fmt::Result {
     out.write_str("### Reasons and alternatives\n\n")?;
-    out.write_str("| reason | what | instead |\n---|---|---|\n")?;
+    out.write_str("| reason | what | instead |\n|---|---|---|\n")?;
     for refusal in refusals::all() {
         writeln!(
             out,

@@ -315,7 +315,7 @@ pub(crate) const SCHEMA_TABLE_IN_SCHEMA: Refusal = Refusal {
 
 pub(crate) const SCHEMA_TABLE_WRITE: Refusal = Refusal {
     reason: "schema_table_write",
-    what: "writing to sqlite_schema",
+    what: "changing sqlite_schema other than by CREATE, ALTER and DROP",
     why: "the schema is changed by CREATE, ALTER and DROP, which are replicated",
     instead: "use those",
 };
