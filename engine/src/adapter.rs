@@ -60,6 +60,7 @@ mod replacement;
 mod resolution;
 mod result_types;
 mod schema_versions;
+mod settings;
 mod sized;
 mod spared;
 mod spilled;
@@ -233,6 +234,13 @@ impl Database {
     /// been let go by everybody.
     pub fn is_unshared(&self) -> bool {
         Arc::strong_count(&self.inner) == 1
+    }
+
+    /// True when this committed version of the schema is in memory and has no trigger. Nothing is read.
+    pub(crate) fn lacks_triggers(&self, version: i64) -> bool {
+        self.schemas
+            .committed(version)
+            .is_some_and(|rows| rows.triggers().count() == 0)
     }
 
     /// A bare connection: capture off, foreign keys off, automatic checkpoints off.

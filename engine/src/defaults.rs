@@ -55,20 +55,19 @@ struct Suspect {
 
 /// Those tables, and a mark of their texts.
 fn suspects(connection: &mut Connection) -> Result<(Vec<Suspect>, i64)> {
-    let mut texts = Vec::new();
-    let sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'table' ORDER BY name";
-    connection.query(sql, &[], |row| {
-        if names::is_user(row.text(0)?) {
-            texts.push(row.text(1)?.to_owned());
-        }
-        Ok(())
-    })?;
+    let rows = connection.schema_rows()?;
+    let mut stored = Vec::from_iter(
+        rows.backwards()
+            .filter(|row| row.kind == "table" && names::is_user(&row.name)),
+    );
+    stored.sort_by(|a, b| a.name.cmp(&b.name));
     let (mut tables, mut mark) = (Vec::new(), Xxh3::new());
-    for text in texts {
+    for row in stored {
+        let text = row.text();
         let Stmt::CreateTable {
             body: CreateTableBody::ColumnsAndConstraints { columns, .. },
             ..
-        } = schema::parse_one(&text)?
+        } = schema::parse_one(text)?
         else {
             continue;
         };
@@ -77,7 +76,7 @@ fn suspects(connection: &mut Connection) -> Result<(Vec<Suspect>, i64)> {
         let columns: Vec<_> = columns.iter().filter_map(whole).collect();
         if !columns.is_empty() {
             mark.update(text.as_bytes());
-            let shape = TableShape::parse(&text)?;
+            let shape = TableShape::parse(text)?;
             tables.push(Suspect { shape, columns });
         }
     }

@@ -195,8 +195,12 @@ impl Engine {
         self.shared
             .schema_changed
             .set(self.shared.head.borrow().seq);
-        connection.close()?;
-        let (writer, thread) = writer::spawn(&self.shared)?;
+        // The writer takes the connection over, unless it has counted changes.
+        let unused = match connection.total_changes() {
+            0 => Some(connection),
+            _ => connection.close().map(|()| None)?,
+        };
+        let (writer, thread) = writer::spawn(&self.shared, unused)?;
         self.lock_threads().push(thread);
         self.writer.get_or_init(|| writer);
         self.end_doubt();
@@ -211,10 +215,8 @@ impl Engine {
             return Err(Error::Io(format!("this node is already {:?}", self.role())));
         }
         let bytes_max = self.shared.options.transaction_bytes_max;
-        let applier = Applier::open(&self.shared.store)?.with_bytes_max(bytes_max);
-        self.with_maintenance(|maintenance, shared| {
-            shared.facts.refresh(maintenance.connection(shared)?)
-        })?;
+        let mut applier = Applier::open(&self.shared.store)?.with_bytes_max(bytes_max);
+        self.shared.facts.refresh(applier.connection())?;
         self.shared.set_role(Role::Replica);
         Ok(applier)
     }

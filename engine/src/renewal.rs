@@ -35,6 +35,15 @@ impl Engine {
     /// Makes triggers of earlier versions again, and gives their names. Others go on as they are, and a warning
     /// names them.
     pub async fn renew_triggers(self: &Arc<Self>) -> Result<Vec<String>> {
+        // A named database opens often, and the listing needs a connection of its own.
+        if self.tenant().is_some()
+            && self
+                .store()
+                .database()
+                .lacks_triggers(self.schema_version())
+        {
+            return Ok(Vec::new());
+        }
         let mut session = self.internal_session();
         let mut triggers = self.stored_triggers(&mut session).await?;
         let has_old = triggers.iter().any(|trigger| trigger.state == State::Old);

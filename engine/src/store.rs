@@ -116,11 +116,12 @@ impl Store {
         create_dir(dir)?;
         let is_new = !dir.join(DATABASE_FILE).exists();
         let previous = last_opening(dir);
-        let store = Self::open_file(dir, synchronous, cache_kib)?;
+        let (store, connection) = Self::open_file(dir, synchronous, cache_kib)?;
+        let connection = store.configured(connection)?.for_session(false);
         if synchronous == Synchronous::Full {
             store.settle_log()?;
         }
-        let connection = store.prepare_internal_tables()?;
+        let connection = Self::prepare_internal_tables(connection)?;
         if is_new {
             // The names of the files, and that of the directory, before anything in them is answered for.
             sync_dir(dir)?;
@@ -137,10 +138,14 @@ impl Store {
 
     /// Opens a database that was closed in order, to check it. Internal tables that it lacks are not made.
     pub(crate) fn open_as_it_is(dir: &Path) -> Result<Self> {
-        Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT)
+        Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT).map(|(store, _)| store)
     }
 
-    fn open_file(dir: &Path, synchronous: Synchronous, cache_kib: u32) -> Result<Self> {
+    fn open_file(
+        dir: &Path,
+        synchronous: Synchronous,
+        cache_kib: u32,
+    ) -> Result<(Self, Connection)> {
         let lock = lock_dir(dir)?;
         staging::complete(dir)?;
         staging::remove_incoming(dir)?;
@@ -150,10 +155,10 @@ impl Store {
             true => Opened(Guard::without_sums(&path)),
             false => opening::open(dir, || is_well_formed(&path))?,
         };
-        let database = spelling::open(&path)?;
+        let (database, connection) = spelling::open(&path)?;
         // The engine has the lock, so no SQLite uses this. It must not excuse later damage as an edit.
         std::fs::remove_file(dir.join(opening::SQLITE_MEMORY_FILE)).ok();
-        Ok(Self {
+        let store = Self {
             sums: Opaque::new(sums),
             dir: dir.to_owned(),
             kept: kept_reader::KeptReader::default(),
@@ -166,7 +171,8 @@ impl Store {
             turn: Arc::default(),
             capture: OnceLock::new(),
             _lock: lock,
-        })
+        };
+        Ok((store, connection))
     }
 
     /// The data directory.
@@ -213,7 +219,7 @@ impl Store {
     /// Opens a directory that holds a database of ours and nothing else yet, so that a file
     /// without internal tables is an error and not a new database.
     pub(crate) fn open_received(dir: &Path) -> Result<Self> {
-        let mut connection = spelling::open(&dir.join(DATABASE_FILE))?.connect()?;
+        let (_, mut connection) = spelling::open(&dir.join(DATABASE_FILE))?;
         let ours = table_exists(&mut connection, names::META_TABLE)?;
         drop(connection);
         if ours {
@@ -275,7 +281,7 @@ impl Store {
     /// A connection for applying batches: no capture, no foreign keys, no checks.
     pub fn applying(&self) -> Result<Connection> {
         let mut connection = self.internal()?;
-        connection.execute("PRAGMA ignore_check_constraints = 1", &[])?;
+        connection.ignore_check_constraints();
         ensure_log_table(&mut connection)?;
         Ok(connection)
     }
@@ -289,10 +295,13 @@ impl Store {
     }
 
     fn bare(&self) -> Result<Connection> {
-        let mut connection = self.database.connect()?;
+        self.configured(self.database.connect()?)
+    }
+
+    fn configured(&self, mut connection: Connection) -> Result<Connection> {
         connection.set_busy_timeout(BUSY_WAIT_MAX);
-        let mode = connection.query_value("PRAGMA journal_mode", &[])?;
-        if mode.as_text() != Some("wal") {
+        if !connection.is_in_wal_mode()? {
+            let mode = connection.query_value("PRAGMA journal_mode", &[])?;
             return Err(Error::Fatal(format!(
                 "the database is in journal mode {mode:?}; Tidegate replicates in WAL mode only"
             )));
@@ -305,16 +314,20 @@ impl Store {
             let share = CacheShare::take(caches, kib << 10, limit / CACHES_DIVISOR);
             kib = connection.cache_share.insert(share).bytes() >> 10;
         }
-        let cache = format!("PRAGMA cache_size = -{kib}");
-        connection.execute(&cache, &[])?;
+        connection.size_new_cache(kib)?;
         Ok(connection)
     }
 
-    /// The PRAGMA takes the engine's write lock, even when the table is there. So it runs
-    /// once, and later connections, which may be opened while another thread writes, are given
-    /// its result.
+    /// The PRAGMA takes the engine's write lock and compiles five statements, even when the table is there. So it runs
+    /// only to make the log. Later connections are given the setting of the first.
     fn first_capture(&self, connection: &mut Connection) -> Result<()> {
-        set_capture(connection, "id")?;
+        if table_exists(connection, names::CAPTURE_TABLE)?
+            && crate::log::check_version(connection).is_ok()
+        {
+            connection.set_capture_setting(&CaptureSetting::of_keys());
+        } else {
+            set_capture(connection, "id")?;
+        }
         if let Some(setting) = connection.capture_setting() {
             self.capture.set(setting).ok();
         }
@@ -366,6 +379,11 @@ impl Store {
     fn with_right_indexes(mut self, mut connection: Connection, previous: &str) -> Result<Self> {
         corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
+        if self.caches.is_some() && matches!(recheck, Ok(None)) {
+            // The opening of a named database goes on with short reads.
+            self.kept.adopt(connection);
+            return Ok(self);
+        }
         drop(connection);
         let finished = match recheck {
             Ok(Some(mut recheck)) => {
@@ -391,8 +409,7 @@ impl Store {
     }
 
     /// Creates the internal tables of a new file, or checks the version of an old one.
-    fn prepare_internal_tables(&self) -> Result<Connection> {
-        let mut connection = self.internal()?;
+    fn prepare_internal_tables(mut connection: Connection) -> Result<Connection> {
         if table_exists(&mut connection, names::META_TABLE)? {
             check_format(&mut connection)?;
             // The first directories were made without it.
@@ -530,11 +547,8 @@ fn internal_tables() -> Vec<String> {
 }
 
 fn check_format(connection: &mut Connection) -> Result<()> {
-    let sql = format!(
-        "SELECT value FROM {} WHERE key = 'format'",
-        names::META_TABLE
-    );
-    match connection.query_integer(&sql, &[])? {
+    let sql = format!("SELECT value FROM {} WHERE key = ?", names::META_TABLE);
+    match connection.query_integer(&sql, &["format".into()])? {
         Some(FORMAT_VERSION..=crate::log::meta::FORMAT_WITH_BOTH) => Ok(()),
         other => Err(Error::Format(format!(
             "the internal tables have format {other:?}; this version of Tidegate knows \

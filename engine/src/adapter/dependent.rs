@@ -20,6 +20,12 @@ impl Connection {
         stored.filter(|name| is_corrected(name)).collect()
     }
 
+    /// The same for the newest schema, on a connection that has been idle.
+    pub(crate) fn newest_held_functions(&self) -> Vec<String> {
+        self.inner.maybe_update_schema();
+        self.held_functions()
+    }
+
     /// True when a corrected function would be held after this statement, and none is yet.
     pub(crate) fn begins_to_hold(&self, statement: &Stmt) -> bool {
         (held::stored_by(statement).iter()).any(|name| is_corrected(name))

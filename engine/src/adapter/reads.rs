@@ -52,6 +52,13 @@ impl Reads for Connection {
 
 /// True when the file holds a table of this name.
 pub fn table_exists(connection: &mut Connection, name: &str) -> Result<bool> {
+    if connection.is_autocommit()
+        && let Some(rows) = connection.known_schema()?
+    {
+        return Ok(rows
+            .named(name)
+            .any(|row| row.kind == "table" && row.name == name));
+    }
     let found = connection.query_integer(
         "SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = ?",
         &[name.into()],

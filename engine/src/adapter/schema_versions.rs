@@ -34,6 +34,11 @@ impl SchemaVersions {
         own.or_else(|| all.committed.get(&version)).cloned()
     }
 
+    /// The rows of a committed version.
+    pub(super) fn committed(&self, version: i64) -> Option<SchemaRows> {
+        self.0.lock().committed.get(&version).cloned()
+    }
+
     /// Keeps what a connection sees. True if that may not be committed: then call [`Self::end`] in time.
     pub(super) fn keep(&self, connection: &Arc<tc::Connection>, rows: SchemaRows) -> bool {
         let (mut all, is_open) = (self.0.lock(), connection.is_in_write_tx());

@@ -22,7 +22,8 @@ impl Engine {
     /// The indexes that wait for [`Self::renew_keys`]. Blocks.
     pub fn outdated_keys(&self) -> Result<Vec<String>> {
         let _pass = self.store().gate().enter();
-        let (reader, facts) = (&mut self.store().reader()?, self.shared().facts.get());
+        let mut kept = self.store().kept_reader()?;
+        let (reader, facts) = (&mut *kept, self.shared().facts.get());
         let mut outdated = meta::colliding(reader)?;
         outdated.extend(
             Changes::of(reader, facts.of_gate(), Making::Renewed)?

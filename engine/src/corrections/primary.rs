@@ -16,7 +16,7 @@ impl Engine {
     /// FTS5 table of that release calls them. Blocks.
     pub fn held_functions(&self) -> Result<Vec<String>> {
         let _pass = self.store().gate().enter();
-        Ok(self.store().reader()?.held_functions())
+        Ok(self.store().kept_reader()?.newest_held_functions())
     }
 
     /// The replicas of this node that may lack the corrected functions. Blocks.

@@ -27,20 +27,6 @@ pub(super) fn is_misnamed(name: &str, table: &str) -> bool {
     name_in(&fold(table), name) != fold(name)
 }
 
-/// The rows of the schema table with such an index: their row ids, and the right names.
-pub(super) fn misnamed(connection: &mut Connection) -> Result<Vec<(i64, String)>> {
-    let mut found = Vec::new();
-    let sql = "SELECT rowid, name, tbl_name FROM sqlite_schema WHERE sql IS NULL";
-    connection.query(sql, &[], |row| {
-        let (name, table) = (row.text(1)?, row.text(2)?);
-        if is_misnamed(name, table) {
-            found.push((row.integer(0)?, name_in(&fold(table), name)));
-        }
-        Ok(())
-    })?;
-    Ok(found)
-}
-
 /// Corrects the names among the rows that a statement has reached, in its transaction. True if any was wrong.
 pub(super) fn correct<'r>(
     connection: &mut Connection,

@@ -128,14 +128,15 @@ fn names_in_texts(
     also_elsewhere: bool,
 ) -> Result<Vec<(Kind, String)>> {
     let (mut new, mut lost, mut elsewhere) = (Vec::new(), Vec::new(), HashMap::new());
-    let sql = "SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL";
-    connection.query(sql, &[], |row| {
-        let (stored, text) = (row.text(1)?, row.text(2)?);
-        let kind = match row.text(0)? {
+    let rows = connection.schema_rows()?;
+    let with_text = Vec::from_iter(rows.backwards().filter(|row| row.sql.is_some()));
+    for row in with_text.into_iter().rev() {
+        let (stored, text) = (row.name.as_str(), row.text());
+        let kind = match row.kind.as_str() {
             "index" => Kind::Index,
             _ => Kind::Table,
         };
-        let is_trigger = row.text(0)? == "trigger";
+        let is_trigger = row.kind == "trigger";
         let written = own_name(text).filter(|name| fold(name) == stored && names::is_user(name));
         match written.filter(|_| !is_trigger) {
             Some(name) if name == stored => lost.push((kind, name)),
@@ -148,8 +149,7 @@ fn names_in_texts(
             });
             elsewhere.extend(quoted.map(|(_, name)| (fold(&name), name)));
         }
-        Ok(())
-    })?;
+    }
     if also_elsewhere {
         let kept = kept(connection)?.into_iter();
         elsewhere.extend(

@@ -18,6 +18,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use tidegate_sql::schema_rows::SchemaRows;
+
 use super::declared::KEPT;
 use super::{automatic_indexes, trigger_names};
 use crate::adapter::{Connection, Database, Reads, table_exists};
@@ -32,10 +34,10 @@ mod plan;
 
 pub use super::declared::{Kept, kept};
 
-/// Opens a database, after its names were folded. Nobody else may have it open.
-pub(crate) fn open(path: &Path) -> Result<Database> {
+/// Opens a database, after its names were folded. Nobody else may have it open. The connection is a bare one.
+pub(crate) fn open(path: &Path) -> Result<(Database, Connection)> {
     let is_usable = match look(path) {
-        Ok(Some(database)) => return Ok(database),
+        Ok(Some(opened)) => return Ok(opened),
         Ok(None) => true,
         // What an earlier version damaged, the engine cannot make sense of.
         Err(Error::Corrupt(_) | Error::Sql { .. } | Error::Panicked(_)) if needs_repair(path) => {
@@ -43,27 +45,34 @@ pub(crate) fn open(path: &Path) -> Result<Database> {
         }
         Err(error) => return Err(error),
     };
-    match repair(path) {
+    let database = match repair(path) {
         Ok(()) => Database::open(path).map_err(|error| beyond_repair(path, &error)),
         // A node on a full disk goes on reading after a restart; a later one repairs.
         Err(Error::NoSpace(_)) if is_usable => Database::open(path),
         Err(error) => Err(error),
-    }
+    }?;
+    let connection = database.connect()?;
+    Ok((database, connection))
 }
 
 /// Opens the database as it is, and lets it go again if names are to be changed.
-fn look(path: &Path) -> Result<Option<Database>> {
+fn look(path: &Path) -> Result<Option<(Database, Connection)>> {
     let database = Database::open(path)?;
     let mut connection = database.connect()?;
-    let old = spelled(&mut connection)?;
+    // The rest of the opening finds these rows in memory.
+    let rows = connection.schema_rows()?;
+    let old = spelled(&rows);
+    let has_misnamed = rows
+        .backwards()
+        .any(|row| row.sql.is_none() && automatic_indexes::is_misnamed(&row.name, &row.table));
     if old.is_empty()
-        && automatic_indexes::misnamed(&mut connection)?.is_empty()
-        && !trigger_names::need_repair(&mut connection)?
+        && !has_misnamed
+        && (rows.triggers().next().is_none() || !trigger_names::need_repair(&mut connection)?)
     {
-        return Ok(Some(database));
+        return Ok(Some((database, connection)));
     }
     match keep(&mut connection, &old) {
-        Err(Error::NoSpace(_)) => Ok(Some(database)),
+        Err(Error::NoSpace(_)) => Ok(Some((database, connection))),
         kept => kept.map(|()| None),
     }
 }
@@ -113,17 +122,13 @@ pub fn fold_sequences(connection: &mut Connection) -> Result<bool> {
 }
 
 /// Objects whose name is not folded: kind and name.
-fn spelled(connection: &mut Connection) -> Result<Vec<(String, String)>> {
-    let mut spelled = Vec::new();
-    let sql = "SELECT type, name, tbl_name FROM sqlite_schema";
-    connection.query(sql, &[], |row| {
-        let (kind, name, table) = (row.text(0)?, row.text(1)?, row.text(2)?);
-        if plan::is_spelled(name) || plan::is_spelled(table) {
-            spelled.push((kind.to_owned(), name.to_owned()));
-        }
-        Ok(())
-    })?;
-    Ok(spelled)
+fn spelled(rows: &SchemaRows) -> Vec<(String, String)> {
+    let found = rows
+        .backwards()
+        .filter(|row| plan::is_spelled(&row.name) || plan::is_spelled(&row.table));
+    let mut spelled = Vec::from_iter(found.map(|row| (row.kind.clone(), row.name.clone())));
+    spelled.reverse();
+    spelled
 }
 
 /// Only for databases that have compared themselves with others. Triggers and counters travel by

@@ -34,6 +34,12 @@ impl KeptReader {
         Ok(Lent(Some(connection), self))
     }
 
+    /// Takes over a connection whose work is done.
+    pub(super) fn adopt(&self, mut connection: Connection) {
+        connection.forbid_writes();
+        drop(Lent(Some(connection), self));
+    }
+
     /// Frees its memory if it was not used lately.
     pub(crate) fn expire(&self) {
         self.lock()

@@ -76,15 +76,16 @@ pub(crate) type Late<'a> = &'a mut dyn FnMut() -> Vec<WriteJob>;
 type Outcome = Result<Reply>;
 
 impl Groups {
-    /// Opens the connection of the usual kind; the other one follows when it is asked for.
-    pub(crate) fn open(shared: &Arc<Shared>) -> Result<Self> {
+    /// Opens the connection of the usual kind, or takes an `unused` capturing one. The other kind follows on demand.
+    pub(crate) fn open(shared: &Arc<Shared>, unused: Option<Connection>) -> Result<Self> {
         let usual = shared.options.foreign_keys;
         let mut groups = Self {
             shared: shared.clone(),
             connections: [None, None],
             careful_left: 0,
         };
-        groups.connections[usize::from(usual)] = Some(shared.store.capturing(usual)?);
+        let connection = unused.map_or_else(|| shared.store.capturing(usual), Ok)?;
+        groups.connections[usize::from(usual)] = Some(connection.for_session(usual));
         Ok(groups)
     }
 

@@ -65,7 +65,7 @@ fn those_who_come_late_share_the_commit_and_keep_their_errors() {
         ..Options::new(dir.path())
     });
     let engine = engine.unwrap();
-    let mut groups = Groups::open(engine.shared()).unwrap();
+    let mut groups = Groups::open(engine.shared(), None).unwrap();
     let mut writer = engine.store().capturing(true).unwrap();
     writer.execute("CREATE TABLE t(a UNIQUE)", &[]).unwrap();
     let values = ["1", "1", "2", "json('{')"];
@@ -87,7 +87,7 @@ fn those_who_come_late_share_the_commit_and_keep_their_errors() {
 fn a_panic_and_an_uncaptured_write_fail_alone() {
     let dir = tempfile::tempdir().unwrap();
     let engine = Engine::open(Options::new(dir.path())).unwrap();
-    let mut groups = Groups::open(engine.shared()).unwrap();
+    let mut groups = Groups::open(engine.shared(), None).unwrap();
     let good = "INSERT INTO t VALUES (1)";
     let mut writer = engine.store().capturing(true).unwrap();
     writer.execute("CREATE TABLE t(a)", &[]).unwrap();
@@ -122,7 +122,7 @@ fn a_group_is_answered_though_a_runtime_has_ended_or_that_of_another_stands_stil
     engine.start_primary("n1", "test").unwrap();
     let made = engine.with_permit(|connection| connection.execute("CREATE TABLE t (v)", &[]));
     made.unwrap();
-    let mut groups = Groups::open(engine.shared()).unwrap();
+    let mut groups = Groups::open(engine.shared(), None).unwrap();
     let ended = tokio::runtime::Runtime::new().unwrap().handle().clone();
     let still = tokio::runtime::Builder::new_current_thread()
         .build()

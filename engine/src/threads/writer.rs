@@ -57,9 +57,12 @@ const LONE_COMMITS: u32 = 16;
 const QUICK_MAX: Duration = Duration::from_millis(20);
 
 /// Starts the writer and its loop.
-pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, Running)> {
+pub(crate) fn spawn(
+    shared: &Arc<Shared>,
+    unused: Option<Connection>,
+) -> Result<(Arc<Writer>, Running)> {
     let turn = Turn {
-        groups: Groups::open(shared)?,
+        groups: Groups::open(shared, unused)?,
         internal: None,
         checkpointer: Checkpointer::new(),
         shared: shared.clone(),
