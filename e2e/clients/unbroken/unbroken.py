@@ -1,6 +1,6 @@
 """Holds connections of published clients over a pause, a restart of their node and the loss of the primary.
 
-Prints the results as a table; docs/clients.md has them as a column. `test` runs it.
+Prints the results as a table; docs/clients.md summarizes them. `test` runs it.
 """
 
 import os
