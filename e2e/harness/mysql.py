@@ -65,6 +65,7 @@ class MySql(Session):
         password: str = "secret",
         found_rows: bool = False,
         database: str = "tidegate",
+        local_infile: bool = False,
     ) -> None:
         super().__init__()
         try:
@@ -76,6 +77,7 @@ class MySql(Session):
                 database=database,
                 client_flag=CLIENT.FOUND_ROWS if found_rows else 0,
                 autocommit=autocommit,
+                local_infile=local_infile,
                 connect_timeout=DEADLINE_SECONDS,
                 read_timeout=DEADLINE_SECONDS,
                 ssl_disabled=True,

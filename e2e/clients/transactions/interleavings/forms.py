@@ -13,6 +13,7 @@ from .script import Key, Mode, Role, Statement, Table
 
 READ, LOCK, WRITE, SCHEMA = Role.READ, Role.LOCK, Role.WRITE, Role.SCHEMA
 TERMS = ("ebb", "flow", "tide")
+TOTAL = ("CREATE TABLE total (id INT PRIMARY KEY, v INT)", "INSERT INTO total VALUES (1, 0)")
 
 
 class Keyed(NamedTuple):
@@ -89,6 +90,8 @@ def catalog(mode: Mode, random: Random) -> tuple[Table, ...]:
         Table("request", (f"CREATE TABLE request ({request})",), ("SELECT count(DISTINCT u) FROM request",)),
         Table("bulk", ("CREATE TABLE bulk (v INT)",), ("SELECT count(*) FROM bulk",)),
         Table("other", (), ("SELECT count(*) FROM other",)),
+        Table("audit", (f"CREATE TABLE audit ({generated}, v INT)",), ("SELECT v FROM audit ORDER BY v",)),
+        Table("total", TOTAL, ("SELECT v FROM total",)),
     ]
     for keyed in KEYED:
         name, columns = keyed.name, keyed.columns
@@ -100,9 +103,21 @@ def catalog(mode: Mode, random: Random) -> tuple[Table, ...]:
             body = pick([f"INSERT INTO log (v) VALUES ({row}.v)", f"UPDATE log SET v = v + 1 WHERE v = {row}.v"])
             setup.append(f"CREATE TRIGGER {name}_logged AFTER {event} ON {name} BEGIN {body}; END")
             needs.append("log")
+        if mode.is_mysql and random.random() < 0.25:
+            setup += mysql_triggers(name, random)
+            needs += ["audit", "total"]
         tables.append(Table(name, tuple(setup), (f"SELECT {columns} FROM {name} ORDER BY 1, 2",), tuple(needs)))
         tables.append(Table(f"{name}_2", (), (f"SELECT {columns} FROM {name}_2 ORDER BY 1, 2",), (name,)))
     return tuple(tables if mode.is_mysql else tables + search_tables(random))
+
+
+def mysql_triggers(table: str, random: Random) -> Iterator[str]:
+    for event, row in random.sample([("INSERT", "NEW"), ("UPDATE", "NEW"), ("DELETE", "OLD")], random.randint(1, 3)):
+        time = random.choice(["BEFORE", "AFTER"])
+        bodies = [f"INSERT INTO audit (v) VALUES ({row}.v)", f"UPDATE total SET v = v + 1 + {row}.v WHERE id = 1"]
+        if (time, row) == ("BEFORE", "NEW"):
+            bodies.append("SET NEW.v = (NEW.v + 1) % 3")
+        yield f"CREATE TRIGGER {table}_{event.lower()} {time} {event} ON {table} FOR EACH ROW {random.choice(bodies)}"
 
 
 def search_tables(random: Random) -> list[Table]:

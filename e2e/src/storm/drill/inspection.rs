@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::clock::unix_time;
 use super::faults::Kind;
 use super::plan::Offer;
-use super::{Drill, canaries, load, receipts};
+use super::{Drill, canaries, load, receipts, stamps};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer, integer};
 use crate::node::tidegate;
@@ -162,7 +162,11 @@ impl Drill {
 
     async fn check_receipts(&mut self) -> Result<()> {
         for node in [self.site.with_rows(), self.site.others.clone()].concat() {
-            for what in self.over_mysql(Some(&node), receipts::violations).await? {
+            let mut found = self.over_mysql(Some(&node), receipts::violations).await?;
+            if self.site.shape.has_stamps() {
+                found.extend(self.over_mysql(Some(&node), stamps::violation).await?);
+            }
+            for what in found {
                 self.checker
                     .violated(Rule::CommittedState, format!("on {node}, {what}"));
             }

@@ -8,7 +8,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `shape`, `site`, `security` | the kind of cluster, its machines, processes and the store |
-//! | `load`, `readers`, `receipts`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
+//! | `load`, `readers`, `receipts`, `stamps`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
 //! | `faults`, `slowness`, `outages` | what strikes, and how it ends |
@@ -42,6 +42,7 @@ mod shape;
 mod shards;
 mod site;
 mod slowness;
+mod stamps;
 mod streams;
 mod syncers;
 mod tally;
@@ -197,6 +198,10 @@ impl Drill {
             clock::unix_time().as_secs_f64()
         ));
         for sql in receipts::SETUP.iter().filter(|_| shape.has_receipts()) {
+            self.over_mysql(None, async |wire| wire.run(sql).await)
+                .await?;
+        }
+        for sql in stamps::SETUP.iter().filter(|_| shape.has_stamps()) {
             self.over_mysql(None, async |wire| wire.run(sql).await)
                 .await?;
         }

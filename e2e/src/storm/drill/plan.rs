@@ -46,6 +46,8 @@ pub(super) enum Offer {
     Scrub,
     /// This release also added streamed results, and elections on slow disks and links.
     Backfill,
+    /// This release also added MySQL's stored programs.
+    Compare,
 }
 
 /// Tells whether a daemon has `--overlap-syncs`.
@@ -67,6 +69,7 @@ impl Offer {
         let help = String::from_utf8_lossy(&help.stdout);
         let is_listed = |it: &Self| help.contains(&format!("\n  {it:?} ").to_lowercase());
         let later = [
+            Self::Compare,
             Self::Backfill,
             Self::Scrub,
             Self::Db,

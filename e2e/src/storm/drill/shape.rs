@@ -179,6 +179,11 @@ impl Shape {
         self.offer >= Offer::Db && self.dense.is_none()
     }
 
+    /// Triggers stamp the receipts. No member ever runs a release that would skip them.
+    pub fn has_stamps(self) -> bool {
+        self.has_receipts() && self.offer >= Offer::Compare
+    }
+
     /// Streamed results and backfills run beside the episodes.
     pub fn has_long_jobs(self) -> bool {
         self.offer >= Offer::Backfill && self.dense.is_none()

@@ -1,0 +1,133 @@
+"""Runs generated stored programs on MariaDB and on TIDEGATE_BIN, and compares rows, counts and error numbers.
+
+Odd seeds run through the replica. Triggers note their order in a table. A failure is shrunk to a short script.
+"""
+
+import argparse
+import re
+import sys
+import tempfile
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Generator
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import NamedTuple, TypeVar
+
+from harness.mysql import MySql, mariadb
+from harness.servers import PATIENT, QUIET, pair
+from moving import Outcome, outcome
+from random_programs import RESET, Grammar, Step
+
+T = TypeVar("T")
+MARIADB = ("--innodb-log-file-size=16M", "--innodb-file-per-table=0", "--innodb-flush-method=nosync", "--debug-no-sync")
+# After this time, the shortest script so far is reported.
+SHRINKING_SECONDS = 30
+COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE")
+# MariaDB has its own number for a failed CHECK.
+SYNONYMS = {"error 4025": "error 3819"}
+
+
+class Difference(NamedTuple):
+    kind: str
+    # It ends with the statement that differs.
+    script: list[Step]
+    detail: str
+
+    def __str__(self) -> str:
+        lines = [f"{sql}//" + (f" -- The file holds {file!r}." if file else "") for sql, file in self.script]
+        return "\n".join([f"-- {self.kind}", "DELIMITER //", *lines, self.detail])
+
+
+class Comparison:
+    def __init__(self, port: int, reference_port: int) -> None:
+        self.ports = port, reference_port
+        self.counts: Counter[str] = Counter()
+
+    def difference(self, script: list[Step]) -> Difference | None:
+        with ExitStack() as stack:
+            both = [stack.enter_context(closing(answers(port, script))) for port in self.ports]
+            for at, ((ours, message), (theirs, their_message)) in enumerate(zip(*both, strict=True)):
+                self.counts[ending(theirs)] += 1
+                # Unlike equality, the text tells 1.0 from 1.00.
+                if repr(ours) != repr(theirs):
+                    verb = re.split(r" [^A-Z]", script[at].sql)[0]
+                    kind = f"{verb}: {ending(ours)} here, {ending(theirs)} on MariaDB"
+                    detail = f"-- here    {ours} {message}\n-- MariaDB {theirs} {their_message}"
+                    return Difference(kind, script[: at + 1], detail)
+        return None
+
+    def shrunk(self, found: Difference) -> Difference:
+        """Cuts out statements, and then the lines of bodies."""
+        deadline = time.monotonic() + SHRINKING_SECONDS
+
+        def fails(script: list[Step]) -> bool:
+            nonlocal found
+            again = self.difference(script) if time.monotonic() < deadline else None
+            if again and again.kind == found.kind and len(again.script) == len(script):
+                found = again
+            return found is again
+
+        def cut_body(at: int) -> None:
+            before, (step, *after) = found.script[:at], found.script[at:]
+            cut(step.sql.split("\n"), lambda lines: fails([*before, Step("\n".join(lines)), *after]))
+
+        for _ in range(2):
+            cut(found.script, fails)
+            for at in range(len(found.script)):
+                cut_body(at)
+        return found
+
+
+def cut(items: list[T], fails: Callable[[list[T]], bool]) -> None:
+    """Removes ever shorter runs of items while the rest fails. The last item stays."""
+    for size in 32, 12, 5, 2, 1:
+        for end in range(len(items) - 1, size - 1, -size):
+            if fails(rest := items[: end - size] + items[end:]):
+                items = rest
+
+
+def answers(port: int, script: list[Step]) -> Generator[tuple[Outcome, str], None, None]:
+    with MySql(port, local_infile=True) as session, tempfile.NamedTemporaryFile() as file:
+        session.script(*RESET)
+        for sql, contents in script:
+            if contents:
+                Path(file.name).write_text(contents)
+            results, message = outcome(session, sql.replace("{file}", file.name))
+            kept = [it for it in results if sql.startswith(COUNTED) or not isinstance(it, int)]
+            yield [SYNONYMS.get(it, it) if isinstance(it, str) else it for it in kept], message
+
+
+def ending(results: Outcome) -> str:
+    return results[-1] if results and isinstance(results[-1], str) else "success"
+
+
+def main() -> bool:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=int(time.time()) * 100, help="the first; by default a new one")
+    parser.add_argument("--seeds", type=int, default=1, help="run at least so many")
+    parser.add_argument("--minutes", type=float, default=0, help="run at least so long")
+    parser.add_argument("--keep-going", action="store_true", help="shrink one failure of each kind, and list the rest")
+    options = parser.parse_args()
+    failed: dict[str, list[int]] = defaultdict(list)
+    counts: Counter[str] = Counter()
+    with mariadb(*MARIADB) as theirs, pair(QUIET, *PATIENT, "--synchronous=normal") as nodes:
+        seed, end = options.seed, time.monotonic() + 60 * options.minutes
+        while (seed < options.seed + options.seeds or time.monotonic() < end) and (options.keep_going or not failed):
+            comparison = Comparison(nodes[seed % 2].mysql_port, theirs.mysql_port)
+            found = comparison.difference(Grammar(seed).script())
+            counts += comparison.counts
+            if found:
+                if found.kind not in failed:
+                    print(f"-- seed {seed}\n{comparison.shrunk(found)}\n", flush=True)
+                failed[found.kind].append(seed)
+            nodes[0].converge()
+            seed += 1
+    print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in counts.most_common()))
+    for kind, seeds in failed.items():
+        print(f"{len(seeds):6} FAILED {kind}; seeds {seeds[:8]}")
+    return bool(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

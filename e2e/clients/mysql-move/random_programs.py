@@ -1,0 +1,253 @@
+"""The script of a seed: tables, stored programs, and the statements that use them.
+
+A script avoids what MySQL 8.4 and MariaDB do differently, and what neither promises. So writes of several rows have an
+order, no statement shows a generated id, and text has a binary collation or only ASCII letters.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import count
+from random import Random
+from typing import NamedTuple
+
+# A trigger writes only later tables, except where it provokes error 1442.
+TABLES = ["a", "b", "c"]
+RESET = [
+    "DROP TABLE IF EXISTS c, c_2, b, b_2, a, a_2, fired, totals",
+    "DROP VIEW IF EXISTS computed",
+    *(f"DROP {kind} IF EXISTS {kind[0].lower()}{n}" for kind in ("FUNCTION", "PROCEDURE") for n in range(2)),
+]
+FIRED = "SELECT what, n, detail FROM fired ORDER BY seq"
+TYPES = {
+    "TINYINT": ["-128", "7", "2.5", "'12'"],
+    "BIGINT UNSIGNED": ["0", "18446744073709551615", "9007199254740993"],
+    "DECIMAL(8, 2)": ["1.005", "-3", "'0.1'"],
+    "DECIMAL(30, 6)": ["123456789012345678901.5", "0.0000005", "2"],
+    "DOUBLE": ["0.1", "-2.5e10", "3"],
+    "FLOAT": ["0.5", "-1.25", "3"],
+    "CHAR(4) COLLATE utf8mb4_general_ci": ["'ab '", "'AB'", "''", "12"],
+    "VARCHAR(8) COLLATE utf8mb4_bin": ["'é🌊'", "'it''s;'", "'a '", "'a'", "'A'"],
+    "TEXT COLLATE utf8mb4_general_ci": ["'ebb'", "'EBB'", "'?'"],
+    "VARBINARY(4)": ["x'00ff'", "'a'", "''"],
+    "DATE": ["'2024-02-29'", "20200102", "'2001-1-2'"],
+    "DATETIME(3)": ["'2024-02-29 01:02:03.5'", "'2020-01-02'"],
+    "TIME": ["'-01:02:03'", "'100:00:00'", "130"],
+    "YEAR": ["1999", "'2024'", "5"],
+    "ENUM('low', 'high')": ["'low'", "'HIGH'", "2"],
+    "SET('p', 'q')": ["'q,p'", "''", "1"],
+}
+
+
+class Step(NamedTuple):
+    sql: str
+    # The contents of the file that LOAD DATA names as {file}.
+    file: str = ""
+
+
+class Scope(NamedTuple):
+    """What a body may use. Each of its statements has a line of its own, so that it can be cut out."""
+
+    name: str
+    numbers: Sequence[str]
+    targets: Sequence[str]
+    # These have the type of the column x.
+    typed: Sequence[str]
+    tables: Sequence[str] = ()
+    calls: bool = False
+    writes: bool = True
+
+
+class Grammar:
+    def __init__(self, seed: int) -> None:
+        self.draw = Random(seed)
+        self.serial = count()
+        self.type = self.pick(*TYPES)
+        self.declared = self.type.replace("COLLATE", "CHARACTER SET utf8mb4 COLLATE")
+        self.generated = self.pick("STORED", "VIRTUAL")
+        self.functions: list[str] = []
+        self.triggers: list[str] = []
+
+    def script(self) -> list[Step]:
+        setup = [*self.tables(), *self.routines(), *(self.trigger() for _ in range(self.draw.randint(2, 8)))]
+        steps = [Step(sql) for sql in setup]
+        for _ in range(30):
+            steps += self.action(self.pick(*TABLES))
+        return steps + [Step(sql) for sql in ("COMMIT", FIRED, *map(rows_of, [*TABLES, "totals"]))]
+
+    def pick(self, *choices: str) -> str:
+        return self.draw.choice(choices)
+
+    def maybe(self, text: str, share: float = 0.5) -> str:
+        return text if self.draw.random() < share else ""
+
+    def key(self) -> str:
+        return str(self.draw.randint(1, 8))
+
+    def value(self) -> str:
+        return self.pick("NULL", *TYPES[self.type])
+
+    def number(self, names: Sequence[str] = ()) -> str:
+        a, b = self.pick(*names, self.key()), self.pick(*names, self.key())
+        forms = [f"({a} + {b}) % 9", f"COALESCE({a}, 0)", f"IF({a} > 3, {b}, 1)", f"NULLIF({a}, 2)"]
+        return self.pick(a, a, *forms, *(f"{function}({a})" for function in self.functions))
+
+    def condition(self, names: Sequence[str]) -> str:
+        return f"{self.pick(*names)} {self.pick('=', '<', '>=', '<>', '<=>')} {self.number(names)}"
+
+    def tables(self) -> Iterator[str]:
+        yield "CREATE TABLE fired (seq INT AUTO_INCREMENT PRIMARY KEY, what VARCHAR(40), n INT, detail BLOB)"
+        yield "CREATE TABLE totals (id INT PRIMARY KEY, n INT)"
+        yield "INSERT INTO totals VALUES (1, 1), (2, 5), (3, NULL)"
+        for table in TABLES:
+            action = self.pick("CASCADE", "SET NULL", "CASCADE ON UPDATE CASCADE", "RESTRICT")
+            parts = [
+                f"id INT PRIMARY KEY, u INT{self.maybe(' UNIQUE')}",
+                f"v INT DEFAULT {self.pick('4', 'NULL', '(LENGTH(UUID()) - 33)')}, x {self.type}",
+                f"h INT DEFAULT 6{self.maybe(' INVISIBLE')}",
+                self.maybe(f"g INT AS (v * 2) {self.generated}"),
+                self.maybe("CHECK (CONCAT(v) NOT LIKE '8%')", 0.3),
+                self.maybe(f"FOREIGN KEY (u) REFERENCES a (id) ON DELETE {action}", 0.5 * (table == "c")),
+            ]
+            yield f"CREATE TABLE {table} ({', '.join(filter(None, parts))})"
+            rows = ", ".join(f"({n}, {n}, {n + 1}, {self.value()})" for n in (3, 1, 5, 2))
+            yield f"INSERT INTO {table} (id, u, v, x) VALUES {rows}"
+
+    def routines(self) -> Iterator[str]:
+        for name in "f0", "f1":
+            body = self.block(Scope(name, ["i"], ["i"], [], writes=False), 1)
+            yield f"CREATE FUNCTION {name}(i INT) RETURNS INT READS SQL DATA BEGIN\n{body};\nRETURN i;\nEND"
+            if self.maybe(name):
+                self.functions.append(name)
+        yield "CREATE VIEW computed AS SELECT id, f0(v) AS n FROM a"
+        for name, tables, result in ("p0", [], ""), ("p1", TABLES, "SELECT i, o, y;\n"):
+            body = self.block(Scope(name, ["i", "o"], ["i", "o"], ["y"], tables, calls=bool(tables)), 2)
+            parameters = f"i INT, {self.pick('OUT', 'INOUT')} o INT, y {self.declared}"
+            yield f"CREATE PROCEDURE {name}({parameters}) BEGIN\n{body};\n{result}END"
+
+    def trigger(self) -> str:
+        table, time, event = self.pick(*TABLES), self.pick("BEFORE", "AFTER"), self.pick("INSERT", "UPDATE", "DELETE")
+        rows = {"INSERT": ["NEW"], "UPDATE": ["OLD", "NEW"], "DELETE": ["OLD"]}[event]
+        prefix = f"{table}_{time}_{event}_".lower()
+        name = f"{prefix}{next(self.serial)}"
+        peers = [other for other in self.triggers if other.startswith(prefix)]
+        order = self.pick("", *(f"{word} {peer} " for peer in peers for word in ("FOLLOWS", "PRECEDES")))
+        self.triggers.append(name)
+        numbers = [f"{row}.{column}" for row in rows for column in ("id", "u", "v", "h")]
+        targets = ["NEW.v", "NEW.u", "NEW.h"] if time == "BEFORE" and "NEW" in rows else []
+        tables = TABLES[TABLES.index(table) + (self.draw.random() > 0.05) :]
+        scope = Scope(name, numbers, targets, [f"{row}.x" for row in rows], tables, calls=True)
+        body = f"BEGIN\n{self.note(scope)};\n{self.block(scope, 1)};\nEND"
+        return f"CREATE TRIGGER {name} {time} {event} ON {table} FOR EACH ROW {order}{body}"
+
+    def note(self, scope: Scope) -> str:
+        values = f"'{scope.name}', {self.pick(*scope.numbers)}, CONCAT({self.pick(*scope.typed)})"
+        return f"INSERT INTO fired (what, n, detail) VALUES ({values})"
+
+    def block(self, scope: Scope, depth: int) -> str:
+        n, t = f"n{depth}", f"t{depth}"
+        caught = self.pick("SQLEXCEPTION", "SQLSTATE '45000'", "1062", "NOT FOUND")
+        lines = [
+            f"DECLARE {n} INT DEFAULT {self.key()}",
+            f"DECLARE {t} {self.declared} DEFAULT {self.value()}",
+            self.maybe(f"DECLARE {self.pick('CONTINUE', 'EXIT')} HANDLER FOR {caught} SET {n} = 0"),
+        ]
+        scope = scope._replace(numbers=[*scope.numbers, n], targets=[*scope.targets, n], typed=[*scope.typed, t])
+        lines += [self.statement(scope, depth) for _ in range(self.draw.randint(1, 3))]
+        return "BEGIN\n" + "".join(f"{line};\n" for line in lines if line) + "END"
+
+    def statement(self, scope: Scope, depth: int) -> str:
+        if depth == 0 or self.draw.random() < 0.6:
+            return self.leaf(scope)
+        first, second = (f"\n{self.statement(scope, depth - 1)};\n" for _ in range(2))
+        k, target = f"k{depth}", self.pick(*scope.targets)
+        # A loop's counter shares the line of its head, so that no cut makes the loop endless.
+        begin, advance = f"BEGIN DECLARE {k} INT DEFAULT 0;", f"SET {k} = {k} + 1;"
+        cursor = "DECLARE r CURSOR FOR SELECT n FROM totals ORDER BY id LIMIT 3;"
+        return self.pick(
+            self.block(scope, depth - 1),
+            f"IF {self.condition(scope.numbers)} THEN{first}ELSE{second}END IF",
+            f"CASE {target} WHEN {self.key()} THEN{first}{self.maybe(f'ELSE{second}', 0.9)}END CASE",
+            f"{begin} WHILE {k} < 2 DO {advance}{first}END WHILE; END",
+            f"{begin} REPEAT {advance}{first}UNTIL {k} > 1 END REPEAT; END",
+            f"{begin} l{k}: LOOP {advance} IF {k} = 1 THEN ITERATE l{k}; ELSEIF {k} > 3 THEN LEAVE l{k}; END IF;"
+            + f"{first}END LOOP; END",
+            f"{begin} {cursor} DECLARE EXIT HANDLER FOR NOT FOUND CLOSE r; OPEN r; LOOP FETCH r INTO {k};"
+            + f"\nSET {target} = {k};{first}END LOOP; END",
+        )
+
+    def leaf(self, scope: Scope) -> str:
+        target, local, number = self.pick(*scope.targets), scope.targets[-1], self.number(scope.numbers)
+        name, typed = self.pick(*scope.numbers), self.pick(*scope.typed)
+        forms = [
+            f"SET {target} = {number}",
+            f"SET {target} = {typed} = {scope.typed[-1]}",
+            f"SET {target} = (SELECT MAX(n) % 9 FROM totals WHERE id <= {name})",
+            f"SET {'NEW.x' if 'NEW.v' in scope.targets else scope.typed[-1]} = {self.pick(typed, self.value())}",
+            f"SELECT n INTO {local} FROM totals WHERE id = {name}",
+        ]
+        if scope.writes:
+            signal = f"SIGNAL SQLSTATE '45000'{self.maybe(' SET MYSQL_ERRNO = 5001')}"
+            forms += [self.note(scope), self.note(scope), f"IF {name} = {self.key()} THEN {signal}; END IF"]
+            forms += [self.write(table, scope.numbers) for table in scope.tables]
+        if scope.writes and not self.functions:
+            # Functions read this table, and a statement that calls one could not write it.
+            forms.append(f"INSERT INTO totals VALUES ({self.key()}, {name}) ON DUPLICATE KEY UPDATE n = (n + 1) % 9")
+        if scope.calls:
+            forms.append(f"CALL p0({number}, {local}, {typed})")
+        return self.pick(*forms)
+
+    def write(self, table: str, names: Sequence[str] = ()) -> str:
+        rows = ", ".join(
+            f"({self.key()}, {self.key()}, {self.maybe('DEFAULT', 0.2) or self.number(names)}, {self.value()})"
+            for _ in range(self.draw.choice([1, 1, 3]))
+        )
+        into, columns = f"INTO {table} (id, u, v, x)", ["id", "u", "v", *names]
+        where = self.pick(f"id = {self.key()}", self.condition(columns))
+        chosen = f"WHERE {where} ORDER BY id{self.maybe(' DESC')}{self.maybe(' LIMIT 2')}"
+        change = self.pick(
+            f"v = {self.number(columns)}", "v = v", "v = u, h = v", f"x = {self.value()}", f"u = {self.key()}"
+        )
+        return self.pick(
+            f"INSERT {into} VALUES {rows}",
+            # MariaDB does not ignore the failed CHECK of a single row.
+            f"INSERT IGNORE {into} VALUES {rows}, ({self.key()}, NULL, 1, NULL)",
+            f"REPLACE {into} VALUES {rows}",
+            f"INSERT {into} VALUES {rows} ON DUPLICATE KEY UPDATE {self.pick(change, 'x = VALUES(x)')}",
+            f"UPDATE {table} SET {change} {chosen}",
+            f"UPDATE {table} SET {self.pick(change, f'id = {self.key()}')} {chosen}",
+            f"DELETE FROM {table} {chosen}",
+        )
+
+    def action(self, table: str) -> list[Step]:
+        write, key, rows = self.write(table), self.key(), rows_of(table)
+        if self.draw.random() < 0.06:
+            load = f"LOAD DATA LOCAL INFILE '{{file}}' {self.pick('IGNORE', 'REPLACE')} INTO TABLE {table} (id, u, v)"
+            return [Step(load, "".join(f"{self.key()}\t{self.key()}\t{n}\n" for n in range(3))), Step(rows)]
+        source = f"(SELECT {key} AS k UNION ALL SELECT 9) s"
+        joined = f"UPDATE {table} JOIN {source} ON id = k SET v = {self.key()} WHERE id < 9"
+        quoted = write.replace("'", "''")
+        alteration = self.pick("MODIFY v BIGINT", "ADD w INT DEFAULT 1 FIRST", "ADD KEY (h)", "FORCE")
+        choices = [
+            *[[write, rows]] * 9,
+            *[[f"SET @o = {key}", f"CALL p1({self.number()}, @o, {self.value()})", "SELECT @o"]] * 2,
+            [f"INSERT INTO {table} (id, v) SELECT k, {self.number(['k'])} FROM {source} ORDER BY k", rows],
+            # In a join, MariaDB computes a stored column before the trigger has set NEW.
+            [write if self.generated == "STORED" else joined, rows],
+            [f"DELETE {table} FROM {table} JOIN {source} ON id = k WHERE id < 9", rows],
+            [f"PREPARE s FROM '{quoted}'", "EXECUTE s", "EXECUTE s", "DEALLOCATE PREPARE s", rows],
+            [f"PREPARE s FROM 'UPDATE {table} SET v = ? WHERE id = ?'", f"SET @k = {key}", "EXECUTE s USING @k, @k"],
+            [f"SELECT id, f1(v), f0(f1(u)) FROM {table} WHERE {self.condition(['id', 'f0(v)'])} ORDER BY id"],
+            ["SELECT n, COUNT(*), SUM(f1(id)) FROM computed GROUP BY n ORDER BY n"],
+            ["BEGIN", write],
+            ["BEGIN", self.write(table), "SAVEPOINT s", write, "ROLLBACK TO s", rows],
+            [FIRED, self.pick("COMMIT", "ROLLBACK")],
+            [self.maybe("TRUNCATE b", 0.2) or f"ALTER TABLE {table} {alteration}"],
+            [f"RENAME TABLE {table} TO {table}_2", f"DELETE FROM {table}_2 WHERE id = {key}"]
+            + [f"ALTER TABLE {table}_2 RENAME TO {table}"],
+        ]
+        if self.draw.random() < 0.04:
+            choices = [[self.trigger(), f"DROP TRIGGER {self.triggers.pop(0)}"]]
+        return [Step(sql) for sql in self.draw.choice(choices)]
+
+
+def rows_of(table: str) -> str:
+    return f"SELECT *{', h' if table in TABLES else ''} FROM {table} ORDER BY id"
