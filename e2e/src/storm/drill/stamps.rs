@@ -21,5 +21,5 @@ const UNBALANCED: &str = "SELECT count(*) FROM (SELECT receipt FROM \
 /// Tells what does not hold on this connection's node. An error says that it cannot be told now.
 pub(super) async fn violation(wire: &mut Wire) -> Result<Option<String>> {
     let wrong = wire.value(UNBALANCED).await?;
-    Ok((wrong != "0").then(|| format!("triggers have not fired exactly once for {wrong} receipts")))
+    Ok((wrong != "0").then(|| format!("{wrong} receipts have skipped or repeated a trigger")))
 }
