@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use sqlparser::ast::{Expr, visit_expressions};
+use sqlparser::ast::{Expr, InTarget, visit_expressions};
 use tidegate_mysql_query::scope::{id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_schema::definition::{DefaultValue, Table};
@@ -105,7 +105,12 @@ pub(super) fn with_nulls(table: &Table) -> Table {
 
 pub(super) fn has_subquery(value: &Expr) -> bool {
     let found = visit_expressions(value, |part: &Expr| match part {
-        Expr::Subquery(_) | Expr::Exists { .. } | Expr::InSubquery { .. } => ControlFlow::Break(()),
+        Expr::Subquery(_)
+        | Expr::Exists { .. }
+        | Expr::In {
+            target: InTarget::Subquery(_),
+            ..
+        } => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     });
     found.is_break()
