@@ -59,6 +59,10 @@ pub(crate) fn open(path: &Path) -> Result<(Database, Connection)> {
 fn look(path: &Path) -> Result<Option<(Database, Connection)>> {
     let database = Database::open(path)?;
     let mut connection = database.connect()?;
+    // The engine fails to seek in a new database, which has no page yet.
+    if path.metadata().is_ok_and(|file| file.len() == 0) {
+        return Ok(Some((database, connection)));
+    }
     // The rest of the opening finds these rows in memory.
     let rows = connection.schema_rows()?;
     let old = spelled(&rows);
