@@ -178,7 +178,8 @@ const MYSQL: &str = "\
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \
-    mysql_seconds mysql_settle mysql_sha1 mysql_sha2 mysql_short_double mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
+    mysql_seconds mysql_settle mysql_sha1 mysql_sha2 mysql_short_double mysql_signed mysql_soundex \
+    mysql_stored mysql_stored_single mysql_str_to_date mysql_strcmp mysql_substring \
     mysql_substring_index mysql_subtime mysql_sum mysql_text mysql_time mysql_time_digits mysql_time_format \
     mysql_time_to_sec mysql_timediff mysql_to_base64 mysql_to_charset mysql_to_days mysql_to_latin1 \
     mysql_to_seconds mysql_to_utc mysql_trim mysql_truncate mysql_try mysql_uncompress \
