@@ -183,6 +183,7 @@ impl<'a> Loading<'a> {
         let Some(statement) = next(&self.inserts.take(), &mut 0, Rules::default())? else {
             return Ok(());
         };
+        session.user_variables.note_read(&statement);
         let statement = session
             .user_variables
             .inlined(&statement)

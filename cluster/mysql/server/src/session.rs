@@ -310,6 +310,7 @@ impl Session {
                 Box::pin(self.order_database(&databases, &statement.shape, &values)).await
             }
             None => {
+                self.user_variables.note_read(statement);
                 let inlined = self.user_variables.inlined(statement);
                 let inlined = inlined.filter(|inlined| {
                     matches!(Verb::of(&inlined.shape), Verb::Reads | Verb::Writes)

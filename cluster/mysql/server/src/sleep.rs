@@ -30,6 +30,7 @@ impl Session {
             if self.activity.must_stop() {
                 return Ok(Value::Integer(1));
             }
+            self.stay_busy().await?;
             tokio::select! {
                 () = tokio::time::sleep(left.min(CHECK_EVERY)) => continue,
                 () = server.front.stopping.cancelled() => {}

@@ -355,6 +355,7 @@ impl Session {
     pub(super) async fn leave(&mut self) {
         if self.only_locks()
             && !self.is_half_way
+            && self.row_writes.is_empty()
             && let Err(refusal) = self.end(true).await
         {
             tracing::warn!(

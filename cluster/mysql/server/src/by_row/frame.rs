@@ -1,6 +1,6 @@
 //! A write and all that its programs do happen as a whole or not at all.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::{Action, MysqlError, Plan, Translation, called};
@@ -14,6 +14,9 @@ use crate::planning::Schema;
 use crate::raised::Raised;
 use crate::run::{CONCURRENT_TRIES, Frame};
 use crate::session::Session;
+
+/// How often a running program keeps its transaction from counting as idle.
+const BUSY_EVERY: Duration = Duration::from_millis(100);
 
 impl Session {
     /// Runs a translation that has a row plan. If the statement has `pieces`, it is that of the first.
@@ -33,8 +36,13 @@ impl Session {
             .front
             .engine
             .get()
-            .map(|engine| engine.options().statement_time_max);
+            .map(|engine| engine.options().statement_time_max)
+            .filter(|limit| !limit.is_zero());
+        let read = std::mem::take(&mut self.user_variables.read);
+        let bound = |name: &String| (name.clone(), self.user_variables.get(name));
         let own = RowWrite {
+            variables: read.iter().map(bound).collect(),
+            busy_at: Instant::now(),
             now_us: self.now_us(),
             deadline: limit.and_then(|limit| Instant::now().checked_add(limit)),
             used: made
@@ -51,6 +59,7 @@ impl Session {
         self.is_half_way = was_half_way;
         self.shared_memory.merge(of_callers);
         self.row_writes.pop();
+        self.user_variables.read = read;
 
         let tally = ran?;
         let (answer, info) = tally.reply(&made.outline, self.counts_found());
@@ -182,6 +191,31 @@ impl Session {
             called(table)
         );
         Err(MysqlError::of(errors::CANT_UPDATE_USED_TABLE, message))
+    }
+
+    /// Fails if the write is about to use the former value of a variable that one of its programs has set.
+    pub(super) fn check_bound_variables(&self) -> Result<(), MysqlError> {
+        let mut bound = self
+            .row_writes
+            .last()
+            .into_iter()
+            .flat_map(|write| &write.variables);
+        match bound.find(|(name, value)| self.user_variables.get(name) != *value) {
+            Some((name, _)) => Err(MysqlError::unsupported(&format!(
+                "a write that reads @{name} after its trigger or function has changed it (write one row at a time)"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Keeps a write's transaction from counting as idle while its program computes or sleeps.
+    pub(crate) async fn stay_busy(&mut self) -> Result<(), MysqlError> {
+        match self.row_writes.first_mut() {
+            Some(write) if write.busy_at.elapsed() >= BUSY_EVERY => write.busy_at = Instant::now(),
+            _ => return Ok(()),
+        }
+        self.check_write_time()?;
+        Box::pin(self.run("SELECT 1")).await
     }
 
     /// Fails once the outermost write has taken `sql.statement_timeout`.

@@ -23,6 +23,7 @@ impl Session {
         if let Work::Insert(adding) = &job.plan.work
             && let Some(answers) = &adding.direct
         {
+            self.check_bound_variables()?;
             self.offer_row(
                 job,
                 adding,
@@ -57,6 +58,7 @@ impl Session {
         row: Row,
         tally: &mut Tally,
     ) -> Result<(), MysqlError> {
+        self.check_bound_variables()?;
         match &job.plan.work {
             Work::Insert(adding) => self.add_row(job, adding, row, tally).await?,
             Work::Delete(removing) => self.remove_row(job, removing, row, tally).await?,
@@ -155,6 +157,7 @@ impl Session {
                     .await;
             }
             if let Some(changing) = &adding.update {
+                self.check_bound_variables()?;
                 new[0] = stored.swap_remove(0);
                 return match self
                     .read_for_row(job, &changing.read, new, tally)

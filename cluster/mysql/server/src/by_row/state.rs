@@ -8,6 +8,7 @@ use tidegate_mysql_dialect::{Action, Definitions, Outline};
 use tidegate_mysql_functions::warnings::Warnings;
 use tidegate_mysql_wire::reply::Answer;
 
+use crate::user_variables::UserValue;
 use crate::written::Info;
 
 /// A row id, and the stored value of each column.
@@ -19,6 +20,10 @@ pub(crate) struct RowWrite {
     pub deadline: Option<Instant>,
     /// The tables that they must not write.
     pub used: Vec<String>,
+    /// The user variables that the write reads, with the values that it has bound.
+    pub variables: Vec<(String, UserValue)>,
+    /// When the engine was last told that the write is still running.
+    pub busy_at: Instant,
 }
 
 /// A plan with the values of its statement.

@@ -43,6 +43,7 @@ impl Session {
                 // The connection notices meanwhile whether its client has gone.
                 tokio::task::coop::consume_budget().await;
                 self.check_program()?;
+                self.stay_busy().await?;
                 cover(&mut memory, machine.values.iter())?;
                 let error = match self.operate(machine, &mut cursors, operation).await {
                     Ok(Some(result)) => return Ok(Some(result)),

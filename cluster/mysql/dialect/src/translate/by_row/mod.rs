@@ -5,12 +5,14 @@ mod changing;
 mod finding;
 mod parts;
 
+use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 use sqlparser::ast::{ObjectName, Statement, visit_relations};
 use tidegate_mysql_query::variables::{refusal, uses};
 use tidegate_mysql_schema::declared::RESULTS;
 use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::parsing::{parse, tokens};
 use tidegate_mysql_schema::types::{MysqlError, Parameter, Plan};
 
 use super::Writer;
@@ -40,11 +42,8 @@ impl Writer<'_> {
             return Err(parts::unsupported("the size of a table"));
         }
         let definitions = self.context.definitions;
-        let mut used = vec![table.name.clone()];
-        let _: ControlFlow<()> = visit_relations(statement, |name: &ObjectName| {
-            used.extend(definitions.table(&bare(name)).map(|it| it.name.clone()));
-            ControlFlow::Continue(())
-        });
+        let mut used = self.tables_named_by(statement)?;
+        used.push(table.name.clone());
         let checks = match self.with_key_checks(Plan::Run(Vec::new())) {
             Plan::Run(steps) => steps,
             _ => Vec::new(),
@@ -59,4 +58,29 @@ impl Writer<'_> {
             checks,
         }))
     }
+
+    /// The tables that a statement names, also through views.
+    fn tables_named_by(&self, statement: &Statement) -> Result<Vec<String>, MysqlError> {
+        let definitions = self.context.definitions;
+        let (mut open, mut seen, mut tables) = (relations(statement), HashSet::new(), Vec::new());
+        while let Some(name) = open.pop() {
+            if let Some(table) = definitions.table(&name) {
+                tables.push(table.name.clone());
+            } else if let Some(view) = definitions.view(&name)
+                && seen.insert(name)
+            {
+                open.extend(relations(&parse(tokens(&view.query)?, self.context.modes)?));
+            }
+        }
+        Ok(tables)
+    }
+}
+
+fn relations(statement: &Statement) -> Vec<String> {
+    let mut names = Vec::new();
+    let _: ControlFlow<()> = visit_relations(statement, |name: &ObjectName| {
+        names.push(bare(name));
+        ControlFlow::Continue(())
+    });
+    names
 }
