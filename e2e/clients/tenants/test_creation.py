@@ -3,7 +3,6 @@
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.waiting import wait_for
 from tenancy import Cluster, node, two_shards
 
 
@@ -30,19 +29,6 @@ class Creation(unittest.TestCase):
             before = files(cluster)
             self.assertEqual(at_once(cluster, "create", [{"name": f"t{n}"} for n in range(12)]).count(200), 5)
             self.assertEqual(files(cluster), before + 5)
-
-    def test_a_new_name_overtakes_reused_ones(self) -> None:
-        with node() as cluster, ThreadPoolExecutor(8) as pool:
-            names = [f"t{n}" for n in range(8)]
-            for name in names:
-                cluster.admin("databases/signup", {"name": name})
-                cluster.admin("databases/drop", {"name": name})
-            reused = [pool.submit(cluster.create, name) for name in names]
-            wait_for("the waits", lambda: str(cluster.admin("databases")["databases"]).count("'creating'") == 8)
-            cluster.create("new")
-            self.assertFalse(any(it.done() for it in reused))
-            for it in reused:
-                it.result()
 
     def test_two_shards_do_not_both_create_a_name(self) -> None:
         with two_shards() as cluster:

@@ -341,7 +341,7 @@ impl Database {
             wants.has(Purpose::Stream)
                 || wants
                     .written
-                    .is_some_and(|at| is_recent(at) || open.engine.is_busy())
+                    .is_some_and(|at| is_recent(at) || open.engine.must_stay_open())
         };
         let is_settled = {
             let view = self.host.view();
