@@ -39,7 +39,7 @@ impl Generated {
             return Ok(None);
         }
         parser.expect_token(&Token::LParen)?;
-        let mut tokens = crate::reader::item(parser);
+        let mut tokens = crate::parentheses::item(parser);
         parser.expect_token(&Token::RParen)?;
         for next in tokens
             .iter_mut()

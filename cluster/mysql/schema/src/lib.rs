@@ -20,6 +20,7 @@
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 pub mod catalogue;
+mod check_text;
 pub mod column_limits;
 pub mod column_type;
 pub mod ddl;
@@ -36,6 +37,7 @@ mod json_value;
 pub mod keys;
 pub mod limits;
 pub mod mark;
+mod parentheses;
 pub mod parsing;
 pub mod program;
 pub mod quoting;

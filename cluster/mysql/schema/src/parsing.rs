@@ -9,28 +9,12 @@ use tidegate_mysql_functions::errors;
 
 use crate::catalogue::query_plan::Format;
 use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
+use crate::parentheses::Depth;
 use crate::types::{Modes, MysqlError};
 use crate::{limits, rare_forms};
 
 /// The function that stands for DESC in GROUP BY.
 pub const DESCENDING: &str = "_descending";
-
-/// Counts open parentheses along the tokens of a statement.
-#[derive(Default)]
-pub(crate) struct Depth(usize);
-
-impl Depth {
-    /// Passes a token, and gives how many were open before it.
-    pub fn before(&mut self, token: &Token) -> usize {
-        let before = self.0;
-        self.0 = match token {
-            Token::LParen => before + 1,
-            Token::RParen => before.saturating_sub(1),
-            _ => before,
-        };
-        before
-    }
-}
 
 /// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
 pub fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {

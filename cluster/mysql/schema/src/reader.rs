@@ -4,7 +4,8 @@ use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use crate::parsing::{self, Depth};
+use crate::parentheses::item;
+use crate::parsing;
 use crate::types::{Modes, MysqlError};
 
 pub(crate) type Read<T> = Result<T, MysqlError>;
@@ -194,19 +195,5 @@ impl Reader {
     /// Error 1064.
     pub fn expected<T>(&self, what: &str) -> Read<T> {
         Ok(self.parser.expected(what, self.parser.peek_token())?)
-    }
-}
-
-/// [`Reader::item`] within the parser.
-pub(crate) fn item(parser: &mut Parser<'_>) -> Vec<TokenWithSpan> {
-    let (mut tokens, mut depth) = (Vec::new(), Depth::default());
-    loop {
-        let next = &parser.peek_token_ref().token;
-        if *next == Token::EOF
-            || depth.before(next) == 0 && matches!(next, Token::Comma | Token::RParen)
-        {
-            return tokens;
-        }
-        tokens.push(parser.next_token());
     }
 }

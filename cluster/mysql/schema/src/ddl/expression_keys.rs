@@ -6,7 +6,8 @@ use sqlparser::ast::ColumnDef;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use crate::definition::HIDDEN;
-use crate::parsing::{Depth, is};
+use crate::parentheses::Depth;
+use crate::parsing::is;
 use crate::reader::{Read, Reader};
 
 impl Reader {

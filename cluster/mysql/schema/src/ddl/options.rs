@@ -139,7 +139,7 @@ impl Reader {
         if (0..open).any(|at| is(item, at, "FOREIGN") || is(item, at, "CHECK")) {
             return Ok(());
         }
-        let mut depth = crate::parsing::Depth::default();
+        let mut depth = crate::parentheses::Depth::default();
         let close = item[open..]
             .iter()
             .position(|it| depth.before(&it.token) == 1 && it.token == Token::RParen);

@@ -15,6 +15,9 @@ const BARE_CALLS: &str = "CURRENT_DATE CURRENT_TIME CURRENT_USER UTC_DATE UTC_TI
 /// so the result holds the text, as a kind of literal that MySQL lacks.
 pub(crate) fn parse_computed(parser: &mut Parser, skipped: usize) -> Option<Expr> {
     let mut tokens = Vec::new();
+    // The way back stops at no blank, so it must not end at one.
+    parser.advance_token();
+    parser.prev_token();
     let start = parser.index();
     (0..skipped).for_each(|_| parser.advance_token());
     let is_operand = take_operand(parser, &mut tokens);
@@ -37,7 +40,7 @@ pub(crate) fn parse_computed(parser: &mut Parser, skipped: usize) -> Option<Expr
 /// Takes a call, a quoted name or the contents of parentheses. Returns false for anything else.
 fn take_operand(parser: &mut Parser, tokens: &mut Vec<TokenWithSpan>) -> bool {
     if parser.consume_token(&Token::LParen) {
-        *tokens = crate::reader::item(parser);
+        *tokens = crate::parentheses::item(parser);
         return parser.consume_token(&Token::RParen);
     }
     let Token::Word(word) = parser.peek_token().token else {
@@ -50,7 +53,7 @@ fn take_operand(parser: &mut Parser, tokens: &mut Vec<TokenWithSpan>) -> bool {
     }
     while matches!(parser.peek_token_ref().token, Token::LParen | Token::Comma) {
         tokens.push(parser.next_token());
-        tokens.extend(crate::reader::item(parser));
+        tokens.extend(crate::parentheses::item(parser));
     }
     tokens.push(parser.peek_token());
     parser.consume_token(&Token::RParen)
