@@ -1,12 +1,21 @@
 //! Statements and expressions with variables in them, and the values that are certain without the engine.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::declared::{Declared, Fitting};
 use tidegate_mysql_schema::definition::ColumnDefinition;
+use tidegate_mysql_schema::types::{Modes, MysqlError};
+use tidegate_mysql_schema::{limits, parsing};
 use tidegate_mysql_wire::literals::{Slot, Statement};
 use tidegate_sql::Value;
 
 /// The statement of every expression begins so.
 pub(crate) const SELECT: &str = "SELECT ";
+
+/// MySQL's statements that have readers of their own, or none.
+const OTHER_VERBS: &str = "\
+    ALTER ANALYZE BINLOG CACHE CHANGE CHECK CHECKSUM CLONE COMMIT CREATE DEALLOCATE DESC DESCRIBE DO DROP EXECUTE \
+    EXPLAIN FLUSH GRANT HANDLER HELP IMPORT INSTALL KILL LOAD OPTIMIZE PREPARE PURGE RELEASE RENAME REPAIR RESET \
+    RESTART REVOKE ROLLBACK SAVEPOINT SET SHOW SHUTDOWN START STOP TABLE TRUNCATE UNINSTALL XA";
 
 /// A local variable, a parameter, a function's result, or a column of NEW or OLD.
 #[derive(Debug, Clone)]
@@ -77,6 +86,23 @@ pub struct Leaf {
     pub statement: Box<Statement>,
     /// The variable of each parameter.
     pub(crate) inputs: Vec<usize>,
+}
+
+/// Fails for a syntax error in a query, an expression or a write. What is only unsupported fails when it runs.
+pub(crate) fn check_syntax(statement: &Statement) -> Result<(), MysqlError> {
+    let tokens = parsing::tokens(&statement.shape)?;
+    let mut others = OTHER_VERBS.split_whitespace();
+    if others.any(|verb| parsing::is(&tokens, 0, verb)) {
+        return Ok(());
+    }
+    // A long INSERT runs in pieces, which are within the limits.
+    let Ok(depth) = limits::depth(&tokens) else {
+        return Ok(());
+    };
+    match limits::with_stack(depth, || parsing::parse(tokens, Modes::DEFAULT).map(drop)) {
+        Err(error) if error.is(errors::PARSE_ERROR) => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// An expression of a body.

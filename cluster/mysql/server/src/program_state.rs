@@ -1,6 +1,7 @@
 //! What a session keeps of its running stored programs, and a server of their compiled bodies.
 
-use std::collections::HashMap;
+use std::cell::LazyCell;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
@@ -11,7 +12,11 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_programs::{Body, Field, compile};
 use tidegate_mysql_schema::declared::Declared;
 use tidegate_mysql_schema::program::{Kind, Program};
+use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
 use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::words::each_word;
+
+use super::user_variables::is_user_variable;
 
 /// The cache is emptied when the texts of its bodies and leaves exceed this size.
 const CACHED_BYTES_MAX: usize = 4 << 20;
@@ -26,6 +31,52 @@ pub(crate) struct Programs {
     pub evaluates: bool,
     /// The time at which `sql.statement_timeout` ends the running program.
     pub deadline: Option<Instant>,
+    /// `NOW()` of the query whose functions are running.
+    pub now_us: i64,
+    pub variables: UsedVariables,
+}
+
+/// The user variables of the running statement, which reads them before its functions run and assigns them afterwards.
+#[derive(Default)]
+pub(crate) struct UsedVariables {
+    /// MySQL may read these after a function has run.
+    pub read_late: BTreeSet<String>,
+    pub assigned: BTreeSet<String>,
+}
+
+impl UsedVariables {
+    pub fn of(statement: &Statement) -> Self {
+        let shape = statement.shape.as_str();
+        // In a bare select list, no call has run before the first bracket closes.
+        let early = LazyCell::new(|| {
+            let is_list = each_word(shape)
+                .next()
+                .is_some_and(|it| it.is("SELECT") || it.is("DO"))
+                && !each_word(shape).any(|it| it.is("WHERE") || it.is("HAVING"));
+            each_word(shape)
+                .take_while(|it| is_list && !it.is(")"))
+                .filter(|it| it.is("?"))
+                .count()
+        });
+        let late = statement
+            .slots
+            .iter()
+            .enumerate()
+            .filter_map(|(at, slot)| match slot {
+                Slot::Variable(name) if is_user_variable(name) && at >= *early => {
+                    Some(variable_key(name))
+                }
+                _ => None,
+            });
+        Self {
+            read_late: late.collect(),
+            assigned: statement
+                .assigned
+                .iter()
+                .map(|it| variable_key(it))
+                .collect(),
+        }
+    }
 }
 
 impl Programs {

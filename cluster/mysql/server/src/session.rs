@@ -27,7 +27,7 @@ use super::handshake::Credential;
 use super::mentions::reads_database_variable;
 use super::planning::Verb;
 use super::prepared::Prepared;
-use super::program_state::Programs;
+use super::program_state::{Programs, UsedVariables};
 use super::selection::Selection;
 use super::shared_snapshots::{ReadLock, Turn};
 use super::takeover::Patience;
@@ -311,6 +311,7 @@ impl Session {
             }
             None => {
                 self.user_variables.note_read(statement);
+                self.programs.variables = UsedVariables::of(statement);
                 let inlined = self.user_variables.inlined(statement);
                 let inlined = inlined.filter(|inlined| {
                     matches!(Verb::of(&inlined.shape), Verb::Reads | Verb::Writes)
@@ -414,6 +415,9 @@ impl Session {
     pub(super) fn now_us(&self) -> i64 {
         if let Some(write) = self.row_writes.first() {
             return write.now_us;
+        }
+        if self.programs.within().is_some() {
+            return self.programs.now_us;
         }
         if let Some(set) = self.variables.usual().timestamp_us {
             return set;

@@ -12,6 +12,7 @@ use tidegate_mysql_wire::words::{Kind, Word, each_word, words};
 
 use super::long_query_time;
 use super::prepared;
+use super::program_state::UsedVariables;
 use super::session::Session;
 use super::user_variables::{UserValue, is_user_variable, number};
 
@@ -252,6 +253,7 @@ impl Session {
                 self.ask(&items)?
             }
             _ => {
+                self.programs.variables = UsedVariables::of(&statement);
                 let statement = self.user_variables.inlined(&statement).unwrap_or(statement);
                 let values = self.values(&statement, own)?;
                 self.wording = statement.wording();

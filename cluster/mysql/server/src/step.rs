@@ -36,6 +36,7 @@ impl Session {
         let (ran, early) = loop {
             let (values, early) = bind(self)?;
             if calls_functions(step) {
+                self.programs.now_us = now_us;
                 let ran = Box::pin(self.in_rounds(&sql, values, outline)).await;
                 break (ran, early);
             }

@@ -30,7 +30,9 @@ type Read<T = ()> = Result<T, MysqlError>;
 
 /// Fails for a body that CREATE must refuse. A trigger needs its table.
 pub fn check(program: &Program, table: Option<&Table>) -> Result<(), MysqlError> {
-    compile(program, table).map(drop)
+    compile(program, table)?
+        .statements()
+        .try_for_each(crate::leaf::check_syntax)
 }
 
 /// Reads the body of a program. A trigger needs its table.

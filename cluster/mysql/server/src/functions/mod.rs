@@ -7,6 +7,7 @@ mod reach;
 
 use std::collections::HashMap;
 
+use tidegate_engine::locking::Isolation;
 use tidegate_engine::{ResultSet, Value};
 use tidegate_mysql_dialect::{Definitions, MysqlError, Outline, Step, Translation};
 use tidegate_mysql_functions::errors;
@@ -20,6 +21,7 @@ use crate::error::{ends_connection, ends_transaction, is_interrupted};
 use crate::function_results::{Calls, ROUNDS_MAX, too_many_calls};
 use crate::locks::is_locking;
 use crate::planning::Schema;
+use crate::reading::Reading;
 use crate::session::Session;
 use reach::Reach;
 
@@ -28,6 +30,8 @@ enum Bracket {
     Nothing,
     Transaction,
     Savepoint(String),
+    /// A snapshot stands in for this READ COMMITTED transaction, which has not written yet.
+    Snapshot(Box<Reading>),
 }
 
 /// Returns true for a step that needs the results of stored functions.
@@ -93,6 +97,10 @@ impl Session {
                  result to a variable first)",
             ));
         }
+        let mut assigned = self.programs.variables.assigned.iter();
+        if let Some(name) = assigned.find(|it| reach.variables.contains(*it)) {
+            return Err(shared_variable(name));
+        }
         let calls = Calls {
             functions,
             are_single,
@@ -111,6 +119,16 @@ impl Session {
         // In such a session the function's own write is refused.
         let writes = writes && !self.is_read_only() && self.read_lock.is_none();
         match (self.is_in_transaction(), writes) {
+            (true, false) if self.transaction.reading.is_some() && !self.reads_repeatably() => {
+                let memory = self.server.front.bodies.retained();
+                let own = self
+                    .transaction
+                    .reading
+                    .replace(Reading::new(Isolation::ReadCommitted, memory));
+                return Ok(own
+                    .map(Box::new)
+                    .map_or(Bracket::Nothing, Bracket::Snapshot));
+            }
             (true, false) => return Ok(Bracket::Nothing),
             (true, true) => {
                 let name = format!("mysql_function_{}", self.program_depth());
@@ -127,6 +145,12 @@ impl Session {
     async fn close_bracket(&mut self, bracket: Bracket, keeps: bool) -> Result<(), MysqlError> {
         match bracket {
             Bracket::Nothing => Ok(()),
+            Bracket::Snapshot(own) => {
+                self.forget_transaction().await;
+                self.note_new_snapshot();
+                self.transaction.reading = self.lost.is_none().then_some(*own);
+                Ok(())
+            }
             Bracket::Transaction => {
                 let ended = self.end(keeps).await;
                 self.forget_transaction().await;
@@ -204,14 +228,34 @@ impl Session {
                 &call.name,
             ));
         };
+        let used = &self.programs.variables;
+        let watched = used
+            .read_late
+            .union(&used.assigned)
+            .filter(|_| calls.are_single);
+        let before: Vec<_> = watched
+            .map(|name| (name.clone(), self.user_variables.get(name)))
+            .collect();
         let result = self
             .run_function(&program, std::mem::take(&mut call.arguments))
             .await;
+        for (name, value) in before {
+            if result.is_ok() && self.user_variables.get(&name) != value {
+                return Err(shared_variable(&name));
+            }
+        }
         match result {
             Err(error) if calls.are_single || self.lost.is_some() || is_final(&error) => Err(error),
             result => calls.add(call, result),
         }
     }
+}
+
+fn shared_variable(name: &str) -> MysqlError {
+    MysqlError::unsupported(&format!(
+        "changing @{name:.64} while a statement and its stored function both use it (call the function in a \
+         statement of its own)"
+    ))
 }
 
 /// Returns true for an error that does not follow from the arguments of a call.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tidegate_mysql_dialect::{Definitions, MysqlError};
 use tidegate_mysql_schema::program::{Kind, Program};
+use tidegate_mysql_wire::literals::{Slot, variable_key};
 use tidegate_mysql_wire::words::words;
 
 use crate::locks::clause_of;
@@ -31,6 +32,8 @@ pub(super) struct Reach {
     pub writes: bool,
     /// A call may neither be shared nor be made in vain.
     pub has_effects: bool,
+    /// The variables that they read.
+    pub variables: HashSet<String>,
     open: Vec<Arc<Program>>,
     views: HashSet<String>,
 }
@@ -57,6 +60,11 @@ impl Reach {
             reach.open.extend(called.cloned());
             for statement in body.statements() {
                 reach.add(&statement.shape, definitions);
+                for slot in &statement.slots {
+                    if let Slot::Variable(name) = slot {
+                        reach.variables.insert(variable_key(name));
+                    }
+                }
             }
             reach.has_effects |= body.has_effects() || reach.writes;
         }

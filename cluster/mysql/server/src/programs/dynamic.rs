@@ -10,6 +10,7 @@ use tidegate_mysql_wire::session_commands::syntax_error;
 use tidegate_mysql_wire::tokens::{Kind, Token, Tokens};
 use tidegate_mysql_wire::variables::text_of;
 
+use crate::error::{ends_transaction, is_interrupted};
 use crate::prepared::given;
 use crate::session::Session;
 
@@ -44,6 +45,7 @@ impl Session {
                     .await?
                     .value;
                 let (statement, home) = (self.scan_prepared(text)?, self.home());
+                Box::pin(self.check_prepared(&statement)).await?;
                 self.prepared.add_named(name, statement, home)?;
             }
             [verb, word, name] if verb.is("DEALLOCATE DROP") && word.is("PREPARE") => {
@@ -55,6 +57,21 @@ impl Session {
         }
         self.row_count = 0;
         Ok(Answer::NOTHING)
+    }
+
+    /// Fails for a syntax error. Names are left to EXECUTE, which may run in another database.
+    async fn check_prepared(&mut self, statement: &Statement) -> Result<(), MysqlError> {
+        let first = bulk::first_piece(statement);
+        let described = self.columns(first.as_ref().unwrap_or(statement)).await;
+        self.wording = None;
+        match described {
+            Err(error) if error.is(errors::PARSE_ERROR) || is_interrupted(&error) => Err(error),
+            Err(error) if ends_transaction(&error) => {
+                self.lose().await;
+                Err(error)
+            }
+            _ => Ok(()),
+        }
     }
 
     fn scan_prepared(&self, text: Value) -> Result<Statement, MysqlError> {

@@ -107,7 +107,9 @@ impl Session {
             take(&mut self.diagnostics),
             take(&mut self.restoring),
         );
+        let variables = take(&mut self.programs.variables);
         let result = self.run_program(program, machine).await;
+        self.programs.variables = variables;
         (
             self.last_id,
             self.row_count,
