@@ -68,20 +68,6 @@ pub(super) fn mark_locking_reads(shape: &str, plan: &mut Plan) {
 /// Makes locking reads of a row plan's sources. The rows that they find then stay as they are until their turn.
 pub(super) fn mark_row_locks(shape: &str, plan: &mut RowPlan) {
     let clause = clause_of(shape);
-    // A replay repeats only locking reads, and must notice if a subquery of an upsert has another result.
-    if let Work::Insert(adding) = &mut plan.work
-        && let Some(changing) = &mut adding.update
-        && each_word(shape)
-            .skip_while(|word| !word.is("DUPLICATE"))
-            .any(|word| word.is("SELECT"))
-    {
-        changing.read.sql = locking_read_of(
-            Extent::Everything,
-            &changing.read.sql,
-            LockMode::Shared,
-            OnLocked::Wait,
-        );
-    }
     let (extent, mode) = match (&plan.work, clause) {
         (Work::Insert(_), Some((_, mode, _))) => (Extent::Everything, mode),
         (Work::Insert(_), None) if each_word(shape).any(|word| word.is("FROM")) => {
