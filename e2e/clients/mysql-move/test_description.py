@@ -2,6 +2,7 @@
 
 import getpass
 import os
+import re
 import shutil
 import subprocess
 import unittest
@@ -127,7 +128,8 @@ class Makers(OnPair):
         self.assertEqual([theirs.run(sql)[0][:2] for sql in questions], before)
         self.assertIn("(`s`(3) DESC,`id`)", str(theirs.run("SHOW CREATE TABLE t")))
         self.assertEqual(client(shell, here, *login, "--safe-updates", "-Ne", "SELECT s FROM tidegate.t"), "a\n")
-        self.assertNotIn("CREATE TABLE", client(dump, here, *login, "--events", "--databases", "mysql"))
+        system = client(dump, here, *login, "--events", "--databases", "mysql")
+        self.assertLessEqual(set(re.findall(r"CREATE TABLE [^`]*`(\w+)", system)), {"general_log", "slow_log"})
 
     @unittest.skipUnless(shutil.which("mariadbd"), "mariadbd is not installed")
     def test_a_dump_of_mariadb_comes_back(self) -> None:

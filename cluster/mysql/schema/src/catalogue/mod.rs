@@ -10,6 +10,7 @@ mod estimates;
 mod json_plan;
 mod keys;
 mod lists;
+mod log_tables;
 pub mod processes;
 mod programs;
 pub mod query_plan;

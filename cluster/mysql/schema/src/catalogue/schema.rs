@@ -4,7 +4,7 @@ use tidegate_sql::value::Value;
 
 use super::super::definition::session_zone;
 use super::super::types::Context;
-use super::{Listing, columns, description, keys, lists, programs, tables};
+use super::{Listing, columns, description, keys, lists, log_tables, programs, tables};
 
 /// True for a table of `information_schema` whose rows each describe the table in their `TABLE_NAME`, and need no other.
 pub fn is_by_table(name: &str) -> bool {
@@ -60,7 +60,10 @@ fn filled(name: &str, context: &Context<'_>) -> Option<Listing> {
             }
             listing
         }
-        "TABLES" => tables::all(database, context.definitions.tables_and_views()),
+        "TABLES" => {
+            let own = context.definitions.tables_and_views();
+            tables::all(database, own.chain(log_tables::of(context)))
+        }
         "VIEWS" => tables::views(database, context.definitions.views()),
         "COLUMNS" => columns::all(
             database,

@@ -12,7 +12,7 @@ use super::super::mark::{called, is_temporary};
 use super::super::types::{
     Answers, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database, unknown_table,
 };
-use super::{Listing, columns, description, keys, lists, programs, tables};
+use super::{Listing, columns, description, keys, lists, log_tables, programs, tables};
 use crate::program::{Kind, unknown};
 use crate::quoting::with_ansi_quotes;
 use crate::reader::Reader;
@@ -147,7 +147,9 @@ fn describe(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlErr
 
 fn table<'c>(name: &str, context: &Context<'c>) -> Result<&'c Table, MysqlError> {
     let table = context.definitions.table_or_view(name);
-    table.ok_or_else(|| unknown_table(context.database, name))
+    table
+        .or_else(|| log_tables::of(context).iter().find(|it| it.name == name))
+        .ok_or_else(|| unknown_table(context.database, name))
 }
 
 fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> {
