@@ -81,6 +81,12 @@ impl Export {
 
     /// Compares it with the digests of the live rows, and creates the file.
     pub fn finish(self, base: &Base) -> Result<(), Error> {
+        self.finish_with_warning(base).map(drop)
+    }
+
+    /// Does the same, and returns a warning if SQLite ignores a part of the file.
+    #[doc(hidden)]
+    pub fn finish_with_warning(self, base: &Base) -> Result<Option<&'static str>, Error> {
         let content = base.content().map_err(Error::Failed)?;
         let restoring = self
             .installer
@@ -90,7 +96,9 @@ impl Export {
         restoring
             .prove(&base.fingerprint().map_err(Error::Failed)?)
             .map_err(of_engine)?;
-        restoring.into_file(&self.file).map_err(of_engine)
+        let has_duties = has_duties(&restoring).map_err(of_engine)?;
+        restoring.into_file(&self.file).map_err(of_engine)?;
+        Ok(has_duties.then_some(WITHOUT_DUTIES))
     }
 }
 
@@ -135,7 +143,7 @@ pub fn with_detours(
     let mut attempt = Attempt::new(folder, &dir);
     attempt.is_hurried = true;
     let finish = |it: Restoring| -> EngineResult<(bool, bool)> {
-        let has_duties = meta::has_mysql_duties(&mut it.store().reader()?)?;
+        let has_duties = has_duties(&it)?;
         Ok((into.install(it, plan)?, has_duties))
     };
     let ((has_databases, has_duties), proven) = by_any_way(&attempt, plan, finish, warnings)?;
@@ -162,6 +170,10 @@ pub fn in_node<T>(
 /// Goes it in a directory of its own, up to where a caller can make something of it.
 pub fn stage(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Proven), Error> {
     Attempt::new(folder, dir).run(plan, Ok)
+}
+
+fn has_duties(restoring: &Restoring) -> EngineResult<bool> {
+    meta::has_mysql_duties(&mut restoring.store().reader()?)
 }
 
 fn by_any_way<T>(

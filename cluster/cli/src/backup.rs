@@ -281,13 +281,15 @@ async fn write_file(
     download
         .pour(|chunk| export.append(chunk).map_err(Failure::failed))
         .await?;
-    shown(|it| export.shown_by(it.clone()).finish(&base)).map_err(Failure::failed)?;
+    let ignored = shown(|it| export.shown_by(it.clone()).finish_with_warning(&base))
+        .map_err(Failure::failed)?;
+    let warnings = Vec::from_iter(warning.as_deref().into_iter().chain(ignored));
     if output == Output::Json {
         let mut report = told_of(&base, Some(place.to_owned()));
-        report["warnings"] = json!(warning.as_slice());
+        report["warnings"] = json!(warnings);
         return Ok(report.to_string());
     }
-    if let Some(warning) = &warning {
+    for warning in warnings {
         eprintln!(
             "tidegate: warning: {}",
             terminal::inert(warning, &std::io::stderr())

@@ -75,6 +75,13 @@ class OtherClients(OnPair):
         self.barred("on_far", "INSERT INTO near VALUES (1)")
         self.assertIn("on_far", self.refused("INSERT INTO near VALUES (1)"))
 
+    def test_a_csv_import_is_refused(self) -> None:
+        self.with_trigger("filled", "INSERT")
+        file = self.primary.directory / "rows.csv"
+        file.write_text("id,n\n2,2\n")
+        self.assertIn("on_filled", command("sql", self.primary.url, "-c", f".import {file} filled", code=1).stderr)
+        self.assertEqual(self.ours.run("SELECT * FROM filled"), [(1, 1)])
+
     def test_a_cascade_passes(self) -> None:
         self.ours.script("CREATE TABLE parent (id INT PRIMARY KEY)", "INSERT INTO parent VALUES (1)")
         self.with_trigger("child", "DELETE", ", FOREIGN KEY (n) REFERENCES parent (id) ON DELETE CASCADE")
@@ -138,6 +145,7 @@ class Copies(unittest.TestCase):
         command("sql", origin.url, "-c", "DELETE FROM mysql_schema", code=1)
         ran = command("restore", str(archive), f"--file={file}")
         self.assertIn("SQLite runs none", ran.stdout + ran.stderr)
+        self.assertIn("SQLite runs none", command("backup", origin.url, f"--file={file}.live").stderr)
         with closing(sqlite3.connect(file)) as plain:
             self.assertEqual(plain.execute("PRAGMA integrity_check").fetchall(), [("ok",)])
         command("import", str(file), f"--data-dir={imported}")
