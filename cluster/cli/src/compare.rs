@@ -121,7 +121,7 @@ impl Pair {
         let read = Cell::new(0);
         let scan = |layout| Scan::new(layout, &columns, self.round_floats, &read);
         let (source, copy) = (scan(&ours), scan(&theirs));
-        let all = ours.rows + theirs.rows;
+        let all = 2 * ours.rows.max(theirs.rows).unwrap_or_default();
 
         let (mut our_sums, mut their_sums) = (Buckets::new(key), Buckets::new(key));
         let summing = async {
@@ -130,7 +130,7 @@ impl Pair {
                 copy.run(&mut self.copy, |row| their_sums.add(row)),
             )
         };
-        watched(
+        let (source_rows, copy_rows) = watched(
             &mut self.meter,
             &format!("Reading {place}"),
             &read,
@@ -152,7 +152,7 @@ impl Pair {
                 &mut self.meter,
                 &format!("Finding the differences of {place}"),
                 &read,
-                all,
+                source_rows + copy_rows,
                 naming,
             )
             .await?;
@@ -164,8 +164,8 @@ impl Pair {
         Ok(TableReport {
             table: name.to_owned(),
             equal: suspects.is_empty() && missing_columns.is_empty() && extra_columns.is_empty(),
-            source_rows: ours.rows,
-            copy_rows: theirs.rows,
+            source_rows,
+            copy_rows,
             key: columns[..key].to_vec(),
             missing_columns,
             extra_columns,
@@ -175,7 +175,7 @@ impl Pair {
     }
 }
 
-/// Waits for a reading of `all` rows, and shows how far it is.
+/// Waits for a reading of about `all` rows, and shows how far it is.
 async fn watched<T>(
     meter: &mut Meter,
     step: &str,
@@ -186,7 +186,10 @@ async fn watched<T>(
     let mut work = Box::pin(work);
     read.set(0);
     loop {
-        meter.show(&format!("{step}: {}%", read.get() * 100 / all.max(1)));
+        meter.show(&match (read.get() * 100).checked_div(all) {
+            Some(percent @ ..=100) => format!("{step}: {percent}%"),
+            _ => format!("{step}: {} rows", read.get()),
+        });
         if let Ok(done) = tokio::time::timeout(Duration::from_millis(500), &mut work).await {
             return done;
         }

@@ -2,12 +2,16 @@
 
 import json
 import os
+import select
+import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from harness.mysql import MySql
 from harness.ports import HOST
 from harness.servers import QUIET, single_node
+from harness.waiting import DEADLINE_SECONDS
 from moving import Compared, reference
 
 VALUES = {
@@ -37,6 +41,20 @@ VALUES = {
 
 def address(port: int) -> str:
     return f"mysql://app@{HOST}:{port}/tidegate"
+
+
+def relay_with_endless_counts(listener: socket.socket, port: int) -> int:
+    """Relays one connection, in which each count of `huge` reaches a time limit. Returns their number."""
+    endless = b"\x03SELECT /*+ MAX_EXECUTION_TIME(1) */ COUNT(*) FROM huge"
+    endless += b"".join(b", huge t%d" % n for n in range(9))
+    counts = 0
+    listener.settimeout(DEADLINE_SECONDS)
+    with listener.accept()[0] as client, socket.create_connection((HOST, port)) as server:
+        while data := (ready := select.select([client, server], [], [])[0][0]).recv(65536):
+            if data.endswith(b"COUNT(*) FROM `huge`"):
+                data, counts = len(endless).to_bytes(4, "little") + endless, counts + 1
+            (server if ready is client else client).sendall(data)
+    return counts
 
 
 class Compare(Compared):
@@ -100,6 +118,16 @@ class Compare(Compared):
             ("missing", ["o'0", "0"], []),
         ]
         self.assertEqual(self.differences("many"), expected)
+
+    def test_a_table_that_cannot_be_counted_in_time_is_still_compared(self) -> None:
+        rows = ",".join(f"({n})" for n in range(50))
+        self.same("CREATE TABLE huge (a INT PRIMARY KEY)", f"INSERT INTO huge VALUES {rows}")
+        self.ours.run("DELETE FROM huge WHERE a = 7")
+        with socket.create_server((HOST, 0)) as listener, ThreadPoolExecutor(1) as pool:
+            counts = pool.submit(relay_with_endless_counts, listener, self.primary.mysql_port)
+            report = self.compare(1, "--table=huge", copy=address(listener.getsockname()[1]) + "?ssl-mode=disabled")
+        self.assertEqual(counts.result(), 1)
+        self.assertIn("1 missing, 0 extra (50 rows in the source, 49 in the copy)", report)
 
     def test_missing_objects(self) -> None:
         self.theirs.run("CREATE TABLE lost (a INT)")

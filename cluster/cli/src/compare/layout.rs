@@ -47,7 +47,8 @@ pub(super) fn quoted(name: &str) -> String {
 pub(super) struct Layout {
     /// The quoted name.
     pub table: String,
-    pub rows: u64,
+    /// This is `None` if the table is too large to be counted in one statement.
+    pub rows: Option<u64>,
     /// The name and the declared type of each column.
     columns: Vec<[String; 2]>,
     /// The primary key, or else a unique key without NULL. It is empty if the table has neither.
@@ -69,12 +70,8 @@ impl Layout {
         let key = indexes
             .find(|index| index.iter().all(identifies))
             .unwrap_or_default();
-        let counted = server
-            .texts(&format!("SELECT COUNT(*) FROM {table}"))
-            .await?;
-        let rows = counted.first().and_then(|[count]| count.parse().ok());
         Ok(Self {
-            rows: rows.ok_or_else(|| server.failure(format!("{table} has no count of rows")))?,
+            rows: server.count(&table).await?,
             table,
             columns,
             key: key

@@ -42,12 +42,13 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Fails unless the ranges hold as many rows as the table, so that no row can hide between two ranges.
+    /// Returns the number of rows. It must equal the table's count, so that no row can hide between two ranges.
+    /// A table without a count is therefore read as one streamed result.
     pub async fn run(
         &self,
         server: &mut Server,
         mut take: impl FnMut(&Fields),
-    ) -> Result<(), Failure> {
+    ) -> Result<u64, Failure> {
         let (mut after, mut rows) = ("TRUE".to_owned(), 0);
         loop {
             let end = self.end_of_range(server, &after).await?;
@@ -66,21 +67,17 @@ impl<'a> Scan<'a> {
                 })
                 .await?;
             match end {
-                Some((column, value)) if before < rows && rows <= self.layout.rows => {
+                Some((column, value)) if before < rows && Some(rows) <= self.layout.rows => {
                     after = format!("{column} > {value}")
                 }
                 _ => break,
             }
         }
-        if rows != self.layout.rows {
-            let Layout {
-                table,
-                rows: counted,
-                ..
-            } = self.layout;
+        if let Some(counted) = self.layout.rows.filter(|counted| *counted != rows) {
+            let table = &self.layout.table;
             return Err(server.failure(format!("{table} gave {rows} rows after a count of {counted}; stop its writers, and compare again")));
         }
-        Ok(())
+        Ok(rows)
     }
 
     /// Returns the key's first column and its last value in the next range, or `None` if that range takes all the rest.
@@ -98,7 +95,7 @@ impl<'a> Scan<'a> {
         } = self.layout;
         let Some(name) = key
             .first()
-            .filter(|_| *is_ordered && *rows > RANGE_ROWS as u64)
+            .filter(|_| *is_ordered && rows.is_some_and(|rows| rows > RANGE_ROWS as u64))
         else {
             return Ok(None);
         };

@@ -16,6 +16,9 @@ const CONNECT_MAX: Duration = Duration::from_secs(20);
 /// No server sends a larger row.
 const PACKET_MAX: usize = 1 << 30;
 
+/// A statement that reaches a time limit ends with one of these errors, and its transaction goes on.
+const TIMED_OUT: [u16; 2] = [1969, 3024];
+
 /// These make both servers print a value alike, whatever their defaults are. One server waits while the other is read.
 const SETTINGS: [&str; 4] = [
     "SET NAMES utf8mb4",
@@ -115,6 +118,16 @@ impl Server {
         };
         let outcome = Box::pin(reading).await;
         outcome.map_err(|error| self.failure(format!("{}, in: {sql:.200}", cause_of(&error))))
+    }
+
+    /// Counts the rows of a table. Returns `None` if that takes longer than the server allows.
+    pub async fn count(&mut self, table: &str) -> Result<Option<u64>, Failure> {
+        let sql = format!("SELECT COUNT(*) FROM {table}");
+        match self.connection.query_first::<Row, _>(sql.as_str()).await {
+            Ok(row) => Ok(row.and_then(|row| row.get_opt::<u64, _>(0)?.ok())),
+            Err(Error::Server(error)) if TIMED_OUT.contains(&error.code) => Ok(None),
+            Err(error) => Err(self.failure(format!("{}, in: {sql}", cause_of(&error)))),
+        }
     }
 
     /// Returns a small result as text, in which NULL is empty.
