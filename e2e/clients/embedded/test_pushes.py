@@ -1,10 +1,12 @@
 """A push has its net effect, and one that is refused can be delivered in the way that its error names."""
 
 import itertools
+import shutil
+import unittest
 
 from embedding import TURSO, ClientError
 from harness.servers import PATIENT, single_node
-from syncing import AUDIT, NOTES, SyncCase, new_note
+from syncing import AUDIT, NOTES, SyncCase, command, new_note
 
 LIBRARY = (
     "CREATE TABLE author (id TEXT COLLATE NOCASE PRIMARY KEY, name TEXT NOT NULL UNIQUE, best REFERENCES book, bio)",
@@ -89,6 +91,19 @@ class Pushes(SyncCase):
             self.assertRaisesRegex(ClientError, "FOREIGN KEY", replica.push)
             replica.push()
             self.assertEqual([self.sql(sql) for sql in TABLES[1:]], [[(2, "b"), (4, "b")], [(1, 2)]])
+
+    @unittest.skipUnless(shutil.which("mariadb"), "mariadb is not installed")
+    def test_a_change_that_would_skip_a_mysql_trigger_is_refused(self):
+        script = (
+            "CREATE TABLE sale (id INT PRIMARY KEY, n INT NOT NULL); INSERT INTO sale VALUES (1, 1), (2, 2);"
+            "CREATE TRIGGER doubling BEFORE INSERT ON sale FOR EACH ROW SET NEW.n = NEW.n * 2"
+        )
+        for replica in self.devices():
+            command("mariadb", "--no-defaults", "-h127.0.0.1", f"-P{self.nodes[0].mysql_port}", self.name, "-e", script)
+            replica.pull().write("REPLACE INTO sale VALUES (1, 5), (3, 5)", "UPDATE sale SET n = 7 WHERE id = 2")
+            self.assertRaisesRegex(ClientError, "MySQL trigger doubling", replica.push)
+            replica.push()
+            self.assertEqual(self.sql("SELECT * FROM sale ORDER BY id"), [(1, 1), (2, 7)])
 
     def test_a_parent_stays_if_its_child_cannot_move(self):
         for replica in self.devices():

@@ -1,15 +1,19 @@
 """LOAD DATA LOCAL INFILE."""
 
+import socket
 import subprocess
 import tempfile
+import unittest
 from pathlib import Path
 
 import pymysql
 from harness.mysql import MySql
+from harness.servers import PATIENT
+from harness.shards import shards
 from moving import Compared, reference
 
 
-def connect(port: int, packet_bytes: int = 16384) -> MySql:
+def connect(port: int, packet_bytes: int = 16384, database: str = "tidegate") -> MySql:
     """The client sends files in packets of this size."""
     session = MySql(port)
     session.connection.close()
@@ -18,7 +22,7 @@ def connect(port: int, packet_bytes: int = 16384) -> MySql:
         port=port,
         user="app",
         password="secret",
-        database="tidegate",
+        database=database,
         autocommit=True,
         local_infile=True,
         max_allowed_packet=packet_bytes,
@@ -27,6 +31,17 @@ def connect(port: int, packet_bytes: int = 16384) -> MySql:
     )
     session.cursor = session.connection.cursor()
     return session
+
+
+def begin_load(session: MySql) -> socket.socket:
+    """Sends more rows than one INSERT takes, but not the end of the file."""
+    link: socket.socket = vars(session.connection)["_sock"]
+    query = b"\x03LOAD DATA LOCAL INFILE 'rows' INTO TABLE t"
+    rows = b"".join(b"%d\n" % n for n in range(600))
+    link.sendall(len(query).to_bytes(4, "little") + query)
+    assert link.recv(4096)[4] == 0xFB
+    link.sendall(len(rows).to_bytes(3, "little") + b"\x02" + rows)
+    return link
 
 
 class LoadData(Compared):
@@ -94,15 +109,7 @@ class LoadData(Compared):
         )
 
     def test_a_client_that_vanishes_leaves_no_rows(self) -> None:
-        connection = self.enterContext(connect(self.primary.mysql_port)).connection
-        link = vars(connection)["_sock"]
-        query, rows = (
-            f"\x03{self.load} INTO TABLE t".encode(),
-            b"".join(b"%d\n" % n for n in range(600)),
-        )
-        link.sendall(len(query).to_bytes(4, "little") + query)
-        self.assertEqual(link.recv(4096)[4], 0xFB)
-        link.sendall(len(rows).to_bytes(3, "little") + b"\x02" + rows)
+        link = begin_load(self.enterContext(connect(self.primary.mysql_port)))
         link.shutdown(1)
         self.assertEqual(link.recv(4096), b"")
         self.same("INSERT INTO t (id) VALUES (1)", "SELECT * FROM t")
@@ -131,3 +138,19 @@ class LoadData(Compared):
         self.refused(f"{self.load} INTO TABLE t", 1792)
         self.ours = self.through_replica
         self.refused(f"{self.load} INTO TABLE t", 3948)
+
+
+class Shards(unittest.TestCase):
+    def test_a_load_passes_through_another_shard_and_a_stalled_one_leaves_no_rows(self) -> None:
+        cluster = self.enterContext(shards("--body-timeout=2s", *PATIENT))
+        cluster.create("shop", "s2")
+        far, near = cluster.primary("s1"), cluster.primary("s2")
+        session = self.enterContext(connect(far.mysql_port, database="shop"))
+        session.run("CREATE TABLE t (id INT PRIMARY KEY, a TEXT)")
+        for node in (far, near):
+            link = begin_load(self.enterContext(connect(node.mysql_port, database="shop")))
+            self.assertEqual(link.recv(4096), b"")
+        file = far.directory / "rows"
+        file.write_text("".join(f"{n}\t{'x' * 100}\n" for n in range(1000)))
+        session.run(f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE t")
+        self.assertEqual(session.run("SELECT count(*), count(a) FROM t"), [(1000, 1000)])
