@@ -1,4 +1,4 @@
-//! Statements that would skip a trigger, default or constraint which only the MySQL listener runs (ADR 390).
+//! Statements that would skip a trigger which only the MySQL listener runs (ADR 390).
 //!
 //! A judgement is cached for all sessions, so it only records what would be skipped. The thread that runs the statement
 //! knows its session, and refuses it.
@@ -123,12 +123,6 @@ fn is_due(marker: &Marker, step: &Step<'_>, facts: &SchemaFacts) -> bool {
         Duty::InsertTrigger => step.event == Event::Insert,
         Duty::UpdateTrigger => step.event == Event::Update,
         Duty::DeleteTrigger => step.event == Event::Delete || step.evicts(facts),
-        Duty::Default => {
-            step.event == Event::Insert
-                && !step.inserts.is_empty()
-                && !step.inserts.contains(&key(&marker.name))
-        }
-        Duty::Check => step.event != Event::Delete,
         Duty::Programs => true,
         Duty::Feature => false,
     }

@@ -176,7 +176,7 @@ pub(crate) const MYSQL_COLUMN: Refusal = Refusal {
 
 pub(crate) const MYSQL_DUTY: Refusal = Refusal {
     reason: "mysql_only",
-    what: "a statement that would skip or detach a trigger, computed default or constraint of a MySQL client, or change its stored programs",
+    what: "a statement that would skip or detach a trigger of a MySQL client, or change its stored programs",
     why: "only the MySQL listener runs them, and only for the tables that its own statements write",
     instead: "send the statement through the MySQL listener; replace an SQLite trigger that writes the table with a MySQL trigger",
 };

@@ -4,7 +4,7 @@
 
 use turso_parser::ast::{Expr, Literal, Operator, Stmt};
 
-use crate::columns::{column_name, constant};
+use crate::columns::constant;
 use crate::names;
 
 /// The text of each such marker contains this literal.
@@ -19,10 +19,6 @@ pub enum Duty {
     UpdateTrigger,
     /// Fire a trigger for each deleted row.
     DeleteTrigger,
-    /// Compute the default of a column.
-    Default,
-    /// Test a constraint for each inserted or updated row.
-    Check,
     /// Keep stored programs in the table of definitions.
     Programs,
     /// Understand a feature that does not concern other clients.
@@ -30,12 +26,10 @@ pub enum Duty {
 }
 
 impl Duty {
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 5] = [
         Self::InsertTrigger,
         Self::UpdateTrigger,
         Self::DeleteTrigger,
-        Self::Default,
-        Self::Check,
         Self::Programs,
         Self::Feature,
     ];
@@ -45,8 +39,6 @@ impl Duty {
             Self::InsertTrigger => "insert",
             Self::UpdateTrigger => "update",
             Self::DeleteTrigger => "delete",
-            Self::Default => "default",
-            Self::Check => "check",
             Self::Programs => "programs",
             Self::Feature => "feature",
         }
@@ -66,7 +58,7 @@ impl Duty {
 pub struct Marker {
     /// What the listener has to do.
     pub duty: Duty,
-    /// The name of the trigger, column, constraint or feature.
+    /// The name of the trigger or feature.
     pub name: String,
 }
 
@@ -74,7 +66,6 @@ impl Marker {
     /// Reads what [`marker_sql`] has written.
     pub fn of(statement: &Stmt) -> Option<Self> {
         let Stmt::CreateIndex {
-            columns,
             where_clause: Some(condition),
             ..
         } = statement
@@ -90,11 +81,7 @@ impl Marker {
         let text = constant(text)?;
         let (word, name) = text.split_once(' ')?;
         let duty = Duty::ALL.into_iter().find(|duty| duty.word() == word)?;
-        let name = match duty {
-            // The engine follows renames there.
-            Duty::Default => column_name(&columns.first()?.expr)?,
-            _ => name.to_owned(),
-        };
+        let name = name.to_owned();
         Some(Self { duty, name })
     }
 
@@ -110,27 +97,21 @@ impl Marker {
     pub fn subject(&self) -> String {
         let name = &self.name;
         match self.duty {
-            Duty::Default => format!("the MySQL default of column {name}"),
-            Duty::Check => format!("the MySQL constraint {name}"),
             Duty::Programs | Duty::Feature => format!("MySQL's {name}"),
             _ => format!("the MySQL trigger {name}"),
         }
     }
 }
 
-/// Creates a marker. Only that of a default depends on a column.
+/// Creates a marker, which depends on no column.
 pub fn marker_sql(index: &str, table: &str, duty: Duty, name: &str) -> String {
     let [index, table] = [index, table].map(names::quote);
-    let term = match duty {
-        Duty::Default => names::quote(name),
-        _ => "0 + 0".to_owned(),
-    };
     let unless = match duty {
         Duty::Programs | Duty::Feature => "IF NOT EXISTS ",
         _ => "",
     };
     let text = names::literal(&format!("{} {name}", duty.word()));
-    format!("CREATE INDEX {unless}{index} ON {table} ({term}) WHERE {WORD} = {text}")
+    format!("CREATE INDEX {unless}{index} ON {table} (0 + 0) WHERE {WORD} = {text}")
 }
 
 /// Creates the marker of a database with stored programs, unless it exists.
