@@ -117,7 +117,8 @@ class Schemas(Site):
         source, back = (self.enterContext(mariadb()).mysql_port for _ in range(2))
         for port in source, self.port:
             for part in "schema", "data":
-                self.load(port, next(files.glob(f"*{part}.sql")).read_bytes())
+                # MariaDB skips the comments for MySQL 5.7, which hold the spatial column.
+                self.load(port, next(files.glob(f"*{part}.sql")).read_bytes().replace(b"/*!50705", b"/*!50605"))
         self.compare_sakila(source, self.port)
         options = ["--single-transaction", "--routines", "--databases", "sakila"]
         dump = self.command("mariadb-dump", "--no-defaults", *login(self.port), *options)

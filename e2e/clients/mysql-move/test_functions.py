@@ -1,5 +1,6 @@
 """Stored functions in queries, and the declared types of their arguments and results."""
 
+from harness.servers import CONCURRENT
 from moving import Compared
 
 TYPES = [
@@ -13,7 +14,7 @@ TYPES = [
     ("TIME", "'1:2:3'"),
     ("YEAR", "24"),
     ("ENUM('b','it''s')", "2"),
-    ("SET('b','a')", "'a,b'"),
+    ("SET('b','a') CHARACTER SET utf8mb4 COLLATE utf8mb4_bin", "'a,b'"),
     ("BIT(9)", "65"),
     ("BINARY(3)", "'a'"),
     ("VARCHAR(3) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin", "'A'"),
@@ -21,6 +22,8 @@ TYPES = [
 
 
 class Functions(Compared):
+    arguments = CONCURRENT
+
     def test_values_keep_their_declared_types(self) -> None:
         self.same("SET time_zone = '+03:00'")
         for at, (kind, value) in enumerate(TYPES):
@@ -65,14 +68,46 @@ class Functions(Compared):
             "CREATE TABLE log (n INT PRIMARY KEY)",
             "CREATE FUNCTION bump(x DOUBLE) RETURNS INT BEGIN SET @n = @n + 1; RETURN @n; END",
             "CREATE FUNCTION put(x INT) RETURNS INT BEGIN INSERT INTO log VALUES (x); RETURN x; END",
-            "SET @n = 0",
-            "SELECT bump(1), bump(1), IF(@n < 0, bump(1), 0), @n < 0 AND bump(1), bump(RAND())",
+            "SET @n = 0, @z = 0",
+            "SELECT bump(1), bump(1), IF(@z < 0, bump(1), 0), @z < 0 AND bump(1), bump(RAND())",
             "SELECT @n",
             "SELECT put(1), put(2)",
             "SELECT put(3), put(1)",
             "SELECT n FROM log ORDER BY n",
         )
         self.refused("SELECT bump(n) FROM log")
+        self.same("SELECT @n, bump(@n)", "SET @n = @n + bump(1)", "SELECT @n, put(9), @n")
+        for sql in "SELECT bump(1), @n", "SET @a = bump(1) + @n", "SELECT @n := 1, bump(1)":
+            self.assertIn("@n", self.refused(sql))
+
+    def test_a_query_has_one_time_and_one_snapshot(self) -> None:
+        self.same(
+            "CREATE TABLE counter AS SELECT 1 AS n",
+            "CREATE FUNCTION clock() RETURNS DATETIME(6) RETURN NOW(6)",
+            "CREATE FUNCTION seen() RETURNS INT RETURN (SELECT n FROM counter)",
+            "CREATE FUNCTION pause() RETURNS INT RETURN SLEEP(0.5)",
+            "SELECT clock() = NOW(6), clock() = clock()",
+            "SET TRANSACTION ISOLATION LEVEL READ COMMITTED",
+            "BEGIN",
+        )
+        query, count = self.ours.start("SELECT seen(), pause(), seen()"), 1
+        while not query.done():
+            self.through_replica.run("UPDATE counter SET n = n + 1")
+            count += 1
+        [(before, _, after)] = query.result()
+        self.assertEqual(before, after)
+        self.assertEqual(self.ours.value("SELECT seen()"), count)
+        self.ours.script("UPDATE counter SET n = 0", "ROLLBACK")
+        self.assertEqual(self.ours.value("SELECT seen()"), count)
+
+    def test_limits(self) -> None:
+        self.ours.run("CREATE FUNCTION d0(x LONGTEXT) RETURNS LONGTEXT RETURN x")
+        for depth in range(1, 17):
+            self.ours.run(f"CREATE FUNCTION d{depth}(x INT) RETURNS INT RETURN d{depth - 1}(x) + 1")
+        self.assertEqual(self.ours.value("SELECT d15(0)"), 15)
+        self.refused("SELECT d16(0)")
+        self.refused("SELECT d0(REPEAT('x', 1 << 20))", 3170)
+        self.same("CREATE FUNCTION again() RETURNS INT RETURN again()", "SELECT again()")
 
     def test_a_client_cannot_vouch_for_a_value(self) -> None:
         self.ours.run("CREATE TABLE checked (s VARCHAR(2), j JSON, d DATE)")

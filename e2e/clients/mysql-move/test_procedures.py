@@ -2,14 +2,15 @@
 
 import time
 from collections.abc import Callable
+from typing import Any
 
 import pymysql
 from harness.mysql import MySql
 from harness.ports import HOST
 from harness.sessions import SqlError
 from harness.waiting import DEADLINE_SECONDS
-from moving import Compared, OnPair, outcome
-from pymysql.constants import CLIENT
+from moving import Compared, OnPair, outcome, reference
+from pymysql.constants import CLIENT, COMMAND
 
 # Each body ends with a query or an error, after which the servers agree on the count of a CALL.
 BODIES = (
@@ -40,6 +41,13 @@ BODIES = (
     "DECLARE a, a INT",
     "RETURN 1",
     "SELECT 1 INTO nothing",
+    """DECLARE v INT; IF GET_LOCK('l', 0) THEN SET v = RELEASE_LOCK('l'); END IF;
+    PREPARE s FROM 'DO 0'; EXECUTE s; SELECT v""",
+    "SELEC 1",
+    "IF 1 + THEN DO 1; END IF",
+    "UPDATE t SET WHERE id = 1",
+    "IF 0 THEN SELECT ST_Area(NULL); FLUSH LOGS; END IF; SELECT 1",
+    "PREPARE s FROM 'SELECT 1 +'",
 )
 
 
@@ -72,6 +80,45 @@ class Language(Compared):
             "CALL twice()",
             on=self.through_replica,
         )
+
+    def test_columns_into_variables_of_other_types(self) -> None:
+        self.same(
+            "CREATE TABLE kinds (b BIT(8), f FLOAT, e ENUM('0', '1'))",
+            "INSERT INTO kinds VALUES (49, 1.1, '1')",
+            """CREATE PROCEDURE k() BEGIN DECLARE n INT; DECLARE d DOUBLE; DECLARE s TEXT; DECLARE c BIT(8);
+            SELECT b, b, f, e INTO n, c, d, s FROM kinds; SET @k = CONCAT_WS(' ', n, c + 0, d, s); END""",
+            "CREATE PROCEDURE e(n INT) SELECT e INTO n FROM kinds",
+        )
+        self.ours.run("CALL k")
+        self.assertEqual(self.ours.value("SELECT @k"), "49 49 1.100000023841858 1")
+        self.refused("CALL e(0)")
+
+    def test_the_binary_protocol_returns_out_parameters(self) -> None:
+        self.same(
+            "CREATE FUNCTION more(x INT) RETURNS INT RETURN x + 1",
+            "CREATE PROCEDURE outs(INOUT a INT, OUT b TEXT) SET a = more(a), b = 'ebb'",
+        )
+        for port in reference().mysql_port, self.replica.mysql_port:
+            # PyMySQL has no public way to prepare a statement.
+            raw: Any = pymysql.connect(
+                host=HOST,
+                port=port,
+                user="app",
+                password="secret",
+                database="tidegate",
+                client_flag=CLIENT.PS_MULTI_RESULTS,
+                read_timeout=DEADLINE_SECONDS,
+                ssl_disabled=True,
+            )
+            self.primary.converge()
+            with raw:
+                raw._execute_command(COMMAND.COM_STMT_PREPARE, "CALL outs(?, ?)")
+                prepared, *_ = (raw._read_packet().get_all_data() for _ in range(4))
+                # The parameters are the INT 4 and NULL.
+                values = bytes.fromhex("00 01000000 02 01 0300 0600 04000000")
+                raw._execute_command(COMMAND.COM_STMT_EXECUTE, prepared[1:5] + values)
+                *_, end_of_columns, row, _, done = (raw._read_packet().get_all_data() for _ in range(7))
+            self.assertEqual((end_of_columns[4] & 0x10, row, done[0]), (0x10, b"\0\0\5\0\0\0\3ebb", 0))
 
     def test_what_triggers_must_not_hold(self) -> None:
         self.same("CREATE TABLE g (v INT)")

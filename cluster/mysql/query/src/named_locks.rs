@@ -15,6 +15,7 @@ use tidegate_mysql_schema::role::Role;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Step};
 
 use super::Translator;
+use super::declared::is_declared_call;
 use super::scope::Scope;
 use super::typed::Typed;
 
@@ -108,8 +109,22 @@ fn certain_calls<'e>(expr: &'e Expr, calls: &mut Vec<&'e Function>) {
                 certain_calls(right, calls);
             }
         }
+        Expr::Case {
+            operand,
+            conditions,
+            ..
+        } => {
+            if let Some(first) = operand
+                .as_deref()
+                .or(conditions.first().map(|it| &it.condition))
+            {
+                certain_calls(first, calls);
+            }
+        }
         Expr::Function(call) => {
-            if let Some(first) = arguments(call).first() {
+            // A declared type stands before its value.
+            let at = usize::from(is_declared_call(&name_of(call)));
+            if let Some(first) = arguments(call).get(at) {
                 certain_calls(first, calls);
             }
             if is_lock_function(&name_of(call)) {

@@ -15,7 +15,8 @@ use super::types::{Modes, MysqlError, Parameter};
 /// The function that reads a value in stored form as a column of its type is read.
 pub const TYPED: &str = "tidegate_typed";
 /// The first parameter of a step that calls stored functions. The session binds their results to it.
-pub const RESULTS: Parameter = Parameter::Kept(usize::MAX);
+/// The highest number stands for the process list.
+pub const RESULTS: Parameter = Parameter::Kept(usize::MAX - 1);
 
 /// How an expression is converted to a declared type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -19,6 +19,7 @@ use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::value::{ANY_TEXT, column};
+use tidegate_mysql_wire::words::each_word;
 
 use super::error::ends_transaction;
 use super::functions::calls_functions;
@@ -203,6 +204,9 @@ impl Session {
         statement: &Statement,
     ) -> Result<Vec<Column>, MysqlError> {
         if statement.is_procedural()
+            || each_word(&statement.shape)
+                .next()
+                .is_some_and(|it| it.is("DO"))
             || !statement.into.is_empty()
             || self.taker_of(&statement.shape).is_some()
         {

@@ -4,6 +4,7 @@ use tidegate_engine::Value;
 use tidegate_mysql_dialect::{Column, ColumnKind, MysqlError, wire};
 use tidegate_mysql_programs::{Expression, Local, Machine, Target};
 use tidegate_mysql_schema::declared::Fitting;
+use tidegate_mysql_schema::types::flags;
 use tidegate_mysql_wire::literals::{Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::sql_mode::check_dates;
@@ -140,6 +141,12 @@ impl Session {
             Target::Local(at) => *at,
         };
         let local = &machine.body.locals[at];
+        // MySQL assigns the member's number, which a result lacks.
+        if kind.flags & (flags::ENUM | flags::SET) != 0 && local.column.kind.class().is_number() {
+            return Err(MysqlError::unsupported(
+                "selecting an ENUM or a SET into a number (select column + 0)",
+            ));
+        }
         if value.digits.is_none() && local.keeps(&value.value) {
             machine.values[at] = value.value;
             return Ok(());
