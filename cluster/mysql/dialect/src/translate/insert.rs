@@ -74,7 +74,7 @@ impl Writer<'_> {
         let update = match &insert.on {
             None => None,
             Some(OnInsert::DuplicateKeyUpdate(sets)) => {
-                self.note_upsert(insert);
+                self.note_upsert(table, insert)?;
                 self.upsert.refuses_null =
                     !insert.ignore && !matches!(&ids, Ids::Listed(rows) if rows.len() > 1);
                 self.on_duplicate(table, sets)?
@@ -113,7 +113,7 @@ impl Writer<'_> {
     }
 
     /// Call it before ON DUPLICATE KEY UPDATE is translated.
-    pub(super) fn note_upsert(&mut self, insert: &Insert) {
+    pub(super) fn note_upsert(&mut self, table: &Table, insert: &Insert) -> Result<(), MysqlError> {
         self.upsert.row_alias = insert.insert_alias.as_ref().map(|alias| {
             let columns = alias.col_aliases.iter().flatten();
             (
@@ -122,6 +122,19 @@ impl Writer<'_> {
             )
         });
         self.upsert.ignores = insert.ignore;
+        if let Some((_, aliases)) = &self.upsert.row_alias {
+            let columns = self.insert_columns(table, insert)?;
+            if aliases
+                .iter()
+                .zip(&columns)
+                .any(|(alias, column)| !alias.eq_ignore_ascii_case(&column.name))
+            {
+                return Err(MysqlError::unsupported(
+                    "a row alias that renames columns (omit its list of columns)",
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// The columns that are named, in their order; all of them where none is.

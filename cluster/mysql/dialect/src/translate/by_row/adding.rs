@@ -226,7 +226,7 @@ impl Writer<'_> {
         insert: &Insert,
         sets: &[Assignment],
     ) -> Result<Changing, MysqlError> {
-        self.note_upsert(insert);
+        self.note_upsert(table, insert)?;
         self.statement.has_single_calls = self.statement.fit.is_some();
         let sets = self.sets_of_duplicate(&with_nulls(table), sets)?;
         self.upsert.is_updating = false;
