@@ -11,8 +11,9 @@ from typing import NamedTuple
 
 # A trigger writes only later tables, except where it provokes error 1442.
 TABLES = ["a", "b", "c"]
+EVENTS = ["INSERT", "UPDATE", "DELETE"]
 RESET = [
-    "DROP TABLE IF EXISTS c, c_2, b, b_2, a, a_2, fired, totals",
+    "DROP TABLE IF EXISTS c, c_2, b, b_2, a, a_2, fired, totals, numbered",
     "DROP VIEW IF EXISTS computed",
     *(f"DROP {kind} IF EXISTS {kind[0].lower()}{n}" for kind in ("FUNCTION", "PROCEDURE") for n in range(2)),
 ]
@@ -68,7 +69,8 @@ class Grammar:
 
     def script(self) -> list[Step]:
         setup = [*self.tables(), *self.routines(), *(self.trigger() for _ in range(self.draw.randint(2, 8)))]
-        steps = [Step(sql) for sql in setup]
+        setup += [self.witness(table, event) for table in TABLES for event in EVENTS if self.maybe(event, 0.4)]
+        steps = [Step(sql) for sql in (*setup, *self.numbered())]
         for _ in range(30):
             steps += self.action(self.pick(*TABLES))
         return steps + [Step(sql) for sql in ("COMMIT", FIRED, *map(rows_of, [*TABLES, "totals"]))]
@@ -102,7 +104,7 @@ class Grammar:
             parts = [
                 f"id INT PRIMARY KEY, u INT{self.maybe(' UNIQUE')}",
                 f"v INT DEFAULT {self.pick('4', 'NULL', '(LENGTH(UUID()) - 33)')}, x {self.type}",
-                f"h INT DEFAULT 6{self.maybe(' INVISIBLE')}",
+                f"h INT{self.maybe(' NOT NULL')} DEFAULT 6{self.maybe(' INVISIBLE')}",
                 self.maybe(f"g INT AS (v * 2) {self.generated}"),
                 self.maybe("CHECK (CONCAT(v) NOT LIKE '8%')", 0.3),
                 self.maybe(f"FOREIGN KEY (u) REFERENCES a (id) ON DELETE {action}", 0.5 * (table == "c")),
@@ -124,7 +126,7 @@ class Grammar:
             yield f"CREATE PROCEDURE {name}({parameters}) BEGIN\n{body};\n{result}END"
 
     def trigger(self) -> str:
-        table, time, event = self.pick(*TABLES), self.pick("BEFORE", "AFTER"), self.pick("INSERT", "UPDATE", "DELETE")
+        table, time, event = (self.pick(*TABLES), self.pick("BEFORE", "AFTER"), self.pick(*EVENTS))
         rows = {"INSERT": ["NEW"], "UPDATE": ["OLD", "NEW"], "DELETE": ["OLD"]}[event]
         prefix = f"{table}_{time}_{event}_".lower()
         name = f"{prefix}{next(self.serial)}"
@@ -137,6 +139,38 @@ class Grammar:
         scope = Scope(name, numbers, targets, [f"{row}.x" for row in rows], tables, calls=True)
         body = f"BEGIN\n{self.note(scope)};\n{self.block(scope, 1)};\nEND"
         return f"CREATE TRIGGER {name} {time} {event} ON {table} FOR EACH ROW {order}{body}"
+
+    def witness(self, table: str, event: str) -> str:
+        """A trigger that notes its table's rows, which tell whether it ran before or after the write."""
+        name = f"sees_{table}_{event}".lower()
+        seen = f"SELECT '{name}', COUNT(*), GROUP_CONCAT(CONCAT_WS(' ', id, u, v, h) ORDER BY id) FROM {table}"
+        head = f"CREATE TRIGGER {name} {self.pick('BEFORE', 'AFTER')} {event} ON {table} FOR EACH ROW"
+        return f"{head} INSERT INTO fired (what, n, detail) {seen}"
+
+    def numbered(self) -> Iterator[str]:
+        """A table that generates ids. Their gaps differ between servers, so only the rows they find show."""
+        yield "CREATE TABLE numbered (id INT AUTO_INCREMENT PRIMARY KEY, u INT UNIQUE, v INT NOT NULL)"
+        # Before the write, MariaDB may show NULL for the id, where MySQL shows 0.
+        found = "'numbered', IFNULL(NEW.id, 0) = 0, (SELECT CONCAT_WS(' ', u, v) FROM numbered WHERE id = NEW.id)"
+        note = f"INSERT INTO fired (what, n, detail) VALUES ({found})"
+        fill = "SET NEW.v = COALESCE(NEW.v, NULLIF(NEW.u, 2))"
+        triggers = [("BEFORE INSERT", fill), ("BEFORE INSERT", note), ("AFTER INSERT", note), ("AFTER UPDATE", note)]
+        for at, (when, body) in enumerate(triggers):
+            if self.maybe(when, 0.6):
+                yield f"CREATE TRIGGER numbered_{at} {when} ON numbered FOR EACH ROW {body}"
+
+    def numbering(self) -> list[str]:
+        rows = ", ".join(
+            f"({self.pick('NULL', '0', 'DEFAULT')}, {self.key()}, {self.maybe('NULL', 0.2) or self.key()})"
+            for _ in range(self.draw.choice([1, 1, 3]))
+        )
+        into = f"INTO numbered VALUES {rows}"
+        upsert = f"INSERT {into} ON DUPLICATE KEY UPDATE v = v + 1"
+        return [
+            "DO LAST_INSERT_ID(0)",
+            self.pick(f"INSERT {into}", f"INSERT IGNORE {into}", f"REPLACE {into}", upsert),
+            "SELECT u, v, id = LAST_INSERT_ID() FROM numbered ORDER BY id",
+        ]
 
     def note(self, scope: Scope) -> str:
         values = f"'{scope.name}', {self.pick(*scope.numbers)}, CONCAT({self.pick(*scope.typed)})"
@@ -175,7 +209,7 @@ class Grammar:
         )
 
     def leaf(self, scope: Scope) -> str:
-        target, local, number = self.pick(*scope.targets), scope.targets[-1], self.number(scope.numbers)
+        target, local, number = (self.pick(*scope.targets), scope.targets[-1], self.number(scope.numbers))
         name, typed = self.pick(*scope.numbers), self.pick(*scope.typed)
         forms = [
             f"SET {target} = {number}",
@@ -206,6 +240,9 @@ class Grammar:
         change = self.pick(
             f"v = {self.number(columns)}", "v = v", "v = u, h = v", f"x = {self.value()}", f"u = {self.key()}"
         )
+        # A parent gets an unused id, because either error is right for a row that breaks two constraints.
+        unused = f"id = {100 + next(self.serial)} WHERE id = {self.key()}"
+        move = unused if table == "a" else f"id = {self.key()} {chosen}"
         return self.pick(
             f"INSERT {into} VALUES {rows}",
             # MariaDB does not ignore the failed CHECK of a single row.
@@ -213,7 +250,7 @@ class Grammar:
             f"REPLACE {into} VALUES {rows}",
             f"INSERT {into} VALUES {rows} ON DUPLICATE KEY UPDATE {self.pick(change, 'x = VALUES(x)')}",
             f"UPDATE {table} SET {change} {chosen}",
-            f"UPDATE {table} SET {self.pick(change, f'id = {self.key()}')} {chosen}",
+            f"UPDATE {table} SET {self.pick(f'{change} {chosen}', move)}",
             f"DELETE FROM {table} {chosen}",
         )
 
@@ -228,6 +265,7 @@ class Grammar:
         alteration = self.pick("MODIFY v BIGINT", "ADD w INT DEFAULT 1 FIRST", "ADD KEY (h)", "FORCE")
         choices = [
             *[[write, rows]] * 9,
+            *[self.numbering()] * 3,
             *[[f"SET @o = {key}", f"CALL p1({self.number()}, @o, {self.value()})", "SELECT @o"]] * 2,
             [f"INSERT INTO {table} (id, v) SELECT k, {self.number(['k'])} FROM {source} ORDER BY k", rows],
             # In a join, MariaDB computes a stored column before the trigger has set NEW.

@@ -5,25 +5,16 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.mysql import MySql
 from moving import Compared
 
-STATE = (
-    "SELECT s FROM log ORDER BY n",
-    "SELECT * FROM t ORDER BY id",
-    "DELETE FROM log",
-)
+STATE = ("SELECT s FROM log ORDER BY n", "SELECT * FROM t ORDER BY id", "DELETE FROM log")
 
 
 class Writes(Compared):
     def setUp(self) -> None:
         super().setUp()
-        self.same(
-            "DROP TABLE IF EXISTS t, log, other",
-            "CREATE TABLE log (n int AUTO_INCREMENT PRIMARY KEY, s text)",
-        )
+        self.same("DROP TABLE IF EXISTS t, log, other", "CREATE TABLE log (n int AUTO_INCREMENT PRIMARY KEY, s text)")
 
     def trigger(self, when: str, body: str) -> None:
-        self.same(
-            f"CREATE TRIGGER {when.replace(' ', '_')} {when} ON t FOR EACH ROW {body}"
-        )
+        self.same(f"CREATE TRIGGER {when.replace(' ', '_')} {when} ON t FOR EACH ROW {body}")
 
     def check_each_write(self, *timings: str, on: MySql) -> None:
         self.same(
@@ -32,16 +23,9 @@ class Writes(Compared):
             "INSERT INTO other VALUES (1, 5), (1, 5), (30, 6)",
         )
         for timing in timings:
-            for event, rows in {
-                "INSERT": ["NEW"],
-                "UPDATE": ["OLD", "NEW"],
-                "DELETE": ["OLD"],
-            }.items():
+            for event, rows in {"INSERT": ["NEW"], "UPDATE": ["OLD", "NEW"], "DELETE": ["OLD"]}.items():
                 values = ", ".join(f"{row}.id, {row}.k, {row}.v" for row in rows)
-                self.trigger(
-                    f"{timing} {event}",
-                    f"INSERT log SET s = CONCAT_WS(' ', '{timing} {event}', {values})",
-                )
+                self.trigger(f"{timing} {event}", f"INSERT log SET s = CONCAT_WS(' ', '{timing} {event}', {values})")
         for sql in [
             "INSERT INTO t VALUES (2, 'b', 2.5), (1, 'a', DEFAULT)",
             "INSERT INTO t SET id = 3, k = 'c'",
@@ -90,33 +74,17 @@ class Writes(Compared):
         self.same("CREATE TABLE t (id int PRIMARY KEY)")
         self.trigger("AFTER INSERT", "INSERT log VALUES (NEW.id % 10, NEW.id)")
         self.trigger("AFTER DELETE", "UPDATE t SET id = 0")
-        self.same(
-            "BEGIN",
-            "INSERT t VALUES (1)",
-            "INSERT t VALUES (2), (11)",
-            "DELETE FROM t",
-            "COMMIT",
-        )
-        self.same(
-            "INSERT t SELECT n + 5 FROM log",
-            "LOCK TABLES t WRITE",
-            "INSERT t VALUES (3)",
-            "UNLOCK TABLES",
-        )
+        self.same("BEGIN", "INSERT t VALUES (1)", "INSERT t VALUES (2), (11)", "DELETE FROM t", "COMMIT")
+        self.same("INSERT t SELECT n + 5 FROM log", "LOCK TABLES t WRITE", "INSERT t VALUES (3)", "UNLOCK TABLES")
         self.ours.run("EXPLAIN DELETE FROM t")
         self.refused("DELETE t, log FROM t, log")
         self.same(*STATE)
 
     def test_a_long_insert_fires_in_each_piece(self) -> None:
-        self.same(
-            f"CREATE TABLE t (id int, {', '.join(f'c{n} char(1)' for n in range(100))})"
-        )
+        self.same(f"CREATE TABLE t (id int, {', '.join(f'c{n} char(1)' for n in range(100))})")
         self.trigger("AFTER INSERT", "INSERT log SET s = NEW.id")
         rest = ",'x'" * 100
-        self.same(
-            "INSERT INTO t VALUES " + ",".join(f"({n}{rest})" for n in range(85)),
-            *STATE,
-        )
+        self.same("INSERT INTO t VALUES " + ",".join(f"({n}{rest})" for n in range(85)), *STATE)
 
     def test_a_write_calls_stored_functions(self) -> None:
         self.same(
@@ -130,37 +98,20 @@ class Writes(Compared):
         )
 
     def test_a_shadow_table_follows_concurrent_writers(self) -> None:
-        self.same(
-            "CREATE TABLE t (id int PRIMARY KEY, v int)", "CREATE TABLE other LIKE t"
-        )
+        self.same("CREATE TABLE t (id int PRIMARY KEY, v int)", "CREATE TABLE other LIKE t")
         copy = "REPLACE INTO other (id, v) VALUES (NEW.id, NEW.v)"
         remove = "DELETE IGNORE FROM other WHERE other.id <=> OLD.id"
         self.trigger("AFTER INSERT", copy)
-        self.trigger(
-            "AFTER UPDATE",
-            f"BEGIN {remove} AND !(OLD.id <=> NEW.id); {copy}; SET @n = @n + 1; END",
-        )
+        self.trigger("AFTER UPDATE", f"BEGIN {remove} AND !(OLD.id <=> NEW.id); {copy}; SET @n = @n + 1; END")
 
         def write(port: int) -> int:
             with MySql(port) as session:
                 session.run("SET tidegate_transactions = 'concurrent', @n = 0")
                 for n in range(15):
-                    session.run(
-                        f"INSERT INTO t VALUES ({n % 5}, 1) ON DUPLICATE KEY UPDATE v = v + 1"
-                    )
+                    session.run(f"INSERT INTO t VALUES ({n % 5}, 1) ON DUPLICATE KEY UPDATE v = v + 1")
                 return int(session.value("SELECT @n"))
 
         with ThreadPoolExecutor(4) as pool:
-            self.assertEqual(
-                sum(
-                    pool.map(
-                        write, [self.primary.mysql_port, self.replica.mysql_port] * 2
-                    )
-                ),
-                55,
-            )
+            self.assertEqual(sum(pool.map(write, [self.primary.mysql_port, self.replica.mysql_port] * 2)), 55)
         for table in ("t", "other"):
-            self.assertEqual(
-                self.ours.run(f"SELECT * FROM {table} ORDER BY id"),
-                [(n, 12) for n in range(5)],
-            )
+            self.assertEqual(self.ours.run(f"SELECT * FROM {table} ORDER BY id"), [(n, 12) for n in range(5)])
