@@ -193,7 +193,7 @@ fn what_is_not_known_to_mean_the_same_is_refused_by_name() {
         ("INSERT INTO posts (id) VALUES (1, 2)", 1136),
         ("DROP TABLE nothing", 1051),
         (
-            "CREATE TRIGGER a BEFORE INSERT ON posts FOR EACH ROW SET NEW.id = 1",
+            "CREATE EVENT a ON SCHEDULE EVERY 1 DAY DO DELETE FROM posts",
             1235,
         ),
     ] {
