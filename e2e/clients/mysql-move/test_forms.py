@@ -41,6 +41,20 @@ class Forms(Compared):
         self.refused("ALTER TABLE d DROP z", 3766)
         self.refused("ALTER TABLE d ADD v INT DEFAULT (@v)", 1067)
 
+    def test_defaults_take_the_type_of_their_column_and_load_again(self) -> None:
+        self.same(
+            "SET time_zone = '+00:00', timestamp = 1700000000",
+            "CREATE TABLE clocks (a BIGINT DEFAULT (NOW()), b BIGINT DEFAULT current_timestamp(),"
+            " c DATE DEFAULT (NOW()), d VARCHAR(30) DEFAULT current_timestamp(),"
+            " e TEXT DEFAULT (CURRENT_TIMESTAMP), f BLOB DEFAULT (0xff00))",
+        )
+        self.reload("clocks")
+        self.same("INSERT INTO clocks VALUES ()", "SELECT * FROM clocks")
+        # MySQL 8 refuses these defaults without their parentheses.
+        text = self.ours.run("SHOW CREATE TABLE clocks")[0][1]
+        self.assertIn("date DEFAULT (NOW())", text)
+        self.assertIn("blob DEFAULT (x'ff00')", text)
+
     def test_a_random_default_is_drawn_once_for_each_row(self) -> None:
         self.same(
             "CREATE TABLE r (u CHAR(36) DEFAULT (UUID()) PRIMARY KEY, v CHAR(36) DEFAULT (u))",

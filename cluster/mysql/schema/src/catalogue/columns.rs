@@ -43,15 +43,8 @@ fn default(column: &ColumnDefinition, zone: &Zone) -> Value {
         Some(DefaultValue::Text(text)) => text.as_str().into(),
         Some(DefaultValue::Bytes(bytes)) => Value::Blob(bytes.clone()),
         Some(DefaultValue::Computed(computed)) => computed.expression.as_str().into(),
-        Some(DefaultValue::Now) => now(column).into(),
+        Some(DefaultValue::Now) => column.now().into(),
         None => Value::Null,
-    }
-}
-
-fn now(column: &ColumnDefinition) -> String {
-    match column.kind.size {
-        Some(digits) if digits > 0 => format!("CURRENT_TIMESTAMP({digits})"),
-        _ => "CURRENT_TIMESTAMP".into(),
     }
 }
 
@@ -67,7 +60,7 @@ fn extra(column: &ColumnDefinition) -> String {
         words.push(format!("{} GENERATED", generated.kind()));
     }
     if column.on_update_now {
-        words.push(format!("on update {}", now(column)));
+        words.push(format!("on update {}", column.now()));
     }
     if column.is_invisible {
         words.push("INVISIBLE".into());

@@ -214,9 +214,13 @@ impl ColumnDefinition {
         }
     }
 
-    pub(super) fn now(&self) -> String {
+    pub(crate) fn now(&self) -> String {
         match self.kind.size {
-            Some(digits) if digits > 0 => format!("CURRENT_TIMESTAMP({digits})"),
+            Some(digits)
+                if digits > 0 && matches!(self.kind.class(), Class::Moment | Class::Time) =>
+            {
+                format!("CURRENT_TIMESTAMP({digits})")
+            }
             _ => "CURRENT_TIMESTAMP".into(),
         }
     }

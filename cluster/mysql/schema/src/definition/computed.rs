@@ -6,6 +6,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::errors;
 
 use super::{ColumnDefinition, DefaultValue, Generated, Table, default_value, same};
+use crate::column_type::Class;
 use crate::types::MysqlError;
 
 /// MariaDB calls these functions without any parentheses.
@@ -74,6 +75,25 @@ pub(super) fn computed_of(value: &Expr) -> Option<DefaultValue> {
 }
 
 impl ColumnDefinition {
+    /// Returns `(NOW())` as an expression, unless the column is a DATETIME or a TIMESTAMP.
+    /// Stored definitions that say `CURRENT_TIMESTAMP` keep their meaning.
+    pub(super) fn converted_now(&self, value: &Expr) -> Option<DefaultValue> {
+        let class = self.kind.class();
+        if class == Class::Moment || default_value(value) != Ok(Some(DefaultValue::Now)) {
+            return None;
+        }
+        let expression = match value {
+            Expr::Nested(inner) => inner.to_string(),
+            // MariaDB prints the call without parentheses around it.
+            _ if class.is_number() && value.to_string().ends_with("()") => value.to_string(),
+            _ => return None,
+        };
+        Some(DefaultValue::Computed(Generated {
+            expression,
+            is_stored: true,
+        }))
+    }
+
     /// Returns the default if it is an expression.
     pub fn computed_default(&self) -> Option<&Generated> {
         match &self.default {

@@ -27,7 +27,9 @@ const INVALID_YEAR: &str = "0000";
 impl ColumnDefinition {
     /// What stands behind DEFAULT. A number with an exponent is a double, and is converted as one.
     pub fn declared_default(&self, value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
-        if let Some(computed) = super::computed::computed_of(value) {
+        if let Some(computed) =
+            super::computed::computed_of(value).or_else(|| self.converted_now(value))
+        {
             return Ok(Some(computed));
         }
         if let (Expr::Value(literal), "bit") = (value, self.kind.word)

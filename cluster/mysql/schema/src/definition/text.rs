@@ -86,6 +86,9 @@ impl Table {
                     _ => write!(text, " DEFAULT {}", quote_text(value)),
                 };
             }
+            Some(DefaultValue::Bytes(bytes)) if !has_default => {
+                let _ = write!(text, " DEFAULT ({})", hex_literal(bytes));
+            }
             Some(DefaultValue::Bytes(bytes)) => {
                 let _ = write!(text, " DEFAULT {}", hex_literal(bytes));
             }
