@@ -12,6 +12,7 @@ use tidegate_mysql_wire::sql_mode::check_dates;
 
 use super::error::ends_transaction;
 use super::planning::Verb;
+use super::program_state::UsedVariables;
 use super::raised::shift_row;
 use super::session::Session;
 use super::transaction::lost;
@@ -183,7 +184,7 @@ impl<'a> Loading<'a> {
         let Some(statement) = next(&self.inserts.take(), &mut 0, Rules::default())? else {
             return Ok(());
         };
-        session.user_variables.note_read(&statement);
+        session.programs.variables = UsedVariables::of(&statement);
         let statement = session
             .user_variables
             .inlined(&statement)

@@ -310,7 +310,6 @@ impl Session {
                 Box::pin(self.order_database(&databases, &statement.shape, &values)).await
             }
             None => {
-                self.user_variables.note_read(statement);
                 self.programs.variables = UsedVariables::of(statement);
                 let inlined = self.user_variables.inlined(statement);
                 let inlined = inlined.filter(|inlined| {

@@ -71,8 +71,6 @@ pub struct UserVariables {
     values: BTreeMap<String, UserValue>,
     /// Values of a SET that has not succeeded yet.
     staged: BTreeMap<String, UserValue>,
-    /// The variables that the running statement has taken its values from.
-    pub(super) read: Vec<String>,
     bytes: usize,
     pub(super) memory: Retained,
 }
@@ -88,7 +86,6 @@ impl UserVariables {
         Self {
             values: BTreeMap::new(),
             staged: BTreeMap::new(),
-            read: Vec::new(),
             bytes: 0,
             memory,
         }
@@ -148,20 +145,6 @@ impl UserVariables {
         self.bytes = bytes;
         self.staged.insert(name, value);
         Ok(())
-    }
-
-    /// Notes the variables that a statement reads, before it runs.
-    pub fn note_read(&mut self, statement: &Statement) {
-        self.read.clear();
-        for slot in &statement.slots {
-            if let Slot::Variable(written) = slot
-                && is_user_variable(written)
-            {
-                self.read.push(variable_key(written));
-            }
-        }
-        self.read.sort_unstable();
-        self.read.dedup();
     }
 
     /// The values before a statement that may have to run again.

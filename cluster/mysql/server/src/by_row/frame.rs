@@ -38,7 +38,7 @@ impl Session {
             .get()
             .map(|engine| engine.options().statement_time_max)
             .filter(|limit| !limit.is_zero());
-        let read = std::mem::take(&mut self.user_variables.read);
+        let read = &self.programs.variables.read_late;
         let bound = |name: &String| (name.clone(), self.user_variables.get(name));
         let own = RowWrite {
             variables: read.iter().map(bound).collect(),
@@ -59,7 +59,6 @@ impl Session {
         self.is_half_way = was_half_way;
         self.shared_memory.merge(of_callers);
         self.row_writes.pop();
-        self.user_variables.read = read;
 
         let tally = ran?;
         let (answer, info) = tally.reply(&made.outline, self.counts_found());
