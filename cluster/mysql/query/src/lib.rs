@@ -14,6 +14,7 @@ mod arithmetic;
 pub mod budget;
 mod call_table;
 mod calls;
+mod carried_sums;
 mod casts;
 mod charsets;
 pub mod chosen_id;

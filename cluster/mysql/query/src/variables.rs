@@ -25,7 +25,7 @@ use super::typed::{Shape, Typed};
 use super::value_type::Type;
 
 /// The number of the variable that an expression is, and the parameter with its value.
-fn variable(expr: &Expr) -> Option<(usize, &Expr)> {
+pub(super) fn variable(expr: &Expr) -> Option<(usize, &Expr)> {
     let Expr::Prefixed { prefix, value } = expr else {
         return None;
     };

@@ -29,6 +29,8 @@ impl Writer<'_> {
         let table = self.table(name)?.clone();
         self.watch_keys(&table);
         let columns = self.insert_columns(&table, insert)?;
+        let carried = self.with_carried_sums(insert, &bare(name), &columns);
+        let insert = carried.as_ref().unwrap_or(insert);
         let (rows, ids) = match insert.source.as_deref() {
             None => {
                 let row = insert.assignments.iter().map(|set| set.value.clone());

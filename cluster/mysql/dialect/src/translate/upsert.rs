@@ -14,8 +14,9 @@ use tidegate_mysql_query::scope::NewRow;
 use tidegate_mysql_query::scope::{Field, Scope, Source, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Output, Shape};
+use tidegate_mysql_query::value_type::Family;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
@@ -150,7 +151,17 @@ impl Writer<'_> {
                 continue;
             };
             let (from, to) = (&output.kind, &field.ty.kind);
-            let is_kept = output.class == field.ty.class
+            // An integer column keeps a SUM of integers, which still computes as a DECIMAL.
+            let is_whole = strict
+                && output.class == Class::Decimal
+                && from.decimals == 0
+                && !output.has_own_scale
+                && field.ty.family() == Family::Integer;
+            let mut ty = if is_whole { &output.ty } else { &field.ty }.clone();
+            if is_whole && field.ty.may_be_digits() {
+                ty.form = Form::Decimal;
+            }
+            let is_kept = output.class == ty.class
                 && (from.decimals <= to.decimals || output.is_string())
                 && (from.wire == to.wire || output.class != Class::Double)
                 && (strict || from.length <= to.length);
@@ -171,6 +182,7 @@ impl Writer<'_> {
             {
                 fields.push(Field {
                     name: id.name.clone(),
+                    ty,
                     origin: None,
                     value: Some(compose("excluded.{}", &[&Sql::column("", &column.name)])),
                     ..field.clone()
