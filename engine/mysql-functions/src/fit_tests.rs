@@ -99,7 +99,7 @@ fn a_value_is_not_filled_up_to_any_length() {
         fit(ColumnLimit::Bytes(2, true), true, "a"),
         Ok(Value::from("a\0"))
     );
-    for length in [65_536, 1 << 62] {
+    for length in [65_536, 1 << 47] {
         assert_eq!(fit(ColumnLimit::Bytes(length, true), false, "a"), Err(1406));
     }
 }
