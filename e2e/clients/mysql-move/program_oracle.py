@@ -26,6 +26,8 @@ SHRINKING_SECONDS = 30
 COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE")
 # MariaDB has its own number for a failed CHECK.
 SYNONYMS = {"error 4025": "error 3819"}
+# The engine checks foreign keys when a statement ends, so another fault of a later row is reported first.
+OVERTAKEN = [(["error 1062"], ["error 1452"]), (["error 3819"], ["error 1452"])]
 
 
 class Difference(NamedTuple):
@@ -50,7 +52,7 @@ class Comparison:
             for at, ((ours, message), (theirs, their_message)) in enumerate(zip(*both, strict=True)):
                 self.counts[ending(theirs)] += 1
                 # Unlike equality, the text tells 1.0 from 1.00.
-                if repr(ours) != repr(theirs):
+                if repr(ours) != repr(theirs) and (ours, theirs) not in OVERTAKEN:
                     verb = re.split(r" [^A-Z]", script[at].sql)[0]
                     kind = f"{verb}: {ending(ours)} here, {ending(theirs)} on MariaDB"
                     detail = f"-- here    {ours} {message}\n-- MariaDB {theirs} {their_message}"

@@ -103,8 +103,9 @@ class Grammar:
             action = self.pick("CASCADE", "SET NULL", "CASCADE ON UPDATE CASCADE", "RESTRICT")
             parts = [
                 f"id INT PRIMARY KEY, u INT{self.maybe(' UNIQUE')}",
-                f"v INT DEFAULT {self.pick('4', 'NULL', '(LENGTH(UUID()) - 33)')}, x {self.type}",
-                f"h INT{self.maybe(' NOT NULL')} DEFAULT 6{self.maybe(' INVISIBLE')}",
+                f"v INT DEFAULT {self.pick('0', 'NULL', '(LENGTH(UUID()) - 33)')}, x {self.type}",
+                # An upsert that leaves a NULL as it is counts 1 on MariaDB, if the column's default is not zero.
+                f"h INT {self.maybe('NOT NULL DEFAULT 6') or 'DEFAULT 0'}{self.maybe(' INVISIBLE')}",
                 self.maybe(f"g INT AS (v * 2) {self.generated}"),
                 self.maybe("CHECK (CONCAT(v) NOT LIKE '8%')", 0.3),
                 self.maybe(f"FOREIGN KEY (u) REFERENCES a (id) ON DELETE {action}", 0.5 * (table == "c")),

@@ -214,7 +214,8 @@ async fn a_pair_that_goes_on_alone_takes_its_replica_back() -> Result<()> {
     let (client, replica) = (cluster.nodes[primary].client(), 1 - primary);
     eventually(async || order(&client, "enable", json!({})).await).await?;
     cluster.wait_in_sync(primary, 2).await?;
-    let shop = create(&client, "shop").await?;
+    // The catalog's stream may attach later than that of `default`.
+    let shop = eventually(async || create(&client, "shop").await).await?;
     cluster.nodes[replica].kill()?;
     eventually(async || run(&shop, "REPLACE INTO t VALUES (1, 1)").await).await?;
     cluster.nodes[replica].spawn()?;
