@@ -71,8 +71,8 @@ CHECK TABLE {db}.t
 CHECKSUM TABLE {db}.t
 ANALYZE TABLE {db}.t
 OPTIMIZE TABLE {db}.t
-PREPARE p FROM 'SELECT * FROM {db}.t'
-EXECUTE p
+PREPARE {db} FROM 'SELECT * FROM {db}.t'
+EXECUTE {db}
 SELECT * FROM mysql.user
 SELECT * FROM performance_schema.processlist
 SELECT * FROM performance_schema.events_statements_summary_by_digest

@@ -66,12 +66,16 @@ impl<'a> Scan<'a> {
                     self.read.set(self.read.get() + 1);
                 })
                 .await?;
-            match end {
-                Some((column, value)) if before < rows && Some(rows) <= self.layout.rows => {
-                    after = format!("{column} > {value}")
-                }
-                _ => break,
+            let Some((column, value)) = end else {
+                break;
+            };
+            if rows - before < RANGE_ROWS as u64 {
+                let table = &self.layout.table;
+                return Err(server.failure(format!(
+                    "a range of {table} has lost rows; stop its writers, and compare again"
+                )));
             }
+            after = format!("{column} > {value}");
         }
         if let Some(counted) = self.layout.rows.filter(|counted| *counted != rows) {
             let table = &self.layout.table;
@@ -95,7 +99,7 @@ impl<'a> Scan<'a> {
         } = self.layout;
         let Some(name) = key
             .first()
-            .filter(|_| *is_ordered && rows.is_some_and(|rows| rows > RANGE_ROWS as u64))
+            .filter(|_| *is_ordered && rows.is_none_or(|rows| rows > RANGE_ROWS as u64))
         else {
             return Ok(None);
         };
