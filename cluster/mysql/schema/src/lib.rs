@@ -55,6 +55,7 @@ pub mod types;
 pub mod upgrade;
 pub mod upkeep;
 pub mod view_clauses;
+pub mod violation;
 pub mod wording;
 
 #[doc(hidden)]

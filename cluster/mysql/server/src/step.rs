@@ -3,10 +3,12 @@
 use std::borrow::Cow;
 
 use tidegate_engine::{ResultSet, Value, mysql_report};
-use tidegate_mysql_dialect::{Answers, Column, MysqlError, Outline, Place, Role, Step, wire};
+use tidegate_mysql_dialect::{
+    Action, Answers, Column, MysqlError, Outline, Place, Role, Step, wire,
+};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Warnings;
-use tidegate_mysql_schema::Write;
+use tidegate_mysql_schema::{Write, violation};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::value::{column, kind_of, settle};
 
@@ -66,7 +68,9 @@ impl Session {
                 return Err(refusal);
             }
             Err(_) if step.ignores_errors && self.lost.is_none() => return Ok(()),
-            Err(refusal) => return Err(self.in_mysql_words(refusal, step, &bind(self)?.0)),
+            Err(refusal) => {
+                return Err(self.in_mysql_words(refusal, (step, outline), &bind(self)?.0));
+            }
             Ok(result) => result,
         };
         if !is_auxiliary(step) {
@@ -94,21 +98,27 @@ impl Session {
     pub(super) fn in_mysql_words(
         &self,
         refusal: MysqlError,
-        step: &Step,
+        (step, outline): (&Step, &Outline),
         values: &[Value],
     ) -> MysqlError {
         let tables = self.server.plans.known();
         let write = || Write::of(&step.sql, values).unwrap_or_default();
         let message = match refusal.code() {
             errors::DUP_ENTRY => duplicate::told(&refusal.message, &write(), &tables),
-            errors::NO_REFERENCED_ROW => match write() {
-                Write { deletes: true, .. } => {
+            errors::NO_REFERENCED_ROW => {
+                let write = write();
+                // An UPDATE may run as an upsert, and an upsert as an UPDATE.
+                let adds_rows = outline.action != Action::Update && !step.sql.starts_with("UPDATE");
+                if write.deletes
+                    || (!step.is_ddl
+                        && violation::is_of_parent(&step.sql, adds_rows, &write.table, &tables))
+                {
                     let message =
                         "Cannot delete or update a parent row: a foreign key constraint fails";
                     return MysqlError::of(errors::ROW_IS_REFERENCED, message);
                 }
-                write => duplicate::child(&write, &tables, &self.server.config.database),
-            },
+                duplicate::child(&write, &tables, &self.server.config.database)
+            }
             _ => None,
         };
         MysqlError {

@@ -75,7 +75,7 @@ impl Session {
         let mut result = match ran {
             Ok(result) => result,
             Err(error) => {
-                let error = self.in_mysql_words(error, step, &bind(self)?.0);
+                let error = self.in_mysql_words(error, (step, job.outline), &bind(self)?.0);
                 if !(job.outline.ignores && self.lost.is_none() && can_be_ignored(&error)) {
                     return Err(error);
                 }
