@@ -75,16 +75,27 @@ pub(super) fn computed_of(value: &Expr) -> Option<DefaultValue> {
 }
 
 impl ColumnDefinition {
-    /// Returns `(NOW())` as an expression, unless the column is a DATETIME or a TIMESTAMP.
+    /// Returns `(NOW())` as an expression, unless the column is a DATETIME or a TIMESTAMP whose digits it fills.
     /// Stored definitions that say `CURRENT_TIMESTAMP` keep their meaning.
     pub(super) fn converted_now(&self, value: &Expr) -> Option<DefaultValue> {
         let class = self.kind.class();
-        if class == Class::Moment || default_value(value) != Ok(Some(DefaultValue::Now)) {
+        if default_value(value) != Ok(Some(DefaultValue::Now)) {
+            return None;
+        }
+        // As on MariaDB, a call that asks for no digits has those of the column.
+        let asked = value
+            .to_string()
+            .chars()
+            .rev()
+            .find_map(|it| it.to_digit(10));
+        let is_short = asked.is_some_and(|it| (1..u32::from(self.kind.decimals())).contains(&it));
+        if class == Class::Moment && !is_short {
             return None;
         }
         let expression = match value {
             Expr::Nested(inner) => inner.to_string(),
             // MariaDB prints the call without parentheses around it.
+            _ if class == Class::Moment => value.to_string(),
             _ if class.is_number() && value.to_string().ends_with("()") => value.to_string(),
             _ => return None,
         };
