@@ -155,6 +155,12 @@ pub(crate) struct Handler {
 }
 
 impl Body {
+    /// Returns true if it has a handler for more than warnings and missing rows.
+    pub fn handles_errors(&self) -> bool {
+        let mut patterns = self.handlers.iter().flat_map(|it| &it.patterns);
+        patterns.any(|it| !matches!(it, Pattern::NotFound | Pattern::Warning))
+    }
+
     /// Returns every leaf that can read or write a table. An expression is a SELECT.
     pub fn statements(&self) -> impl Iterator<Item = &Statement> {
         let mut leaves = Vec::from_iter(&self.cursors);

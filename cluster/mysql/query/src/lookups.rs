@@ -45,6 +45,8 @@ pub struct Lookups {
     pub gathered: Option<Arc<Gathered>>,
     /// What it takes from its session, if it defines a stored program.
     pub authorship: Option<Box<Authorship>>,
+    /// It is a write that must take its rows one by one, as if it called stored functions.
+    pub is_by_row: bool,
     /// How the client wrote its select lists.
     pub wording: Option<Arc<Wording>>,
     /// The columns of its result that are named by their text.

@@ -396,6 +396,7 @@ impl Session {
             sends_bytes: self.variables.usual().sends_bytes,
             subtracts_signed: self.variables.usual().subtracts_signed,
             is_for_variables: self.is_for_variables,
+            is_by_row: self.programs.plans_by_row,
             variant: self.variant,
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(content).collect(),
@@ -424,6 +425,7 @@ impl Session {
     ) -> Arc<Translation> {
         let shape = key.shape.as_str();
         let mut lookups = Lookups::of(given);
+        lookups.is_by_row = key.is_by_row;
         lookups.wording = self.wording.clone().filter(|it| it.is_of(shape));
         lookups.authorship = defined_program(shape).map(|_| Box::new(self.authorship(given)));
         lookups.gathered.clone_from(&self.selection.gathered);

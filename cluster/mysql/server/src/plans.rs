@@ -61,6 +61,8 @@ pub struct Key {
     pub subtracts_signed: bool,
     /// Its row goes to user variables.
     pub is_for_variables: bool,
+    /// It takes its rows one by one, also without programs.
+    pub is_by_row: bool,
     /// Which of its plans.
     pub variant: Variant,
     /// Which parameters are numbers.
@@ -416,6 +418,7 @@ mod tests {
             sends_bytes: false,
             subtracts_signed: false,
             is_for_variables: false,
+            is_by_row: false,
             variant: Variant::Usual,
             numbers: Vec::new(),
             contents: Vec::new(),

@@ -29,6 +29,10 @@ pub(crate) struct Programs {
     pub results: Vec<(Answer, u16, Reservation)>,
     /// The rows of the next statement go to variables.
     pub evaluates: bool,
+    /// A running trigger or function, or a procedure inside one, has a handler for errors.
+    pub handles_errors: bool,
+    /// The write that is being planned takes its rows one by one, also without programs.
+    pub plans_by_row: bool,
     /// The time at which `sql.statement_timeout` ends the running program.
     pub deadline: Option<Instant>,
     /// `NOW()` of the query whose functions are running.

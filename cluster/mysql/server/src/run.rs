@@ -106,6 +106,13 @@ impl Session {
                         }
                         false => self.take(&plan, given, schema.read_at).await,
                     };
+                    if let Err(error) = &answer
+                        && verb == Verb::Writes
+                        && self.misses_earlier_rows(&plan.outline, error)
+                    {
+                        return Box::pin(self.again_by_row(schema, shape, given, error.clone()))
+                            .await;
+                    }
                     if let Ok(Answer::Rows { columns, .. }) = &mut answer {
                         self.name_as_written(&plan, shape, columns);
                     }

@@ -71,7 +71,7 @@ pub fn translate(
             false => write_at_once(input, statement, context),
         }
     };
-    match plan(false) {
+    match plan(input.lookups.is_some_and(|it| it.is_by_row)) {
         Err(error) if is_call_in_write(&error) => plan(true),
         made => made,
     }

@@ -85,7 +85,12 @@ impl Session {
             let variables = self.user_variables.before_try();
             self.open_frame(frame).await?;
             let ran = self.try_by_row(schema, made, pieces, given).await;
-            let ended = self.close_frame(frame, ran.is_ok()).await;
+            let keeps = ran.as_ref().err().is_none_or(|error| {
+                frame == Frame::Savepoint
+                    && self.leaves_undoing_to_caller(error)
+                    && self.variant.after_warning(error).is_none()
+            });
+            let ended = self.close_frame(frame, keeps).await;
             let error = match ran.and_then(|tally| ended.map(|()| tally)) {
                 Ok(tally) => return Ok(tally),
                 Err(error) => error,

@@ -4,6 +4,7 @@
 //! gets only plain statements with bound values, and the replay of a transaction therefore runs no program.
 
 mod frame;
+mod handled;
 mod locking;
 mod rows;
 mod state;

@@ -60,7 +60,10 @@ impl Session {
         self.stored_calls = Some(calls);
         let answer = self.take(made, given, schema.read_at).await;
         (self.stored_calls, self.is_for_client) = (None, is_for_client);
-        let closed = self.close_bracket(bracket, answer.is_ok()).await;
+        let keeps = answer.as_ref().err().is_none_or(|error| {
+            matches!(bracket, Bracket::Savepoint(_)) && self.leaves_undoing_to_caller(error)
+        });
+        let closed = self.close_bracket(bracket, keeps).await;
         answer.and_then(|answer| closed.map(|()| answer))
     }
 

@@ -156,6 +156,9 @@ impl Session {
         }
         let database = replace(&mut self.database, own);
         self.programs.running.push(program.clone());
+        let of_callers = self.programs.handles_errors;
+        self.programs.handles_errors =
+            of_callers || (self.programs.within().is_some() && machine.body.handles_errors());
         let result = match self.take_settings([
             program.sql_mode.as_str(),
             program.collation.as_str(),
@@ -168,6 +171,7 @@ impl Session {
             Err(error) => Err(error),
         };
         self.programs.running.pop();
+        self.programs.handles_errors = of_callers;
         (
             self.database,
             self.selection.surroundings,
