@@ -4,8 +4,10 @@
 //! differently. A first reading sums digests into buckets, and a second one names the rows of buckets that differ.
 
 mod buckets;
+mod json;
 mod layout;
 mod report;
+mod rights;
 mod scan;
 mod server;
 
@@ -57,6 +59,11 @@ pub struct CompareArgs {
 pub async fn run(args: CompareArgs, output: Output) -> Result<Exit, Failure> {
     let source = Server::open("source", &args.source, args.source_password_file.as_deref()).await?;
     let copy = Server::open("copy", &args.copy, args.copy_password_file.as_deref()).await?;
+    if source.place == copy.place {
+        return Err(Failure::usage(
+            "both addresses name the same database; give that of the copy second",
+        ));
+    }
     let mut pair = Pair {
         source,
         copy,
@@ -105,7 +112,12 @@ impl Pair {
             let place = format!("table {} of {}", done + 1, common.len());
             tables.push(self.compare_table(&table.name, &place).await?);
         }
+        let warnings = match chosen {
+            [] => rights::warnings(&mut self.source).await?,
+            _ => Vec::new(),
+        };
         Ok(Report {
+            warnings,
             tables,
             missing: ours.difference(&theirs).cloned().collect(),
             extra: theirs.difference(&ours).cloned().collect(),
@@ -119,8 +131,8 @@ impl Pair {
         )?;
         let (columns, key) = ours.common_with(&theirs);
         let read = Cell::new(0);
-        let scan = |layout| Scan::new(layout, &columns, self.round_floats, &read);
-        let (source, copy) = (scan(&ours), scan(&theirs));
+        let scan = |layout, other| Scan::new(layout, other, &columns, self.round_floats, &read);
+        let (source, copy) = (scan(&ours, &theirs), scan(&theirs, &ours));
         let all = 2 * ours.rows.max(theirs.rows).unwrap_or_default();
 
         let (mut our_sums, mut their_sums) = (Buckets::new(key), Buckets::new(key));
@@ -160,7 +172,17 @@ impl Pair {
         let (missing_columns, extra_columns) =
             (ours.columns_beyond(&theirs), theirs.columns_beyond(&ours));
         let differences = our_rows.differences(&their_rows, &columns);
-        let mut changed = differences.rows.iter().flat_map(|row| &row.columns);
+        // A row whose key has changed is both missing and extra.
+        let moved = if differences.missing.min(differences.extra) > 0 {
+            key
+        } else {
+            0
+        };
+        let mut changed = differences
+            .rows
+            .iter()
+            .flat_map(|row| &row.columns)
+            .chain(&columns[..moved]);
         Ok(TableReport {
             table: name.to_owned(),
             equal: suspects.is_empty() && missing_columns.is_empty() && extra_columns.is_empty(),

@@ -22,6 +22,10 @@ use script::{Script, Statement};
 
 const SHOW_EVERY: Duration = Duration::from_millis(200);
 
+/// `mysqldump` writes these around all else. A dump that was interrupted lacks the second, and loads without an error.
+const DUMP_BEGINS: &[u8] = b"/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE";
+const DUMP_ENDS: &[u8] = b"/*!40101 SET SQL_MODE=";
+
 /// Checks the file with this name, or standard input for `-`.
 pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
     let unreadable = |error: std::io::Error| Failure::usage(format!("{name}: {error}"));
@@ -37,12 +41,18 @@ pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
     let mut node = Box::pin(PrivateNode::start()).await?;
     let (mut meter, mut shown) = (Meter::new(output), Instant::now());
     let mut findings = Findings::default();
+    let mut awaits_end = false;
     let stop = loop {
         let statement = match script.next_statement() {
             Ok(Some(statement)) => statement,
+            Ok(None) if awaits_end || findings.statements == 0 => {
+                break Some("the file ends before the dump does; take the dump again".to_owned());
+            }
             Ok(None) => break None,
             Err(error) => break Some(error.to_string()),
         };
+        awaits_end |= statement.text.starts_with(DUMP_BEGINS);
+        awaits_end &= !statement.text.starts_with(DUMP_ENDS);
         if findings.is_full() {
             break Some("the list of problems is full".to_owned());
         }

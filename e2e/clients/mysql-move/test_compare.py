@@ -134,6 +134,19 @@ class Compare(Compared):
         self.assertIn("lacks the table lost", self.compare(1, "--table=lost"))
         self.assertIn("neither database", self.compare(3, "--table=absent"))
 
+    def test_keys_and_triggers(self) -> None:
+        table = "CREATE TABLE bound (a INT PRIMARY KEY, b INT"
+        trigger = "CREATE TRIGGER g BEFORE {} ON bound FOR EACH ROW SET NEW.b = 1"
+        self.theirs.script(f"{table}, UNIQUE (b, a), FOREIGN KEY (b) REFERENCES bound (a))", trigger.format("INSERT"))
+        self.ours.script(f"{table})", trigger.format("UPDATE"))
+        report = json.loads(self.compare(1, "--output=json"))
+        self.assertEqual(
+            [it["name"] for it in report["missing"] if "bound" in it["name"]],
+            ["bound (b) to bound", "g BEFORE INSERT ON bound", "bound (b,a)"],
+        )
+        self.assertEqual(report["warnings"], [])
+        self.assertIn("same database", self.compare(3, copy=address(reference().mysql_port)))
+
     def test_tls_and_passwords(self) -> None:
         home = self.primary.directory
         self.tidegate(

@@ -130,6 +130,48 @@ class Makers(OnPair):
         self.assertEqual(client(shell, here, *login, "--safe-updates", "-Ne", "SELECT s FROM tidegate.t"), "a\n")
         system = client(dump, here, *login, "--events", "--databases", "mysql")
         self.assertLessEqual(set(re.findall(r"CREATE TABLE [^`]*`(\w+)", system)), {"general_log", "slow_log"})
+        self.narrow_text_is_never_lost(theirs, shell, dump, *login)
+
+    def narrow_text_is_never_lost(self, theirs: MySql, shell: str, dump: str, *login: str) -> None:
+        here, there = self.primary.mysql_port, theirs.connection.port
+
+        def copy_to(port: int) -> None:
+            text = client(dump, self.replica.mysql_port, *login, "--single-transaction", "tidegate", "n")
+            client(shell, port, *login, "tidegate", text=text)
+            self.primary.converge()
+
+        def change(*statements: str) -> None:
+            self.ours.script(*statements)
+            self.primary.converge()
+
+        self.addCleanup(self.ours.run, "DROP TABLE n")
+        table = "CREATE TABLE n (id SERIAL, l MEDIUMTEXT, a TEXT CHARSET ascii, u TEXT CHARSET utf8) CHARSET latin1"
+        # The last row is beyond the first piece of a streamed result.
+        rows = "(REPEAT('x', 500000), '', NULL), " * 5 + "('é€', '?', '日')"
+        change(table, f"INSERT INTO n (l, a, u) VALUES {rows}")
+        copy_to(there)
+        for column in "ual":
+            change(f"UPDATE n SET {column} = '😀' WHERE id = 6")
+            with self.assertRaisesRegex(AssertionError, f"1064.*Convert n to utf8mb4 and dump again: {column} has"):
+                copy_to(there)
+        copy_to(here)
+        self.assertRegex(self.ours.run("SHOW CREATE TABLE n")[0][1], r"CHARSET=latin1[ =\w]*$")
+        change("ALTER TABLE n CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci")
+        copy_to(there)
+        self.assertEqual(theirs.run("SELECT l, a, u FROM n WHERE id = 6"), [("😀",) * 3])
+
+    def compare_sees_values_and_rights(self, theirs: MySql) -> None:
+        theirs.script("CREATE USER reader", "GRANT SELECT ON tidegate.* TO reader", "SET GLOBAL sql_select_limit = 1")
+        self.addCleanup(self.ours.run, "DROP TABLE j")
+        for session in self.ours, theirs:
+            session.script("CREATE TABLE j (a INT, d JSON)", """INSERT INTO j VALUES (1, '[1.50, 1e2, "1.0"]')""")
+        command = [self.primary.command[0], "compare"]
+        command += [f"mysql://reader@{HOST}:{it.connection.port}/tidegate" for it in (theirs, self.ours)]
+        for code, document in enumerate(('[1.50, 1e2, "1.0"]', '[1.50, 1e2, "1.00"]')):
+            self.ours.run(f"UPDATE j SET d = '{document}'")
+            ran = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_SECONDS, check=False)
+            self.assertEqual(ran.returncode, code, ran)
+            self.assertIn("may hide triggers", ran.stdout)
 
     @unittest.skipUnless(shutil.which("mariadbd"), "mariadbd is not installed")
     def test_a_dump_of_mariadb_comes_back(self) -> None:
@@ -150,3 +192,4 @@ class Makers(OnPair):
                 names.append([column[0] for column in session.cursor.description])
             self.assertEqual(names[0], names[1], table)
         self.round_trip(theirs, f"{MYSQL8}/mysql", f"{MYSQL8}/mysqldump", "-uroot")
+        self.compare_sees_values_and_rights(theirs)

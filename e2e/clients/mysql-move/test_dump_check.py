@@ -71,6 +71,8 @@ class Check(unittest.TestCase):
 
     def test_a_truncated_dump_fails(self) -> None:
         self.assertIn("the file is complete", self.check(b"SELECT 'cut", 1))
+        head = b"/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE, SQL_MODE='NO_AUTO_VALUE_ON_ZERO' */;"
+        self.assertIn("take the dump again", self.check(head, 2))
 
     def test_commands_are_listed_and_not_run(self) -> None:
         dump = b"system touch made\nsource other.sql\nLOAD DATA LOCAL INFILE 'rows' INTO TABLE t;"

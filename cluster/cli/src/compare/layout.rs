@@ -7,14 +7,20 @@ use serde::Serialize;
 use super::server::Server;
 use crate::Failure;
 
-const OBJECTS: [&str; 4] = [
+const OBJECTS: [&str; 6] = [
     "SELECT IF(TABLE_TYPE = 'VIEW', 'view', 'table'), TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE()",
-    "SELECT 'trigger', TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = DATABASE()",
+    "SELECT 'trigger', CONCAT(TRIGGER_NAME, ' ', ACTION_TIMING, ' ', EVENT_MANIPULATION, ' ON ', EVENT_OBJECT_TABLE) FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = DATABASE()",
     "SELECT ROUTINE_TYPE, ROUTINE_NAME FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = DATABASE()",
     "SELECT 'event', EVENT_NAME FROM information_schema.EVENTS WHERE EVENT_SCHEMA = DATABASE()",
+    // A key is known by its columns, because each server makes up its own names.
+    "SELECT 'unique key', CONCAT(TABLE_NAME, ' (', LOWER(GROUP_CONCAT(IFNULL(COLUMN_NAME, 'expression') ORDER BY SEQ_IN_INDEX)), ')') \
+     FROM information_schema.STATISTICS WHERE TABLE_SCHEMA = DATABASE() AND NON_UNIQUE = 0 GROUP BY TABLE_NAME, INDEX_NAME",
+    "SELECT 'foreign key', CONCAT(TABLE_NAME, ' (', LOWER(GROUP_CONCAT(COLUMN_NAME ORDER BY ORDINAL_POSITION)), ') to ', LOWER(REFERENCED_TABLE_NAME)) \
+     FROM information_schema.KEY_COLUMN_USAGE WHERE TABLE_SCHEMA = DATABASE() AND REFERENCED_TABLE_NAME IS NOT NULL \
+     GROUP BY TABLE_NAME, CONSTRAINT_NAME, REFERENCED_TABLE_NAME",
 ];
 
-/// A table, a view or a stored program.
+/// A table, a view, a key or a stored program.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct Object {
     pub kind: String,

@@ -14,6 +14,7 @@ pub(super) struct Report {
     pub tables: Vec<TableReport>,
     pub missing: Vec<Object>,
     pub extra: Vec<Object>,
+    pub warnings: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -44,15 +45,19 @@ impl Report {
             tables,
             missing,
             extra,
+            warnings,
         } = self;
         match output {
             Output::Json => println!(
                 "{}",
-                json!({"equal": self.is_equal(), "tables": tables, "missing": missing, "extra": extra})
+                json!({"equal": self.is_equal(), "tables": tables, "missing": missing, "extra": extra, "warnings": warnings})
             ),
             Output::Text => println!(
                 "{}",
-                terminal::inert(&self.lines().join("\n"), &std::io::stdout())
+                terminal::inert(
+                    &[self.lines(), warnings.clone()].concat().join("\n"),
+                    &std::io::stdout()
+                )
             ),
         }
     }

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 
+use super::json;
 use super::layout::{Layout, quoted};
 use super::server::{Fields, Server};
 use crate::Failure;
@@ -14,6 +15,8 @@ pub(super) struct Scan<'a> {
     select: String,
     /// The places of floating-point columns, whose exponents each server spells in its own way.
     reals: Vec<usize>,
+    /// The places of the columns that are JSON on both servers.
+    documents: Vec<usize>,
     /// The rows that both servers have sent.
     read: &'a Cell<u64>,
 }
@@ -21,29 +24,35 @@ pub(super) struct Scan<'a> {
 impl<'a> Scan<'a> {
     pub fn new(
         layout: &'a Layout,
+        other: &Layout,
         columns: &[String],
         round_floats: bool,
         read: &'a Cell<u64>,
     ) -> Self {
         let mut items = Vec::from_iter(columns.iter().map(|name| match layout.kind_of(name) {
-            // A server prints only six digits of a FLOAT, but all of a DOUBLE.
-            "float" if !round_floats => format!("CAST({} AS DOUBLE)", quoted(name)),
+            // A server prints only six digits of a FLOAT, but all of a DOUBLE. MySQL 5.7 has no CAST to that.
+            "float" if !round_floats => format!("{} + 0e0", quoted(name)),
             _ => quoted(name),
         }));
         if items.is_empty() {
             items.push("1".to_owned());
         }
         let is_real = |at: &usize| matches!(layout.kind_of(&columns[*at]), "float" | "double");
+        let is_json = |at: &usize| {
+            [layout, other]
+                .iter()
+                .all(|it| it.kind_of(&columns[*at]) == "json")
+        };
         Self {
             layout,
             select: format!("SELECT {} FROM {}", items.join(", "), layout.table),
             reals: (0..columns.len()).filter(is_real).collect(),
+            documents: (0..columns.len()).filter(is_json).collect(),
             read,
         }
     }
 
-    /// Returns the number of rows. It must equal the table's count, so that no row can hide between two ranges.
-    /// A table without a count is therefore read as one streamed result.
+    /// Returns the number of rows. It must equal the table's count, if that is known.
     pub async fn run(
         &self,
         server: &mut Server,
@@ -60,7 +69,7 @@ impl<'a> Scan<'a> {
             let before = rows;
             server
                 .each_row(&sql, &mut |row| {
-                    self.respell_reals(row);
+                    self.respell_numbers(row);
                     take(row);
                     rows += 1;
                     self.read.set(self.read.get() + 1);
@@ -115,7 +124,10 @@ impl<'a> Scan<'a> {
         Ok(end.map(|value| (column, value)))
     }
 
-    fn respell_reals(&self, row: &mut Fields) {
+    fn respell_numbers(&self, row: &mut Fields) {
+        for at in &self.documents {
+            row[*at] = row[*at].as_deref().map(json::respelled);
+        }
         for at in &self.reals {
             let text = row[*at]
                 .as_deref()

@@ -22,7 +22,7 @@ const TIMED_OUT: [u16; 2] = [1969, 3024];
 /// These make both servers print a value alike, whatever their defaults are. One server waits while the other is read.
 const SETTINGS: [&str; 4] = [
     "SET NAMES utf8mb4",
-    "SET SESSION time_zone = '+00:00', sql_mode = '', wait_timeout = 86400",
+    "SET SESSION time_zone = '+00:00', sql_mode = '', wait_timeout = 86400, sql_select_limit = 18446744073709551615",
     "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ",
     "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY",
 ];
@@ -33,6 +33,8 @@ pub(super) type Fields = [Option<Vec<u8>>];
 pub(super) struct Server {
     /// This is `source` or `copy`.
     side: &'static str,
+    /// The host, the port and the database.
+    pub place: String,
     connection: Conn,
 }
 
@@ -96,7 +98,15 @@ impl Server {
                 )));
             }
         };
-        let mut server = Self { side, connection };
+        let (host, port) = (
+            url.host_str().unwrap_or_default(),
+            connection.opts().tcp_port(),
+        );
+        let mut server = Self {
+            side,
+            place: format!("{host}:{port}{}", url.path()),
+            connection,
+        };
         for setting in SETTINGS {
             server.each_row(setting, &mut |_| {}).await?;
         }

@@ -11,6 +11,7 @@
 //! | `reading`, `locks` | the snapshot of a transaction before its first write; locking reads, table locks and named locks |
 //! | `read_lock`, `shared_snapshots` | one moment for the connections of a dump |
 //! | `restoring`, `dump_state` | the load of a dump whose rows need loose constraints |
+//! | `narrow_text` | the dump of a table whose text MySQL could not store |
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
 //! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
@@ -53,6 +54,7 @@ mod listener;
 mod loading;
 mod locks;
 mod mentions;
+mod narrow_text;
 mod outcome;
 mod packing;
 mod planning;

@@ -219,7 +219,7 @@ impl Session {
     }
 
     /// This node's, unless the open transaction has found it outdated, or reads a snapshot from before its last change.
-    async fn schema(&mut self, shape: &str) -> Result<Schema, MysqlError> {
+    pub(super) async fn schema(&mut self, shape: &str) -> Result<Schema, MysqlError> {
         let of_session = |definitions: &Arc<Definitions>| Schema {
             definitions: definitions.clone(),
             read_at: None,

@@ -101,6 +101,9 @@ impl Session {
             return Box::pin(self.restore(&rows, had_work, shape, given)).await;
         }
         (own.filled, own.is_compact, own.created) = (None, false, created_by(shape));
+        if let Some(table) = self.dumped_table(shape) {
+            return Box::pin(self.dumped_definition(shape, given, table)).await;
+        }
         self.planned(shape, given).await
     }
 
