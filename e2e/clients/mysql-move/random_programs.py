@@ -66,6 +66,7 @@ class Grammar:
         self.generated = self.pick("STORED", "VIRTUAL")
         self.functions: list[str] = []
         self.triggers: list[str] = []
+        self.joinable: list[str] = []
 
     def script(self) -> list[Step]:
         setup = [*self.tables(), *self.routines(), *(self.trigger() for _ in range(self.draw.randint(2, 8)))]
@@ -110,6 +111,9 @@ class Grammar:
                 self.maybe("CHECK (CONCAT(v) NOT LIKE '8%')", 0.3),
                 self.maybe(f"FOREIGN KEY (u) REFERENCES a (id) ON DELETE {action}", 0.5 * (table == "c")),
             ]
+            # In a join, MariaDB computes stored columns and applies NOT NULL before the trigger has set NEW.
+            if not any("STORED" in part or "NOT NULL" in part for part in parts):
+                self.joinable.append(table)
             yield f"CREATE TABLE {table} ({', '.join(filter(None, parts))})"
             rows = ", ".join(f"({n}, {n}, {n + 1}, {self.value()})" for n in (3, 1, 5, 2))
             yield f"INSERT INTO {table} (id, u, v, x) VALUES {rows}"
@@ -269,8 +273,7 @@ class Grammar:
             *[self.numbering()] * 3,
             *[[f"SET @o = {key}", f"CALL p1({self.number()}, @o, {self.value()})", "SELECT @o"]] * 2,
             [f"INSERT INTO {table} (id, v) SELECT k, {self.number(['k'])} FROM {source} ORDER BY k", rows],
-            # In a join, MariaDB computes a stored column before the trigger has set NEW.
-            [write if self.generated == "STORED" else joined, rows],
+            [joined if table in self.joinable else write, rows],
             [f"DELETE {table} FROM {table} JOIN {source} ON id = k WHERE id < 9", rows],
             [f"PREPARE s FROM '{quoted}'", "EXECUTE s", "EXECUTE s", "DEALLOCATE PREPARE s", rows],
             [f"PREPARE s FROM 'UPDATE {table} SET v = ? WHERE id = ?'", f"SET @k = {key}", "EXECUTE s USING @k, @k"],

@@ -55,6 +55,16 @@ class Forms(Compared):
         self.assertIn("date DEFAULT (NOW())", text)
         self.assertIn("blob DEFAULT (x'ff00')", text)
 
+    def test_a_default_has_the_digits_that_it_asks_for(self) -> None:
+        self.same(
+            "SET time_zone = '+00:00', timestamp = 1700000000.015625",
+            "CREATE TABLE digits (a DATETIME(6) DEFAULT (NOW(3)), b TIMESTAMP(6) NULL DEFAULT current_timestamp(1),"
+            " c DATETIME(6) DEFAULT (NOW(6)))",
+            "INSERT INTO digits VALUES ()",
+            "SELECT * FROM digits",
+        )
+        self.reload("digits")
+
     def test_a_random_default_is_drawn_once_for_each_row(self) -> None:
         self.same(
             "CREATE TABLE r (u CHAR(36) DEFAULT (UUID()) PRIMARY KEY, v CHAR(36) DEFAULT (u))",

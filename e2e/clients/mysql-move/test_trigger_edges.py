@@ -26,6 +26,48 @@ class Edges(Compared):
         super().setUp()
         self.same(*TABLES)
 
+    def test_a_handled_statement_keeps_its_earlier_rows(self) -> None:
+        self.same(
+            "CREATE TABLE other (id int)",
+            trigger("AFTER DELETE", "SIGNAL SQLSTATE '45000'"),
+            "CREATE FUNCTION fails() RETURNS int DETERMINISTIC BEGIN INSERT log SET s = 'called';"
+            " SIGNAL SQLSTATE '45000'; RETURN 1; END",
+        )
+        for statement in (
+            "INSERT t (id) VALUES (4), (1), (5)",
+            "UPDATE t SET u = 7 ORDER BY id DESC",
+            "UPDATE t SET v = v + 126 ORDER BY id",
+            "DELETE FROM t ORDER BY id",
+            "SET @x = fails()",
+        ):
+            # The first handler does not match, so the whole INSERT is undone.
+            for caught in "1048", "SQLEXCEPTION":
+                self.same(
+                    "CREATE TRIGGER handles AFTER INSERT ON other FOR EACH ROW BEGIN"
+                    f" DECLARE CONTINUE HANDLER FOR {caught} INSERT log SET s = 'caught'; {statement}; END",
+                    "INSERT other VALUES (1)",
+                    *STATE,
+                    "DROP TRIGGER handles",
+                )
+
+    def test_a_foreign_key_tells_the_parent_from_the_child(self) -> None:
+        self.addCleanup(self.same, "DROP TABLE other")
+        self.same(
+            "CREATE TABLE other (id int PRIMARY KEY, t int, up int,"
+            " FOREIGN KEY (t) REFERENCES t (id), FOREIGN KEY (up) REFERENCES other (id))",
+            "INSERT other VALUES (1, 2, NULL), (2, 2, 1)",
+            "UPDATE other SET id = 9 WHERE t = 2 AND id = 1",
+            "UPDATE other SET id = 9, t = t + 9 WHERE id = 2",
+            "INSERT other VALUES (3, 9, NULL) ON DUPLICATE KEY UPDATE id = id",
+        )
+        writes = (
+            "UPDATE t SET id = 9 WHERE id = 2",
+            "UPDATE t SET id = id + 10 ORDER BY id DESC",
+            "INSERT t (id) VALUES (2) ON DUPLICATE KEY UPDATE id = 9",
+            "REPLACE t (id, u) VALUES (9, 1)",
+        )
+        self.same(*writes, trigger("BEFORE INSERT"), trigger("BEFORE UPDATE"), *writes, *STATE)
+
     def test_ignore_warns_of_each_row(self) -> None:
         self.same(trigger("AFTER INSERT"), trigger("AFTER UPDATE"))
         for sql in [
