@@ -2,6 +2,8 @@
 
 use std::io::{self, BufRead, Read};
 
+use tidegate_mysql_wire::delimiters;
+
 /// This is the default of `mysql.packet_max`.
 const BYTES_MAX: usize = 64 << 20;
 
@@ -165,12 +167,10 @@ impl Script {
             .filter(|word| !word.is_empty());
         let first = words.next().unwrap_or_default().to_ascii_lowercase();
         match (&*String::from_utf8_lossy(&first), words.next()) {
-            ("delimiter" | "\\d", Some(word)) => {
-                self.delimiter = match word {
-                    [b'\'' | b'"' | b'`', inner @ .., _] if !inner.is_empty() => inner.to_vec(),
-                    _ => word.to_vec(),
-                };
-            }
+            ("delimiter" | "\\d", Some(word)) => match delimiters::named(word) {
+                Some(named) => self.delimiter = named.to_vec(),
+                None => return false,
+            },
             // MariaDB begins its dumps by forbidding commands.
             ("/*m!999999\\-" | "/*!999999\\-", _) => {}
             ("use", Some(_))

@@ -3,10 +3,20 @@
 use super::literals::Rules;
 use super::tokens::{Kind, Tokens};
 
+/// Returns the delimiter that the rest of a line names after the word DELIMITER.
+pub fn named(line: &[u8]) -> Option<&[u8]> {
+    /// The `mysql` program takes no longer one either.
+    const BYTES_MAX: usize = 16;
+    let mut words = line.split(u8::is_ascii_whitespace);
+    let word = match words.find(|it| !it.is_empty())? {
+        [b'\'' | b'"' | b'`', inner @ .., _] if !inner.is_empty() => inner,
+        word => word,
+    };
+    (word.len() <= BYTES_MAX).then_some(word)
+}
+
 /// Cuts a file at its delimiters, and leaves out the lines that set them. Semicolons are left to the scanner.
 pub fn parts(text: &[u8]) -> Vec<&[u8]> {
-    /// The `mysql` program takes no longer one either.
-    const DELIMITER_BYTES_MAX: usize = 16;
     let (mut all, mut delimiter) = (Vec::new(), &b";"[..]);
     let (mut start, mut at, mut is_first) = (0, 0, true);
     while let Some(token) = Tokens::new(text, at, Rules::default()).next() {
@@ -16,11 +26,8 @@ pub fn parts(text: &[u8]) -> Vec<&[u8]> {
                 .split(|it| *it == b'\n')
                 .next()
                 .unwrap_or_default();
-            let word = line
-                .split(u8::is_ascii_whitespace)
-                .find(|it| !it.is_empty());
             at += line.len();
-            if let Some(word) = word.filter(|it| it.len() <= DELIMITER_BYTES_MAX) {
+            if let Some(word) = named(line) {
                 all.push(&text[start..token.at]);
                 (delimiter, start) = (word, at);
             }
@@ -45,7 +52,7 @@ pub fn parts(text: &[u8]) -> Vec<&[u8]> {
 mod tests {
     #[test]
     fn a_delimiter_counts_outside_quotes_and_comments() {
-        let file = b"DO 1;\nDELIMITER $$\nBEGIN DO '$$'; /* $$ */ END$$\ndelimiter ;\nSELECT\ndelimiter FROM t;";
+        let file = b"DO 1;\nDELIMITER '$$'\nBEGIN DO '$$'; /* $$ */ END$$\ndelimiter ;\nSELECT\ndelimiter FROM t;";
         let parts = Vec::from_iter(
             super::parts(file)
                 .into_iter()
