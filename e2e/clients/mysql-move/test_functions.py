@@ -1,6 +1,7 @@
 """Stored functions in queries, and the declared types of their arguments and results."""
 
 from harness.servers import CONCURRENT
+from harness.sessions import SqlError
 from moving import Compared
 
 TYPES = [
@@ -100,6 +101,56 @@ class Functions(Compared):
         self.ours.script("UPDATE counter SET n = 0", "ROLLBACK")
         self.assertEqual(self.ours.value("SELECT seen()"), count)
 
+    def test_a_statement_of_several_queries_is_whole(self) -> None:
+        self.same(
+            "CREATE TABLE notes (n INT PRIMARY KEY)",
+            "CREATE FUNCTION note(x INT) RETURNS INT BEGIN INSERT notes VALUES (x); SET @m = @m + 1; RETURN x; END",
+            "CREATE PROCEDURE narrow(a INT, b INT) BEGIN DECLARE x TINYINT; SELECT note(999) INTO x; END",
+        )
+        for begin in "DO 0", "BEGIN":
+            for sql in (
+                "SET @a = note(1), @b = note(1)",
+                "SET @a = @b, @c = note(1), @b = @a",
+                "CALL narrow(note(1), note(1))",
+                "CALL narrow(note(1), note(2))",
+            ):
+                with self.subTest(sql, begin=begin):
+                    self.same("SET @a = 7, @b = 8", "TRUNCATE notes", begin, sql, "COMMIT")
+                    self.same("SELECT @a, @b, SUM(n) FROM notes")
+
+    def test_a_lost_transaction_stays_lost_after_a_call(self) -> None:
+        self.ours.script(
+            "CREATE TABLE stale AS SELECT 1 AS n",
+            "CREATE FUNCTION peek() RETURNS INT RETURN (SELECT n FROM stale)",
+            "START TRANSACTION WITH CONSISTENT SNAPSHOT",
+            "SELECT n FROM stale",
+        )
+        self.through_replica.run("UPDATE stale SET n = 2")
+        for sql in "UPDATE stale SET n = 3", "SET @n = peek()", "UPDATE stale SET n = 4":
+            self.refused(sql, 1213)
+
+    def test_calls_agree_in_a_transaction_that_has_written(self) -> None:
+        self.ours.script(
+            "CREATE TABLE accounts (id INT PRIMARY KEY, n INT)",
+            "INSERT accounts VALUES (1, 0), (2, 0)",
+            "CREATE TABLE marks (n INT)",
+            "CREATE FUNCTION balance(x INT) RETURNS INT BEGIN DECLARE i INT DEFAULT 0;"
+            " WHILE ABS(i) < 50 DO SET i = i + 1; END WHILE; RETURN (SELECT n FROM accounts WHERE id = x); END",
+            "CREATE PROCEDURE transfer(i INT) WHILE i > 0 DO"
+            " UPDATE accounts SET n = n + IF(id = 1, 1, -1); SET i = i - 1; END WHILE",
+        )
+        total = "SELECT SUM(balance(id)) FROM accounts"
+        transfers = self.through_replica.start("CALL transfer(30)")
+        while not transfers.done():
+            self.ours.script("ROLLBACK", "BEGIN", "INSERT marks VALUES (1)")
+            try:
+                self.assertEqual(self.ours.value(total), 0)
+            except SqlError as error:
+                self.assertEqual(error.code, 1213)
+        transfers.result()
+        self.ours.script("ROLLBACK", "BEGIN", "INSERT accounts VALUES (3, 5)")
+        self.assertEqual(self.ours.value(total), 5)
+
     def test_limits(self) -> None:
         self.ours.run("CREATE FUNCTION d0(x LONGTEXT) RETURNS LONGTEXT RETURN x")
         for depth in range(1, 17):
@@ -107,6 +158,11 @@ class Functions(Compared):
         self.assertEqual(self.ours.value("SELECT d15(0)"), 15)
         self.refused("SELECT d16(0)")
         self.refused("SELECT d0(REPEAT('x', 1 << 20))", 3170)
+        self.assertEqual(self.ours.value("SELECT LENGTH(d0(REPEAT('x', 100000)))"), 100000)
+        self.ours.run("CREATE FUNCTION wide(x INT) RETURNS LONGTEXT RETURN REPEAT('x', 1000000)")
+        eight = " UNION ".join(f"SELECT {n} AS n" for n in range(8))
+        self.assertEqual(self.ours.value(f"SELECT COUNT(wide(n)) FROM ({eight}) s"), 8)
+        self.refused(f"SELECT COUNT(wide(n)) FROM ({eight} UNION SELECT 8) s", 3170)
         self.same("CREATE FUNCTION again() RETURNS INT RETURN again()", "SELECT again()")
 
     def test_a_client_cannot_vouch_for_a_value(self) -> None:

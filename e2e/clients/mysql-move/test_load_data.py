@@ -108,6 +108,17 @@ class LoadData(Compared):
             "SELECT * FROM t ORDER BY id",
         )
 
+    def test_a_load_has_one_time(self) -> None:
+        self.file.write_text("".join(f"{n}\n" for n in range(300)))
+        self.same(f"{self.load} INTO TABLE t (id) SET n = MICROSECOND(NOW(6))", "SELECT COUNT(DISTINCT n) FROM t")
+
+    def test_refusals_of_rows_name_their_remedy(self) -> None:
+        self.file.write_bytes(b"1\t\xe9\n")
+        self.assertIn("CHARACTER SET", self.refused(f"{self.load} INTO TABLE t (id, a)", 1366))
+        self.same("CREATE TRIGGER copies BEFORE INSERT ON t FOR EACH ROW SET NEW.b = @b")
+        self.assertIn("in SET", self.refused(f"{self.load} INTO TABLE t (id, @B)"))
+        self.same(f"{self.load} INTO TABLE t (id, @c)", "SELECT * FROM t")
+
     def test_a_client_that_vanishes_leaves_no_rows(self) -> None:
         link = begin_load(self.enterContext(connect(self.primary.mysql_port)))
         link.shutdown(1)

@@ -5,14 +5,14 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::{Level, Warnings};
 use tidegate_mysql_wire::delimited::{Lines, Row};
 use tidegate_mysql_wire::literals::{Rules, next};
-use tidegate_mysql_wire::load_data::Load;
+use tidegate_mysql_wire::load_data::{Load, Target};
 use tidegate_mysql_wire::load_inserts::{Inserts, check_length};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::sql_mode::check_dates;
 
 use super::error::ends_transaction;
 use super::planning::Verb;
-use super::program_state::UsedVariables;
+use super::program_state::{RunningLoad, UsedVariables};
 use super::raised::shift_row;
 use super::session::Session;
 use super::transaction::lost;
@@ -32,8 +32,8 @@ pub(super) struct Loading<'a> {
 }
 
 impl Session {
-    /// Opens the frame of a load. Returns true if that is a transaction of its own.
-    pub(super) async fn begin_load(&mut self) -> Result<bool, MysqlError> {
+    /// Opens the span of a load.
+    pub(super) async fn begin_load(&mut self, load: &Load) -> Result<(), MysqlError> {
         if self.lost.is_some() {
             return Err(lost());
         }
@@ -47,27 +47,16 @@ impl Session {
         self.begin_implicitly().await?;
         self.begin_writing().await?;
         self.pass_on_foreign_keys().await?;
-        let is_alone = !self.is_in_transaction();
-        match is_alone {
-            true => self.begin_frame().await?,
-            false => self.run("SAVEPOINT mysql_load").await?,
-        }
-        Ok(is_alone)
-    }
-
-    /// Closes that frame.
-    pub(super) async fn end_load(&mut self, is_alone: bool, keeps: bool) -> Result<(), MysqlError> {
-        if is_alone {
-            let ended = self.end(keeps).await;
-            self.forget_transaction().await;
-            return ended;
-        }
-        if self.lost.is_some() || (!keeps && self.run("ROLLBACK TO mysql_load").await.is_err()) {
-            self.lost.get_or_insert(super::transaction::Lost::Untold);
-            self.lose().await;
-            return Err(lost());
-        }
-        self.run("RELEASE mysql_load").await
+        self.open_span().await?;
+        let variables = load.targets.iter().filter_map(|target| match target {
+            Target::Variable(key) => Some(key.clone()),
+            Target::Column(_) => None,
+        });
+        self.programs.load = Some(RunningLoad {
+            now_us: self.now_us(),
+            variables: variables.collect(),
+        });
+        Ok(())
     }
 
     /// Notes what the answer of a load means for the session.
@@ -206,6 +195,13 @@ impl<'a> Loading<'a> {
             Ok(_) => {}
             Err(mut error) => {
                 shift_row(&mut error.message, before);
+                if error.is(errors::TRUNCATED_WRONG_VALUE_FOR_FIELD) {
+                    // The connection's character set does not apply to a file.
+                    error.message = error.message.replace(
+                        "connect with utf8mb4",
+                        "name the file's CHARACTER SET, such as latin1",
+                    );
+                }
                 return Err(error);
             }
         }

@@ -126,7 +126,7 @@ impl Session {
     async fn planned_now(&mut self, shape: &str, given: &[Value]) -> Result<Answer, MysqlError> {
         let schema = self.schema(shape).await?;
         match self.planned_for(&schema, shape, given).await {
-            Err(refusal) if is_schema_changed(&refusal) => {
+            Err(refusal) if is_schema_changed(&refusal) && self.lost.is_none() => {
                 Box::pin(self.planned_again(shape, given)).await
             }
             answer => answer,

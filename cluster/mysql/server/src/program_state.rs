@@ -38,6 +38,43 @@ pub(crate) struct Programs {
     /// `NOW()` of the query whose functions are running.
     pub now_us: i64,
     pub variables: UsedVariables,
+    pub span: Span,
+    pub load: Option<RunningLoad>,
+}
+
+/// The frame around a statement that runs as several.
+#[derive(Default, PartialEq, Eq)]
+pub(crate) enum Span {
+    #[default]
+    Nothing,
+    /// It opens before the first function that writes.
+    Wanted,
+    Transaction,
+    Savepoint,
+}
+
+/// What holds for all INSERTs of a LOAD DATA.
+pub(crate) struct RunningLoad {
+    pub now_us: i64,
+    /// The user variables of its column list, which have their values only in its SET.
+    pub variables: BTreeSet<String>,
+}
+
+impl RunningLoad {
+    /// Fails for a body that reads one of those variables.
+    pub fn check(&self, body: &Body) -> Result<(), MysqlError> {
+        for slot in body.statements().flat_map(|it| &it.slots) {
+            if let Slot::Variable(name) = slot
+                && is_user_variable(name)
+                && self.variables.contains(&variable_key(name))
+            {
+                return Err(MysqlError::unsupported(&format!(
+                    "a trigger or function that reads {name:.64} of LOAD DATA (pass the field in SET)"
+                )));
+            }
+        }
+        Ok(())
+    }
 }
 
 /// The user variables of the running statement, which reads them before its functions run and assigns them afterwards.

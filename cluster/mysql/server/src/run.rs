@@ -21,7 +21,7 @@ use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::value::{ANY_TEXT, column};
 use tidegate_mysql_wire::words::each_word;
 
-use super::error::ends_transaction;
+use super::error::{ends_transaction, is_interrupted};
 use super::functions::calls_functions;
 use super::locks::{is_locking, locks_of_definition};
 use super::outcome::Outcome;
@@ -31,10 +31,8 @@ use super::raised::shift_row;
 use super::session::Session;
 use super::step::{shown, writes};
 use super::streaming::can_stream;
+use super::transaction::{Lost, lost};
 use super::written::Written;
-
-/// Name of the savepoint around several steps. The depth of stored programs follows it.
-const SAVEPOINT: &str = "mysql_statement";
 
 /// A statement outside a transaction is tried so often in a concurrent frame, and then in one that cannot conflict.
 pub(super) const CONCURRENT_TRIES: usize = 3;
@@ -46,6 +44,8 @@ pub(super) enum Frame {
     /// A transaction that waits only for the holders of its rows.
     Concurrent,
     Savepoint,
+    /// A savepoint around queries or writes that have frames of their own.
+    OuterSavepoint,
 }
 
 /// A plan with the values of its statement.
@@ -418,11 +418,10 @@ impl Session {
     }
 
     pub(super) async fn open_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
-        let depth = self.program_depth();
         match frame {
             Frame::Transaction => self.begin_frame().await,
             Frame::Concurrent => self.begin_concurrent_frame().await,
-            Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}_{depth}")).await,
+            Frame::Savepoint | Frame::OuterSavepoint => self.at_savepoint("SAVEPOINT", frame).await,
         }
     }
 
@@ -431,29 +430,50 @@ impl Session {
         frame: Frame,
         keeps: bool,
     ) -> Result<(), MysqlError> {
-        let depth = self.program_depth();
-        match (frame, keeps) {
-            (Frame::Transaction | Frame::Concurrent, keeps) => {
-                let ended = self.end(keeps).await;
-                if ended.is_err() {
-                    // The client began no transaction, and its next statements must not run in this one.
-                    self.forget_transaction().await;
-                }
-                ended
+        if matches!(frame, Frame::Transaction | Frame::Concurrent) {
+            let ended = self.end(keeps).await;
+            if ended.is_err() {
+                // The client began no transaction, and its next statements must not run in this one.
+                self.forget_transaction().await;
             }
-            (Frame::Savepoint, true) => self.run(&format!("RELEASE {SAVEPOINT}_{depth}")).await,
-            (Frame::Savepoint, false) => {
-                // Where the transaction is gone there is nothing to go back to.
-                if self
-                    .run(&format!("ROLLBACK TO {SAVEPOINT}_{depth}"))
-                    .await
-                    .is_ok()
-                {
-                    self.run(&format!("RELEASE {SAVEPOINT}_{depth}")).await.ok();
-                }
-                Ok(())
-            }
+            return ended;
         }
+        let released = match keeps {
+            true => self.at_savepoint("RELEASE", frame).await,
+            false => Ok(()),
+        };
+        match keeps && released.is_ok() {
+            true => Ok(()),
+            false => released.and(Box::pin(self.undo_frame(frame)).await),
+        }
+    }
+
+    /// Returns to a frame's savepoint. If that fails the transaction is lost, since it would commit half a statement.
+    async fn undo_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
+        let mut undone = self.at_savepoint("ROLLBACK TO", frame).await;
+        if undone.as_ref().is_err_and(is_interrupted) {
+            // A kill or a time limit stops one statement of the engine.
+            undone = self.at_savepoint("ROLLBACK TO", frame).await;
+        }
+        if undone.is_ok() {
+            self.at_savepoint("RELEASE", frame).await.ok();
+            return Ok(());
+        }
+        self.lost.get_or_insert(Lost::Untold);
+        self.forget_transaction().await;
+        Err(lost())
+    }
+
+    /// Runs a command on a frame's savepoint, whose name differs from those of the frames around it.
+    async fn at_savepoint(&mut self, words: &str, frame: Frame) -> Result<(), MysqlError> {
+        if self.lost.is_some() {
+            return Err(lost());
+        }
+        let sql = match frame {
+            Frame::OuterSavepoint => format!("{words} mysql_span"),
+            _ => format!("{words} mysql_statement_{}", self.program_depth()),
+        };
+        self.run(&sql).await
     }
 
     /// Takes steps that are no client's statement, in the open transaction.

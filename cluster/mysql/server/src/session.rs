@@ -415,6 +415,9 @@ impl Session {
         if let Some(write) = self.row_writes.first() {
             return write.now_us;
         }
+        if let Some(load) = &self.programs.load {
+            return load.now_us;
+        }
         if self.programs.within().is_some() {
             return self.programs.now_us;
         }

@@ -34,10 +34,12 @@ impl Session {
         let names_grouping = assignments.iter().any(|Assignment { name, value, .. }| {
             system_name(name) == "sql_mode" && names_mode(value, "ONLY_FULL_GROUP_BY")
         });
-        let set = match self.compute(assignments, given).await {
-            Ok(settings) => self.apply_all(&settings),
-            Err(refusal) => Err(refusal),
-        };
+        let has_span = assignments.len() > 1 && self.want_span();
+        let mut computed = self.compute(assignments, given).await;
+        if has_span {
+            computed = self.close_span(computed).await;
+        }
+        let set = computed.and_then(|settings| self.apply_all(&settings));
         self.user_variables.settle(set.is_ok());
         set?;
         self.enforces_grouping =

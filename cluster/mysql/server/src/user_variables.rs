@@ -155,6 +155,22 @@ impl UserVariables {
     /// Returns to those values.
     pub fn undo_try(&mut self, values: BTreeMap<String, UserValue>) {
         self.values = values;
+        self.count_bytes();
+    }
+
+    /// Exchanges what is staged, so that a function does not settle the assignments of the SET that calls it.
+    pub fn replace_staged(
+        &mut self,
+        staged: BTreeMap<String, UserValue>,
+    ) -> BTreeMap<String, UserValue> {
+        let former = std::mem::replace(&mut self.staged, staged);
+        if !self.staged.is_empty() {
+            self.count_bytes();
+        }
+        former
+    }
+
+    fn count_bytes(&mut self) {
         let all = self.values.iter().chain(&self.staged);
         self.bytes = all.map(|(name, value)| value.bytes(name)).sum();
         self.memory.resize(self.bytes);

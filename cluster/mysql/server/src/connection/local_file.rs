@@ -67,16 +67,15 @@ impl Connection {
     }
 
     async fn load_in_frame(&mut self, load: &Load) -> Result<Answer, Broken> {
-        let is_alone = Box::pin(self.session.begin_load()).await?;
+        Box::pin(self.session.begin_load(load)).await?;
         let mut is_sending = false;
         let loaded = Box::pin(self.receive(load, &mut is_sending)).await;
-        let ended = Box::pin(self.session.end_load(is_alone, loaded.is_ok())).await;
+        self.session.programs.load = None;
+        let loaded = Box::pin(self.session.close_span(loaded)).await;
         while is_sending && matches!(loaded, Err(Broken::Told(_))) {
             is_sending = !self.file_packet().await?.0.is_empty();
         }
-        let loading = loaded?;
-        ended?;
-        Ok(loading.answer(&mut self.session))
+        Ok(loaded?.answer(&mut self.session))
     }
 
     async fn receive<'a>(

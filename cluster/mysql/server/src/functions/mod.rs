@@ -4,6 +4,7 @@
 //! are known. Only its last round gives rows, warnings and variables.
 
 mod reach;
+mod spans;
 
 use std::collections::HashMap;
 
@@ -18,18 +19,20 @@ use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 
 use crate::error::{ends_connection, ends_transaction, is_interrupted};
-use crate::function_results::{Calls, ROUNDS_MAX, too_many_calls};
+use crate::function_results::{Calls, Usage};
 use crate::locks::is_locking;
 use crate::planning::Schema;
+use crate::program_state::Span;
 use crate::reading::Reading;
+use crate::run::{CONCURRENT_TRIES, Frame};
 use crate::session::Session;
+use crate::transaction::lost;
 use reach::Reach;
 
 /// What holds a query and the statements of its functions together.
 enum Bracket {
     Nothing,
-    Transaction,
-    Savepoint(String),
+    Frame(Frame),
     /// A snapshot stands in for this READ COMMITTED transaction, which has not written yet.
     Snapshot(Box<Reading>),
 }
@@ -48,20 +51,30 @@ impl Session {
         given: &[Value],
         schema: &Schema,
     ) -> Result<Answer, MysqlError> {
-        let (calls, reach) = self.calls_of(steps, &schema.definitions)?;
+        // A SET gets here in a lost transaction, which the end of a bracket would forget.
+        if self.lost.is_some() {
+            return Err(lost());
+        }
+        let (mut calls, reach) = self.calls_of(steps, &schema.definitions)?;
         let reads = reach.reads || !made.outline.reads_no_table;
         // A locking read has a frame of its own.
         let bracket = match reach.writes || (reads && !steps.iter().any(is_locking)) {
             true => self.open_bracket(reach.writes).await?,
             false => Bracket::Nothing,
         };
+        let sees_commits =
+            self.is_in_concurrent_transaction() && self.transaction.reading.is_none();
+        if sees_commits && reach.reads && !reach.has_effects && self.programs.within().is_none() {
+            calls.unconfirmed = Some(Vec::new());
+        }
         // Rows that have been sent could not be taken back.
         let is_for_client = std::mem::take(&mut self.is_for_client);
         self.stored_calls = Some(calls);
         let answer = self.take(made, given, schema.read_at).await;
         (self.stored_calls, self.is_for_client) = (None, is_for_client);
         let keeps = answer.as_ref().err().is_none_or(|error| {
-            matches!(bracket, Bracket::Savepoint(_)) && self.leaves_undoing_to_caller(error)
+            matches!(bracket, Bracket::Frame(Frame::Savepoint))
+                && self.leaves_undoing_to_caller(error)
         });
         let closed = self.close_bracket(bracket, keeps).await;
         answer.and_then(|answer| closed.map(|()| answer))
@@ -108,7 +121,8 @@ impl Session {
             functions,
             are_single,
             results: Results::default(),
-            count: 0,
+            usage: Usage::default(),
+            unconfirmed: None,
             failures: Vec::new(),
             failure_bytes: 0,
             memory: self.server.front.bodies.retained(),
@@ -121,6 +135,12 @@ impl Session {
         self.pass_on_foreign_keys().await?;
         // In such a session the function's own write is refused.
         let writes = writes && !self.is_read_only() && self.read_lock.is_none();
+        if writes {
+            self.begin_writing().await?;
+            if self.programs.span == Span::Wanted && self.programs.within().is_none() {
+                self.open_span().await?;
+            }
+        }
         match (self.is_in_transaction(), writes) {
             (true, false) if self.transaction.reading.is_some() && !self.reads_repeatably() => {
                 let memory = self.server.front.bodies.retained();
@@ -134,15 +154,13 @@ impl Session {
             }
             (true, false) => return Ok(Bracket::Nothing),
             (true, true) => {
-                let name = format!("mysql_function_{}", self.program_depth());
-                self.begin_writing().await?;
-                self.run(&format!("SAVEPOINT {name}")).await?;
-                return Ok(Bracket::Savepoint(name));
+                self.open_frame(Frame::Savepoint).await?;
+                return Ok(Bracket::Frame(Frame::Savepoint));
             }
-            (false, true) => self.begin_frame().await?,
+            (false, true) => self.open_frame(Frame::Transaction).await?,
             (false, false) => self.begin(Begin::Read).await?,
         }
-        Ok(Bracket::Transaction)
+        Ok(Bracket::Frame(Frame::Transaction))
     }
 
     async fn close_bracket(&mut self, bracket: Bracket, keeps: bool) -> Result<(), MysqlError> {
@@ -154,17 +172,7 @@ impl Session {
                 self.transaction.reading = self.lost.is_none().then_some(*own);
                 Ok(())
             }
-            Bracket::Transaction => {
-                let ended = self.end(keeps).await;
-                self.forget_transaction().await;
-                ended
-            }
-            Bracket::Savepoint(name) => {
-                if !keeps {
-                    self.run(&format!("ROLLBACK TO {name}")).await?;
-                }
-                self.run(&format!("RELEASE {name}")).await
-            }
+            Bracket::Frame(frame) => self.close_frame(frame, keeps).await,
         }
     }
 
@@ -192,8 +200,10 @@ impl Session {
         outline: &Outline,
         calls: &mut Calls,
     ) -> Result<ResultSet, MysqlError> {
-        for _ in 0..ROUNDS_MAX {
-            if calls.are_single && calls.count > 0 {
+        let mut tries = 0;
+        while tries < CONCURRENT_TRIES {
+            calls.usage.add_round()?;
+            if calls.are_single && calls.usage.calls > 0 {
                 // The statement must not be planned again, since it would repeat the effects of its calls.
                 self.schema_read_at = None;
             }
@@ -205,7 +215,13 @@ impl Session {
                 false => self.execute(sql, values.clone(), true).await,
             };
             let Err(error) = &ran else {
-                return ran;
+                if self.confirm_calls(calls).await? {
+                    return ran;
+                }
+                drop(self.take_result_memory());
+                calls.clear();
+                tries += 1;
+                continue;
             };
             match Stop::read(&error.message) {
                 Some(Stop::Asks(asked)) => {
@@ -219,7 +235,30 @@ impl Session {
                 _ => return ran,
             }
         }
-        Err(too_many_calls())
+        let message = "Deadlock found when trying to get lock; try restarting transaction (others keep changing what \
+                       the stored functions of this query read: lock those rows, or run it before the first write)";
+        Err(MysqlError::of(errors::LOCK_DEADLOCK, message))
+    }
+
+    /// Makes the calls of a query without a snapshot once more. Returns false if a commit has changed a result.
+    async fn confirm_calls(&mut self, calls: &mut Calls) -> Result<bool, MysqlError> {
+        let answered = calls
+            .unconfirmed
+            .as_mut()
+            .map(std::mem::take)
+            .unwrap_or_default();
+        // The query combines this result with nothing else.
+        if calls.are_single && answered.len() == 1 {
+            return Ok(true);
+        }
+        for (program, arguments, before) in answered {
+            match self.run_function(&program, arguments).await {
+                Ok(value) if value == before => {}
+                Err(error) if self.lost.is_some() || is_final(&error) => return Err(error),
+                _ => return Ok(false),
+            }
+        }
+        Ok(true)
     }
 
     async fn answer_call(&mut self, mut call: Call, calls: &mut Calls) -> Result<(), MysqlError> {
@@ -239,9 +278,10 @@ impl Session {
         let before: Vec<_> = watched
             .map(|name| (name.clone(), self.user_variables.get(name)))
             .collect();
-        let result = self
-            .run_function(&program, std::mem::take(&mut call.arguments))
-            .await;
+        let result = self.run_function(&program, call.arguments.clone()).await;
+        if let (Ok(value), Some(all)) = (&result, &mut calls.unconfirmed) {
+            all.push((program, std::mem::take(&mut call.arguments), value.clone()));
+        }
         for (name, value) in before {
             if result.is_ok() && self.user_variables.get(&name) != value {
                 return Err(shared_variable(&name));

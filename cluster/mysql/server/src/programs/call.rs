@@ -6,7 +6,7 @@ use tidegate_engine::Value;
 use tidegate_engine::memory::Reservation;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_programs::{Call, Expression, Machine};
+use tidegate_mysql_programs::{Body, Call, Expression, Machine};
 use tidegate_mysql_schema::declared::Fitting;
 use tidegate_mysql_schema::program::{Kind, Mode, Program, unknown};
 use tidegate_mysql_wire::login::can;
@@ -28,23 +28,12 @@ impl Session {
         let program = self.find_procedure(call).await?;
         check_arguments(&program, call, self.own_database())?;
         let body = self.body_of(&program, None)?;
-        let mut values = Vec::new();
-        for (at, argument) in call.arguments.iter().enumerate() {
-            let value = match program.parameters[at].mode {
-                Mode::Out => Value::Null,
-                _ => {
-                    self.typed_value(
-                        caller,
-                        &argument.value,
-                        &body.locals[at],
-                        Fitting::Assignment,
-                    )
-                    .await?
-                }
-            };
-            values.push(value);
+        let has_span = call.arguments.len() > 1 && self.want_span();
+        let mut values = self.argument_values(caller, call, &program, &body).await;
+        if has_span {
+            values = self.close_span(values).await;
         }
-        let mut callee = Machine::new(&body, values);
+        let mut callee = Machine::new(&body, values?);
         self.row_count = 0;
         self.run_program(&program, &mut callee).await?;
         let (mut columns, mut row) = (Vec::new(), Vec::new());
@@ -74,6 +63,32 @@ impl Session {
             },
             status::OUT_PARAMETERS,
         )
+    }
+
+    async fn argument_values(
+        &mut self,
+        caller: &Machine<'_>,
+        call: &Call,
+        program: &Program,
+        body: &Body,
+    ) -> Result<Vec<Value>, MysqlError> {
+        let mut values = Vec::new();
+        for (at, argument) in call.arguments.iter().enumerate() {
+            let value = match program.parameters[at].mode {
+                Mode::Out => Value::Null,
+                _ => {
+                    self.typed_value(
+                        caller,
+                        &argument.value,
+                        &body.locals[at],
+                        Fitting::Assignment,
+                    )
+                    .await?
+                }
+            };
+            values.push(value);
+        }
+        Ok(values)
     }
 
     async fn find_procedure(&mut self, call: &Call) -> Result<Arc<Program>, MysqlError> {

@@ -1,5 +1,6 @@
 //! What a session puts aside while a program runs, and what ends a program from outside.
 
+use std::collections::BTreeMap;
 use std::mem::{replace, take};
 use std::sync::Arc;
 use std::time::Instant;
@@ -13,6 +14,7 @@ use tidegate_mysql_schema::program::{Kind, Program};
 
 use crate::error::{closing, interrupted};
 use crate::session::Session;
+use crate::transaction::lost;
 
 /// The most programs that run inside each other.
 const DEPTH_MAX: usize = 16;
@@ -108,7 +110,13 @@ impl Session {
             take(&mut self.restoring),
         );
         let variables = take(&mut self.programs.variables);
-        let result = self.run_program(program, machine).await;
+        let staged = self.user_variables.replace_staged(BTreeMap::new());
+        let result = match self.run_program(program, machine).await {
+            // A handler has caught the error that ended the transaction, and the caller's next write would commit.
+            Ok(_) if self.lost.is_some() => Err(lost()),
+            result => result,
+        };
+        self.user_variables.replace_staged(staged);
         self.programs.variables = variables;
         (
             self.last_id,
@@ -140,6 +148,9 @@ impl Session {
         machine: &mut Machine<'_>,
     ) -> Result<Option<Value>, MysqlError> {
         self.check_nesting(program)?;
+        if let Some(load) = &self.programs.load {
+            load.check(machine.body)?;
+        }
         if let Some(kind) = self.programs.within() {
             machine.body.check_within(kind)?;
         }

@@ -95,7 +95,14 @@ impl Session {
                     self.row_count = 0;
                 }
             }
-            Operation::Select(query, targets) => self.select_into(machine, query, targets).await?,
+            Operation::Select(query, targets) => {
+                let has_span = self.want_span();
+                let mut selected = self.select_into(machine, query, targets).await;
+                if has_span {
+                    selected = self.close_span(selected).await;
+                }
+                selected?;
+            }
             Operation::Jump(to) => machine.jump(*to),
             Operation::Branch { test, ways, end } => {
                 let way = self.untyped_value(machine, test).await?.value.as_integer();
