@@ -48,6 +48,34 @@ pub(super) enum Frame {
     OuterSavepoint,
 }
 
+/// The concurrent tries that a statement has left. A client that began no transaction does not expect 1213.
+pub(super) struct Tries(usize);
+
+impl Tries {
+    pub(super) fn new(may_be_concurrent: bool) -> Self {
+        Self(if may_be_concurrent {
+            CONCURRENT_TRIES
+        } else {
+            0
+        })
+    }
+
+    /// Returns the frame of the next try.
+    pub(super) fn frame(&self, session: &Session) -> Frame {
+        match session.is_in_transaction() {
+            true => Frame::Savepoint,
+            false if self.0 > 0 && session.is_concurrent() => Frame::Concurrent,
+            false => Frame::Transaction,
+        }
+    }
+
+    /// Counts a failed try, and returns true if the statement must run again.
+    pub(super) fn repeats(&mut self, frame: Frame, error: &MysqlError) -> bool {
+        self.0 = self.0.saturating_sub(1);
+        frame == Frame::Concurrent && ends_transaction(error)
+    }
+}
+
 /// A plan with the values of its statement.
 type Part<'a> = (&'a Translation, &'a [Value]);
 
@@ -324,49 +352,31 @@ impl Session {
         }
         let inside = Vec::from_iter(steps_in(part.0, Place::Inside));
         let is_compound = inside.len() > 1 && inside.iter().any(|step| writes(step));
-        if anew.is_none()
-            && (is_compound || (inside.iter().any(|step| is_locking(step)) && !self.is_read_only()))
-            && !(inside.iter()).any(|step| step.is_ddl || step.calls_lock_function())
-            && !self.is_in_transaction()
-            && self.is_concurrent()
-            && Box::pin(self.framed_concurrently(part, outcome)).await?
-        {
-            return Ok(());
-        }
-        let frame = match anew.is_some() || is_compound {
-            false => return self.steps(part, Place::Inside, outcome).await,
-            true if !self.is_in_transaction() => Frame::Transaction,
-            true => Frame::Savepoint,
-        };
-        self.open_frame(frame).await?;
-        let ran = match (frame, anew) {
-            (Frame::Transaction, Some(shape)) => {
-                Box::pin(self.steps_anew(shape, part, outcome)).await
+        let may_be_concurrent = anew.is_none()
+            && (is_compound
+                || (inside.iter().any(|step| is_locking(step)) && !self.is_read_only()))
+            && !(inside.iter()).any(|step| step.is_ddl || step.calls_lock_function());
+        let mut tries = Tries::new(may_be_concurrent);
+        loop {
+            let frame = tries.frame(self);
+            if frame != Frame::Concurrent && anew.is_none() && !is_compound {
+                return self.steps(part, Place::Inside, outcome).await;
             }
-            _ => self.steps(part, Place::Inside, outcome).await,
-        };
-        let ended = self.close_frame(frame, ran.is_ok()).await;
-        ran.and(ended)
-    }
-
-    /// False when each try was rolled back: a client that began no transaction does not expect 1213.
-    async fn framed_concurrently(
-        &mut self,
-        part: Part<'_>,
-        outcome: &mut Outcome,
-    ) -> Result<bool, MysqlError> {
-        for _ in 0..CONCURRENT_TRIES {
-            self.open_frame(Frame::Concurrent).await?;
-            let ran = self.steps(part, Place::Inside, outcome).await;
-            let ended = self.close_frame(Frame::Concurrent, ran.is_ok()).await;
-            match ran.and(ended) {
-                Err(refusal) if ends_transaction(&refusal) => {
-                    *outcome = Outcome::new(outcome.read_at);
+            self.open_frame(frame).await?;
+            let ran = match (frame, anew) {
+                (Frame::Transaction, Some(shape)) => {
+                    Box::pin(self.steps_anew(shape, part, outcome)).await
                 }
-                ran => return ran.map(|()| true),
+                _ => self.steps(part, Place::Inside, outcome).await,
+            };
+            let ended = self.close_frame(frame, ran.is_ok()).await;
+            match ran.and(ended) {
+                Err(error) if tries.repeats(frame, &error) => {
+                    *outcome = Outcome::new(outcome.read_at)
+                }
+                ran => return ran,
             }
         }
-        Ok(false)
     }
 
     /// The steps for the tables as the open transaction sees them, unless they need others before it.

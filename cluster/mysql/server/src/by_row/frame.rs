@@ -9,10 +9,10 @@ use tidegate_mysql_wire::bulk::Piece;
 use tidegate_mysql_wire::reply::Answer;
 
 use super::state::{Job, RowWrite, Tally};
-use crate::error::{ends_transaction, is_schema_changed};
+use crate::error::is_schema_changed;
 use crate::planning::Schema;
 use crate::raised::Raised;
-use crate::run::{CONCURRENT_TRIES, Frame};
+use crate::run::{Frame, Tries};
 use crate::session::Session;
 
 /// How often a running program keeps its transaction from counting as idle.
@@ -75,13 +75,9 @@ impl Session {
         pieces: &[Piece],
         given: &[Value],
     ) -> Result<Tally, MysqlError> {
-        let mut tries = 0;
+        let mut tries = Tries::new(true);
         loop {
-            let frame = match self.is_in_transaction() {
-                true => Frame::Savepoint,
-                false if self.is_concurrent() && tries < CONCURRENT_TRIES => Frame::Concurrent,
-                false => Frame::Transaction,
-            };
+            let frame = tries.frame(self);
             let variables = self.user_variables.before_try();
             self.open_frame(frame).await?;
             let ran = self.try_by_row(schema, made, pieces, given).await;
@@ -95,7 +91,7 @@ impl Session {
                 Ok(tally) => return Ok(tally),
                 Err(error) => error,
             };
-            let is_conflict = frame == Frame::Concurrent && ends_transaction(&error);
+            let is_conflict = tries.repeats(frame, &error);
             let is_planned_again = is_schema_changed(&error)
                 || self.variant.after(&error).is_some()
                 || self.variant.after_warning(&error).is_some();
@@ -105,7 +101,6 @@ impl Session {
             if !is_conflict {
                 return Err(error);
             }
-            tries += 1;
         }
     }
 
