@@ -233,23 +233,36 @@ impl Writer<'_> {
         self.statement.has_single_calls = false;
         let name = called(&table.name);
         let (list, computed) = self.old_and_new(table, name, &sets)?;
-        let mut new = Vec::new();
-        for (at, column) in table.columns.iter().enumerate() {
-            new.push(compose(
-                "{} AS {}",
-                &[&self.kept_column(at), &names::quote(&column.name)],
-            ));
-        }
+        let new = self.offered_row(table)?;
         let read = compose(
             "SELECT {} FROM {}, (SELECT {}) AS excluded WHERE {}",
             &[
                 &list,
                 &Sql::table(&table.name, name),
-                &new.joined(", "),
+                &new,
                 &self.is_kept_row(table, name),
             ],
         );
         self.changing(table, read, computed, &sets)
+    }
+
+    /// The select list that `VALUES(column)` reads. A BEFORE trigger may have outdated the generated columns.
+    fn offered_row(&mut self, table: &Table) -> Result<Sql, MysqlError> {
+        let is_outdated = self.fires_before(table, Event::Insert);
+        let mut given = Vec::new();
+        for (at, column) in table.columns.iter().enumerate() {
+            if !is_outdated || column.generated.is_none() {
+                given.push((column.name.clone(), self.kept_column(at)));
+            }
+        }
+        if is_outdated {
+            let generated = self.generated_values((table, "t"), given.clone(), true, false)?;
+            given.extend(generated);
+        }
+        let named = given
+            .iter()
+            .map(|(name, value)| compose("{} AS {}", &[value, &names::quote(name)]));
+        Ok(Vec::from_iter(named).joined(", "))
     }
 }
 

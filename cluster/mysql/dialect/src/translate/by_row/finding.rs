@@ -65,7 +65,10 @@ impl Writer<'_> {
                 .iter()
                 .any(|set| has_subquery(&set.value));
         self.statement.has_single_calls = calls && !reads_others;
-        let mut sets = self.sets(&with_nulls(&table), &alias, &update.assignments)?;
+        // Without a BEFORE trigger, a later assignment reads the zero that has replaced a forbidden NULL.
+        let keeps_null = update.assignments.len() == 1 || self.fires_before(&table, Event::Update);
+        let open = keeps_null.then(|| with_nulls(&table));
+        let mut sets = self.sets(open.as_ref().unwrap_or(&table), &alias, &update.assignments)?;
         self.statement.has_single_calls = false;
 
         let mut found = vec![id_of(&table, &alias)];
