@@ -2,6 +2,7 @@
 
 use sqlparser::ast::{Expr, FunctionArguments};
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::declared::{TYPED, table_of_word};
 use tidegate_mysql_schema::definition::{bare, constant_of};
 use tidegate_mysql_schema::types::{Escape, MysqlError};
 use tidegate_mysql_values::strings::Strings;
@@ -22,7 +23,7 @@ impl Translator<'_> {
         escape: Option<&Expr>,
         negated: bool,
     ) -> Result<Typed, MysqlError> {
-        let head = first_of_concat(pattern).filter(|_| !negated);
+        let head = head_of(pattern).filter(|_| !negated);
         let (given, pattern) = (self.expression(expr)?, self.expression(pattern)?);
         let pattern = self.read_beside(&given, pattern)?.with_bits_as_bytes();
         let head = head.map(|head| self.expression(head)).transpose()?;
@@ -106,15 +107,22 @@ impl Translator<'_> {
     }
 }
 
-/// The `?` of `CONCAT(?, '%')`, or the string in its place.
-fn first_of_concat(pattern: &Expr) -> Option<&Expr> {
+/// Returns the `?` or the string with which a call begins: that of `CONCAT(?, '%')`, or of a program's text variable.
+fn head_of(pattern: &Expr) -> Option<&Expr> {
     let Expr::Function(call) = pattern else {
         return None;
     };
     let FunctionArguments::List(list) = &call.args else {
         return None;
     };
-    let first = *arguments(list).ok()?.first()?;
-    (bare(&call.name).eq_ignore_ascii_case("concat") && matches!(first, Expr::Value(_)))
-        .then_some(first)
+    let name = bare(&call.name).to_ascii_lowercase();
+    match (name.as_str(), arguments(list).ok()?.as_slice()) {
+        ("concat", &[first @ Expr::Value(_), ..]) => Some(first),
+        ("concat", &[first, ..]) => head_of(first),
+        (TYPED, &[Expr::Identifier(word), value @ Expr::Value(_)]) => {
+            let kind = table_of_word(&word.value)?.columns[0].kind.word;
+            (kind.ends_with("char") || kind.ends_with("text")).then_some(value)
+        }
+        _ => None,
+    }
 }
