@@ -70,6 +70,33 @@ class Writes(Compared):
         ]:
             self.same(sql, "SELECT ROW_COUNT(), LAST_INSERT_ID()", *STATE)
 
+    def test_an_assignment_reads_the_final_value_of_another_column(self) -> None:
+        self.same("CREATE TABLE t (id int PRIMARY KEY, a int NOT NULL, g int AS (a * 2) STORED, v int)")
+        self.trigger("BEFORE INSERT", "SET NEW.a = NEW.a + 100")
+        self.trigger("AFTER UPDATE", "INSERT log SET s = NEW.v")
+        self.ours.script(
+            "INSERT t (id, a) VALUES (1, 1), (1, 3) ON DUPLICATE KEY UPDATE v = VALUES(g)",
+            "UPDATE IGNORE t SET a = NULL, v = a + 1",
+        )
+        self.assertEqual(self.ours.run(STATE[0]), [("206",), ("1",)])
+
+    def test_a_write_seeks_the_text_at_the_end_of_its_key(self) -> None:
+        for first, key in ("int", "PRIMARY KEY"), ("char(1)", "PRIMARY KEY"), ("char(1)", "UNIQUE"):
+            self.same("DROP TABLE IF EXISTS t", f"CREATE TABLE t (a {first}, id varchar(9), {key} (a, id))")
+            self.trigger("AFTER DELETE", "INSERT log SET s = OLD.id")
+            sql = "DELETE FROM t WHERE a = '1' AND id = 'E'"
+            self.assertRegex(self.ours.value(f"EXPLAIN FORMAT=TREE {sql}"), r'SEARCH .* AND .*"id"')
+            self.same("INSERT t VALUES (1, 'd'), (1, 'é'), (1, 'ee'), (2, 'e')", sql, *STATE)
+
+    def test_a_pattern_in_a_variable_uses_the_index(self) -> None:
+        self.same("CREATE TABLE t (id varchar(9) PRIMARY KEY)", "INSERT t VALUES ('a'), ('Ab'), ('abc'), ('b')")
+        for pattern in "p", "CONCAT(p, '%')":
+            query = f"SELECT id FROM t WHERE id LIKE {pattern} ORDER BY id"
+            self.same(f"CREATE OR REPLACE PROCEDURE find(p varchar(9)) {query}")
+            self.same(*(f"CALL find({it})" for it in ("'ab'", "'a%'", "'%b'", "''", "NULL")))
+            self.ours.run(f"CREATE OR REPLACE PROCEDURE find(p varchar(9)) EXPLAIN FORMAT=TREE {query}")
+            self.assertIn("SEARCH t", self.ours.value("CALL find('a%')"))
+
     def test_a_failure_undoes_only_its_statement(self) -> None:
         self.same("CREATE TABLE t (id int PRIMARY KEY)")
         self.trigger("AFTER INSERT", "INSERT log VALUES (NEW.id % 10, NEW.id)")
