@@ -17,7 +17,7 @@ from typing import NamedTuple, TypeVar
 from harness.mysql import MySql, mariadb
 from harness.servers import PATIENT, QUIET, pair
 from moving import Outcome, outcome
-from random_programs import RESET, Grammar, Step
+from random_programs import RESET, Grammar, Step, without_identical_rows
 
 T = TypeVar("T")
 MARIADB = ("--innodb-log-file-size=16M", "--innodb-file-per-table=0", "--innodb-flush-method=nosync", "--debug-no-sync")
@@ -45,6 +45,14 @@ class Comparison:
     def __init__(self, port: int, reference_port: int) -> None:
         self.ports = port, reference_port
         self.counts: Counter[str] = Counter()
+
+    def of_seed(self, seed: int) -> Difference | None:
+        script = Grammar(seed).script()
+        found = self.difference(script)
+        if found and re.fullmatch(r"(REPLACE|LOAD|EXECUTE).*: success here, success on MariaDB", found.kind):
+            self.counts["scripts repeated without identical rows"] += 1
+            return self.difference(without_identical_rows(script))
+        return found
 
     def difference(self, script: list[Step]) -> Difference | None:
         with ExitStack() as stack:
@@ -117,7 +125,7 @@ def main() -> bool:
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while (seed < options.seed + options.seeds or time.monotonic() < end) and (options.keep_going or not failed):
             comparison = Comparison(nodes[seed % 2].mysql_port, theirs.mysql_port)
-            found = comparison.difference(Grammar(seed).script())
+            found = comparison.of_seed(seed)
             counts += comparison.counts
             if found:
                 if found.kind not in failed:

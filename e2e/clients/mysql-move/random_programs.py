@@ -235,9 +235,11 @@ class Grammar:
         return self.pick(*forms)
 
     def write(self, table: str, names: Sequence[str] = ()) -> str:
+        # The engine checks foreign keys when a statement ends, so no row of c replaces an orphan of the same statement.
+        some, size = self.draw.sample if table == "c" else self.draw.choices, self.draw.choice([1, 1, 3])
         rows = ", ".join(
-            f"({self.key()}, {self.key()}, {self.maybe('DEFAULT', 0.2) or self.number(names)}, {self.value()})"
-            for _ in range(self.draw.choice([1, 1, 3]))
+            f"({key}, {u}, {self.maybe('DEFAULT', 0.2) or self.number(names)}, {self.value()})"
+            for key, u in zip(some(range(1, 9), k=size), some(range(1, 9), k=size), strict=True)
         )
         into, columns = f"INTO {table} (id, u, v, x)", ["id", "u", "v", *names]
         where = self.pick(f"id = {self.key()}", self.condition(columns))
@@ -289,6 +291,13 @@ class Grammar:
         if self.draw.random() < 0.04:
             choices = [[self.trigger(), f"DROP TRIGGER {self.triggers.pop(0)}"]]
         return [Step(sql) for sql in self.draw.choice(choices)]
+
+
+def without_identical_rows(script: list[Step]) -> list[Step]:
+    """Gives each row a random value. Unlike MySQL's manual, MariaDB counts a row that replaces an identical one once."""
+    start = "(id INT PRIMARY KEY, u INT"
+    marked = start.replace(",", ", mark CHAR(36) DEFAULT (UUID()) INVISIBLE,")
+    return [Step(sql.replace(start, marked), file) for sql, file in script]
 
 
 def rows_of(table: str) -> str:
