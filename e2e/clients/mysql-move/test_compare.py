@@ -145,7 +145,8 @@ class Compare(Compared):
             ["bound (b) to bound", "g BEFORE INSERT ON bound", "bound (b,a)"],
         )
         self.assertEqual(report["warnings"], [])
-        self.assertIn("same database", self.compare(3, copy=address(reference().mysql_port)))
+        same = address(self.primary.mysql_port)
+        self.assertIn("same database", self.tidegate(3, "compare", same, same))
 
     def test_tls_and_passwords(self) -> None:
         home = self.primary.directory
