@@ -17,7 +17,7 @@ const THREADS_TIME: Duration = Duration::from_millis(500);
 
 /// Parses the command line and runs it.
 pub fn main() -> ExitCode {
-    tidegate_cli::main(serve)
+    tidegate_cli::main(serve, env!("TIDEGATE_LONG_VERSION"))
 }
 
 /// Runs a node until it is told to stop.

@@ -43,7 +43,7 @@ mod token;
 use std::io::Write;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tidegate_node::config::ConfigFlags;
 pub use tidegate_shell::{Failure, Output};
@@ -159,10 +159,12 @@ fn counted(tables: usize, rows: u64) -> String {
     format!("{tables} tables, {rows} rows")
 }
 
-/// Parses the command line and runs it. The caller supplies `serve`, so that this crate compiles beside the daemon.
-pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>) -> ExitCode {
+/// Parses the command line and runs it. The caller supplies `serve`, so that this crate compiles beside the daemon,
+/// and the text of `--version`, so that a new commit does not recompile this crate.
+pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>, version: &'static str) -> ExitCode {
     leave_no_core_file();
-    let cli = match Cli::try_parse() {
+    let matches = Cli::command().long_version(version).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => {
             error.print().ok();
