@@ -1,15 +1,10 @@
 """Runs the commands of docs/move-from-mysql.md."""
 
-import re
-import subprocess
-from pathlib import Path
-
+from harness import guides
 from harness.ports import HOST
 from moving import Compared, reference
 
-PAGE = Path(__file__).resolve().parents[3] / "docs/move-from-mysql.md"
 PROGRAMS = """
-tidegate() { "$TIDEGATE_BIN" "$@"; }
 mysql() { mariadb --no-defaults "$@"; }
 mysqldump() { mariadb-dump --no-defaults "$@"; }
 export MYSQL_PWD=secret TIDEGATE_SOURCE_PASSWORD=secret TIDEGATE_COPY_PASSWORD=secret
@@ -31,29 +26,15 @@ class Guide(Compared):
             "CREATE VIEW places AS SELECT id, place FROM stores",
             "INSERT INTO stores VALUES (1, 'Zürich', POINT(8.5, 47.4)), (2, NULL, POINT(0, 0))",
         )
-        page = PAGE.read_text().replace("http://new-db:8080", self.primary.url)
+        # The number of statements depends on the version of the client.
+        replacements = {"http://new-db:8080": self.primary.url, "all 57": "all …"}
         for name, port in (
             ("old-db", reference().mysql_port),
             ("new-db", self.primary.mysql_port),
         ):
-            page = page.replace(f"-h {name}", f"-h {HOST} -P {port}").replace(
-                f"@{name}", f"@{HOST}:{port}"
-            )
-        steps = re.findall(
-            r"```sh\n(.*?)```(?:\n\n```text\n(.*?)```)?", page, re.DOTALL
-        )
+            replacements[f"-h {name}"] = f"-h {HOST} -P {port}"
+            replacements[f"@{name}"] = f"@{HOST}:{port}"
+        steps = guides.steps("move-from-mysql.md", replacements)
         self.assertEqual(len(steps), 5)
-        for commands, expected in steps:
-            shell = ["bash", "-ec", PROGRAMS + commands]
-            ran = subprocess.run(
-                shell,
-                cwd=self.primary.directory,
-                capture_output=True,
-                text=True,
-                check=False,
-            )
-            self.assertEqual(ran.returncode, 0, commands + ran.stdout + ran.stderr)
-            # The number of statements depends on the version of the client.
-            self.assertIn(
-                re.sub(r"all \d+", "", expected), re.sub(r"all \d+", "", ran.stdout)
-            )
+        for step in steps:
+            step.run(self.primary.directory, PROGRAMS)
