@@ -1,4 +1,4 @@
-# The image: one static binary, a CA bundle, and two writable directories. No shell, no libraries.
+# The image: one static binary, its licenses, a CA bundle, and two writable directories. No shell, no libraries.
 # `deploy/image` prepares the context and builds it.
 FROM scratch
 COPY program /
