@@ -51,8 +51,11 @@ def miswired(one: dict, resources: list[dict]) -> str | None:
     """Why the pods of a StatefulSet would not find each other, or would be taken for another shard's."""
     name, service, pod = one["metadata"]["name"], one["spec"]["serviceName"], one["spec"]["template"]
     known = {(resource["kind"], resource["metadata"]["name"]): resource for resource in resources}
-    (config,) = [volume["configMap"]["name"] for volume in pod["spec"]["volumes"] if "configMap" in volume]
-    if f"{name}-0=http://{name}-0.{service}:" not in known["ConfigMap", config]["data"]["tidegate.toml"]:
+    settings = pod["metadata"].get("annotations", {}).get("tidegate/config")
+    if not settings:
+        (config,) = [volume["configMap"]["name"] for volume in pod["spec"]["volumes"] if "configMap" in volume]
+        settings = known["ConfigMap", config]["data"]["tidegate.toml"]
+    if f"{name}-0=http://{name}-0.{service}:" not in settings:
         return "its pods are not the peers in its tidegate.toml"
     selecting = [known["Service", name], known["Service", service], known["PodDisruptionBudget", name]]
     parts = [one["spec"]["selector"], pod] + [resource["spec"] for resource in selecting]

@@ -2,6 +2,8 @@
 
 # Name of the StatefulSet and the Service, and the beginning of all others. Empty: the name of the release.
 name: ""
+# A subchart sets this instead: `db` gives the name RELEASE-db. An installation must keep its name to find its volumes.
+nameSuffix: ""
 
 image:
   repository: tidegate
@@ -26,6 +28,8 @@ mysql:
 
 # Sections and keys of tidegate.toml (docs/configuration.md), such as `cluster: {ack: 2}`. A change restarts the pods.
 config: {}
+# Omits the Job that checks the settings and the image before each upgrade.
+skipConfigCheck: false
 
 # The volume of each pod. Kubernetes does not let an upgrade change these.
 storage:
@@ -50,6 +54,7 @@ backup:
   enabled: true
   # The destination without `s3.url`: one volume that all pods mount. It outlives the release.
   volume:
+    # With the default retention, allow 60 times the size of a base backup of all databases.
     size: 10Gi
     class: ""
     # ReadWriteOnce works only if all pods run on one machine.
@@ -74,6 +79,9 @@ monitoring:
 networkPolicy:
   # Admits only client pods of this namespace with the label `tidegate-client: "true"`.
   enabled: true
+  # Up to 64 further rules each, written as in a NetworkPolicy.
+  extraIngress: []
+  extraEgress: []
 
 scaling:
   # Time for removing members. After it the upgrade fails, and no pod is stopped. Keep it below Helm's --timeout.
@@ -83,6 +91,20 @@ scaling:
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
+
+# Each replaces the whole default of nodes and Jobs, which meets the restricted Pod Security Standard as user 65532.
+# Include `fsGroup` unless the platform assigns it, or the nodes cannot read their Secrets.
+podSecurityContext: {}
+securityContext: {}
+
+# Up to 64 entries each for the nodes, written as in a pod. Settings belong in `config`, not in TIDEGATE_ variables.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# Up to 64 labels for all resources and pods, and as many for the nodes' pods alone. No selector uses them.
+commonLabels: {}
+podLabels: {}
 
 serviceAccountName: ""
 podAnnotations: {}

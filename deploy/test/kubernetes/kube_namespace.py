@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import textwrap
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -66,6 +67,8 @@ class Namespace:
         self.environment["HOME"] = str(self.directory)
         # What a client needs; empty without security.
         self.ca = self.token = ""
+        # The containers that a scenario has restarted, by the uid of their pod.
+        self.restarts: Counter[str] = Counter()
         self.run(f"""kubectl create namespace {name}
             kubectl label namespace {name} pod-security.kubernetes.io/enforce=restricted
             kubectl config set-context --current --namespace {name}""")
@@ -136,7 +139,8 @@ class Namespace:
             is_ready = any(it["ready"] for it in pod["status"].get("containerStatuses", []))
             if not is_current or not is_ready or "deletionTimestamp" in pod["metadata"]:
                 return False
-            assert pod["status"]["containerStatuses"][0]["restartCount"] == 0, f"{pod['metadata']['name']} crashed"
+            restarts = pod["status"]["containerStatuses"][0]["restartCount"]
+            assert restarts == self.restarts[pod["metadata"]["uid"]], f"{pod['metadata']['name']} crashed"
         if len(pods) != wanted["spec"]["replicas"]:
             return False
         control = self.status()["control"]
@@ -174,8 +178,8 @@ class Overlay:
 
 
 class Chart:
-    def __init__(self, space: Namespace, *values: str) -> None:
-        self.space = space
+    def __init__(self, space: Namespace, *values: str, path: Path = CHART) -> None:
+        self.space, self.path = space, path
         self.values = [*values, *(f"resources.requests.{key}={value}" for key, value in REQUESTS.items())]
         self.apply("install", self.values)
         if "security.enabled=false" not in values:
@@ -185,7 +189,7 @@ class Chart:
         self.space.run(f"helm {command} --wait --wait-for-jobs --timeout {DEADLINE_SECONDS}s")
 
     def apply(self, verb: str, values: list[str]) -> None:
-        self.helm(f"{verb} tidegate '{CHART}' --set '{','.join(values)}'")
+        self.helm(f"{verb} tidegate '{self.path}' --set '{','.join(values)}'")
 
     def upgrade(self, *values: str) -> None:
         self.apply("upgrade", [*self.values, *values])

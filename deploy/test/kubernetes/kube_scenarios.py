@@ -14,12 +14,14 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
+from typing import Any
 
 import pymysql
-from kube_namespace import CHART, Chart, Namespace, Overlay, refused, until
+from kube_namespace import CHART, REPOSITORY, Chart, Namespace, Overlay, refused, until
 from kube_writes import Client, Outcome, Writes
 
 STORE = "10.200.0.1:9000"
+RELEASED = "9c83ae1"
 
 
 def evict(space: Namespace, pod: str) -> str:
@@ -41,8 +43,13 @@ def switch_over(space: Namespace, pod: str) -> None:
     space.settle()
 
 
+def container_of(space: Namespace, pod: str) -> dict[str, Any]:
+    """The status is empty while the pod or its container does not exist."""
+    return dict(space.pods().get(pod, {}).get("status", {}).get("containerStatuses", [{}])[0])
+
+
 def daemon_of(space: Namespace, pod: str) -> int:
-    container = space.pods()[pod]["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://")
+    container = container_of(space, pod)["containerID"].removeprefix("containerd://")
     return int(Path("/run/containerd/io.containerd.runtime.v2.task/k8s.io", container, "init.pid").read_text())
 
 
@@ -261,10 +268,69 @@ def chart_shards(space: Namespace, writes: Writes) -> None:
     await_backup(space, f"{backup_volume(space)} --database shop", {7})
 
 
+def stall_rollout(space: Namespace) -> None:
+    """Only a starting node notices a missing file. Another node restarts meanwhile, and must restore the quorum."""
+    space.run(f"helm upgrade tidegate '{CHART}' --reuse-values --set config.auth.jwt_key_file=/missing")
+    until("the first new pod to fail", lambda: container_of(space, "tidegate-2").get("restartCount", 0) >= 2)
+    pod = min({"tidegate-0", "tidegate-1"} - {space.primary()})
+    refused("disruption budget", lambda: evict(space, pod))
+    space.restarts[space.pods()[pod]["metadata"]["uid"]] += 1
+    os.kill(daemon_of(space, pod), signal.SIGKILL)
+    until(f"{pod} to return", lambda: (it := container_of(space, pod))["restartCount"] and it["ready"])
+    until("a write with two pods", lambda: Client(space).execute("REPLACE INTO t VALUES (0)"))
+
+
+def chart_upgrade(space: Namespace, writes: Writes) -> None:
+    """Begins with the chart and the image of 0.3.0. The long lease suits a busy machine."""
+
+    def upgrade(values: str = "") -> None:
+        chart.helm(f"upgrade tidegate '{CHART}' --reuse-values --set '{values}'")
+
+    def kept() -> object:
+        return secrets(space), [it["metadata"]["uid"] for it in space.get("pvc")["items"]]
+
+    def versions() -> set[str]:
+        return {space.tidegate("--version", pod).split()[1] for pod in space.pods()}
+
+    space.run(f"git -C '{REPOSITORY}' archive {RELEASED} deploy/helm | tar --extract")
+    chart = Chart(space, "config.cluster.lease=10s", path=space.directory / "deploy/helm/tidegate")
+    writes.begin()
+    first = kept()
+    with writes.during("From 0.3.0: missing file, a node killed, rollback", may_fail=True):
+        stall_rollout(space)
+        chart.helm("rollback tidegate 1")
+    assert versions() == {"0.3.0"}
+    with writes.during("Upgrade from 0.3.0"):
+        upgrade()
+    assert "0.3.0" not in versions()
+    good = json.loads(space.run("helm status tidegate --output json"))["version"]
+    generation = space.get("statefulset tidegate")["metadata"]["generation"]
+    with writes.during("Mistyped key and new name refused"):
+        refused("lase", lambda: upgrade("config.cluster.lase=3s"))
+        refused("would leave the data", lambda: upgrade("nameSuffix=db"))
+        refused("cannot change between a pair", lambda: upgrade("replicas=2"))
+    with writes.during("Bad value refused, a pod deleted, rollback"):
+        refused("pre-upgrade hooks failed", lambda: upgrade("config.cluster.lease=soon"))
+        assert "cluster.lease" in space.run("kubectl logs job/tidegate-check")
+        assert space.get("statefulset tidegate")["metadata"]["generation"] == generation
+        space.run("kubectl delete pod tidegate-1")
+        space.settle()
+        chart.helm(f"rollback tidegate {good}")
+    with writes.during("Missing file, a node killed, rollback", may_fail=True):
+        stall_rollout(space)
+        refused("NotFound", lambda: space.get("configmap tidegate"))
+        chart.helm(f"rollback tidegate {good}")
+    with writes.during("Rollback to 0.3.0"):
+        chart.helm("rollback tidegate 1")
+    assert versions() == {"0.3.0"}
+    assert kept() == first, "claims, certificates or tokens have changed"
+    await_backup(space, backup_volume(space), writes.acknowledged)
+
+
 # In this order, those with five pods do not run at once.
 SCENARIOS = {
     it.__name__.replace("_", "-"): it
-    for it in (overlay_trio, chart_shards, overlay_pair, chart_pair, chart_trio, chart_scale)
+    for it in (overlay_trio, chart_shards, overlay_pair, chart_pair, chart_trio, chart_scale, chart_upgrade)
 }
 
 
@@ -292,6 +358,13 @@ def main() -> bool:
         return True
     if not os.environ.get("TIDEGATE_TEST_CLUSTER"):
         parser.error("this runs only in the cluster of with-cluster")
+    if "chart-upgrade" in names and not os.environ.get("TIDEGATE_TEST_RELEASED_BIN"):
+        why = f"chart-upgrade needs the daemon of {RELEASED}: set TIDEGATE_TEST_RELEASED to a directory that has it"
+        if arguments.scenarios:
+            parser.error(why)
+        names.remove("chart-upgrade")
+        with Path(os.environ.get("TIDEGATE_TEST_SKIPS", "/dev/stderr")).open("a") as skips:
+            print(why, file=skips)
     began = time.monotonic()
     with ThreadPoolExecutor(arguments.jobs) as pool:
         played = dict(zip(names, pool.map(play, names), strict=True))

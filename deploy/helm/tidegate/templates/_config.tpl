@@ -39,3 +39,21 @@
 {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* Each pod carries its settings, so a container that restarts never reads those of a later revision. */}}
+{{- define "tidegate.configAnnotation" -}}
+{{ dict "tidegate/config" (include "tidegate.config" . | trim) | toJson }}
+{{- end }}
+
+{{- define "tidegate.configVolume" -}}
+- name: settings
+  downwardAPI:
+    items:
+      - path: tidegate.toml
+        fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['tidegate/config']"}
+{{- end }}
+
+{{/* Takes a StatefulSet. */}}
+{{- define "tidegate.configOf" -}}
+{{ dig "spec" "template" "metadata" "annotations" "tidegate/config" "" . }}
+{{- end }}

@@ -1,5 +1,13 @@
+{{/* The claims are found by this name, so the same values must give the same name in every version of the chart. */}}
 {{- define "tidegate.name" -}}
-{{ .Values.name | default .Release.Name }}
+{{ .Values.name | default (list .Release.Name .Values.nameSuffix | compact | join "-") }}
+{{- end }}
+
+{{/* Takes the root and maps of labels, of which the first wins. Selectors and claim templates must not use it. */}}
+{{- define "tidegate.labels" }}
+{{- $labels := dict }}
+{{- range append (rest .) (first .).Values.commonLabels | compact }}{{ $labels = merge $labels . }}{{ end }}
+{{- toJson $labels }}
 {{- end }}
 
 {{- define "tidegate.image" -}}

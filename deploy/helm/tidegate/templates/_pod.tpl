@@ -2,6 +2,9 @@
 {{- define "tidegate.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
+{{- with .Values.podSecurityContext }}
+securityContext: {{ toJson . }}
+{{- else }}
 securityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -9,6 +12,7 @@ securityContext:
   fsGroup: 65532
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+{{- end }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -25,10 +29,14 @@ tolerations: {{ toJson . }}
 
 {{- define "tidegate.container" -}}
 image: {{ include "tidegate.image" . }}
+{{- with .Values.securityContext }}
+securityContext: {{ toJson . }}
+{{- else }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end }}
 {{- end }}
 
 {{/* The pod of a Job that administers the cluster. */}}
@@ -50,12 +58,16 @@ volumes:
 {{- end }}
 {{- end }}
 
-{{- define "tidegate.adminContainer" -}}
+{{- define "tidegate.jobContainer" -}}
 {{ include "tidegate.container" . }}
 terminationMessagePolicy: FallbackToLogsOnError
 resources:
   requests: {cpu: 10m, memory: 32Mi}
   limits: {memory: 256Mi}
+{{- end }}
+
+{{- define "tidegate.adminContainer" -}}
+{{ include "tidegate.jobContainer" . }}
 env:
   - {name: TIDEGATE_URL, value: "{{ include "tidegate.scheme" . }}://{{ include "tidegate.name" . }}:8080"}
 {{- if .Values.security.enabled }}

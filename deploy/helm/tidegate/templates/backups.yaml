@@ -4,7 +4,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ include "tidegate.name" $ }}-backups
-  labels: {app.kubernetes.io/component: backups}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/component" "backups")) }}
   annotations: {helm.sh/resource-policy: keep}
 spec:
   accessModes: [{{ .volume.accessMode }}]

@@ -2,13 +2,17 @@
 {{- $name := include "tidegate.name" . }}
 apiVersion: cert-manager.io/v1
 kind: Issuer
-metadata: {name: {{ $name }}-self}
+metadata:
+  name: {{ $name }}-self
+  labels: {{ include "tidegate.labels" (list $) }}
 spec:
   selfSigned: {}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata: {name: {{ $name }}-authority}
+metadata:
+  name: {{ $name }}-authority
+  labels: {{ include "tidegate.labels" (list $) }}
 spec:
   secretName: {{ $name }}-authority
   isCA: true
@@ -19,14 +23,18 @@ spec:
 ---
 apiVersion: cert-manager.io/v1
 kind: Issuer
-metadata: {name: {{ $name }}}
+metadata:
+  name: {{ $name }}
+  labels: {{ include "tidegate.labels" (list $) }}
 spec:
   ca: {secretName: {{ $name }}-authority}
 {{- range $use, $hosts := dict "peer" (include "tidegate.peerHosts" .) "client" (include "tidegate.hosts" .) }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata: {name: {{ $name }}-{{ $use }}}
+metadata:
+  name: {{ $name }}-{{ $use }}
+  labels: {{ include "tidegate.labels" (list $) }}
 spec:
   secretName: {{ $name }}-{{ $use }}
   dnsNames:

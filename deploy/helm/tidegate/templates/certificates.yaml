@@ -16,7 +16,7 @@ kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ $name }}-authority
-  labels: {app.kubernetes.io/name: {{ $name }}}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" $name)) }}
   annotations: {helm.sh/resource-policy: keep}
 data:
   tls.crt: {{ b64enc $ca.Cert }}
@@ -31,7 +31,7 @@ kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ $secret }}
-  labels: {app.kubernetes.io/name: {{ $name }}}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" $name)) }}
   annotations: {helm.sh/resource-policy: keep, checksum/inputs: {{ quote $inputs }}}
 {{- if eq $inputs (dig "metadata" "annotations" "checksum/inputs" "" $former) }}
 data: {{ toJson $former.data }}

@@ -9,13 +9,19 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-grow-{{ .Release.Revision }}-{{ list .Values .Chart.Version | toJson | sha256sum | trunc 5 }}
-  labels: {app.kubernetes.io/name: {{ $name }}-grow}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" (print $name "-grow"))) }}
 spec:
   backoffLimit: 30
+  {{- /*
+  Tools that render without seeing the cluster, such as Argo CD, would run an expired Job again, and so add members that
+  were removed by hand. Helm needs the expiry, because it can leave a Job behind after a failed upgrade.
+  */}}
+  {{- if lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt" }}
   ttlSecondsAfterFinished: 3600
+  {{- end }}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}-grow, tidegate-client: "true"}
+      labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" (print $name "-grow") "tidegate-client" "true")) }}
     spec:
       {{- include "tidegate.adminPod" . | nindent 6 }}
       restartPolicy: OnFailure

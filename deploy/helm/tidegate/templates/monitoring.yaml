@@ -5,7 +5,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ .name }}
-  labels: {{ merge (dict "app.kubernetes.io/name" .name) $.Values.monitoring.labels | toJson }}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name) $.Values.monitoring.labels) }}
 spec:
   jobLabel: app.kubernetes.io/name
   selector:

@@ -8,7 +8,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ .name }}
-  labels: {{ $pods }}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name)) }}
 spec:
   podSelector: {matchLabels: {{ $pods }}}
   policyTypes: [Ingress, Egress]
@@ -27,6 +27,9 @@ spec:
         - namespaceSelector: {}
           podSelector: {matchLabels: {app.kubernetes.io/name: prometheus}}
       ports: [{port: health}]
+    {{- range $.Values.networkPolicy.extraIngress }}
+    - {{ toJson . }}
+    {{- end }}
   egress:
     - to:
         - podSelector: {matchLabels: {{ $pods }}}
@@ -37,6 +40,9 @@ spec:
     - ports:
         - port: {{ regexFind ":[0-9]+$" $store.host | trimPrefix ":" | default (ternary 80 443 (eq $store.scheme "http")) }}
     {{- end }}
+    {{- range $.Values.networkPolicy.extraEgress }}
+    - {{ toJson . }}
+    {{- end }}
 {{- end }}
 {{- if rest $names }}
 {{- $shards := dict "matchExpressions" (list (dict "key" "app.kubernetes.io/name" "operator" "In" "values" $names)) | toJson }}
@@ -45,6 +51,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ first $names }}-shards
+  labels: {{ include "tidegate.labels" (list $) }}
 spec:
   podSelector: {{ $shards }}
   policyTypes: [Ingress, Egress]

@@ -1,9 +1,37 @@
 {{- /* Rejects what the schema cannot explain. Renders nothing. */}}
 {{- $name := include "tidegate.name" . }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $isPair := eq (int .Values.replicas) 2 }}
 {{- $ack := int (dig "cluster" "ack" 1 .Values.config) }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,34}[a-z0-9])?$" $name) }}
   {{- fail "set `name` to at most 36 lower-case letters, digits and hyphens that begin with a letter" }}
+{{- end }}
+{{- if and .Values.name .Values.nameSuffix }}
+  {{- fail "set only one of name and nameSuffix" }}
+{{- end }}
+{{- /* Chart 0.3.0 rejects `enabled`, so this refuses none of its installations. */}}
+{{- if hasKey .Values "enabled" }}
+  {{- if not .Values.enabled }}
+    {{- fail (printf "enabled = false needs `condition: %s.enabled` in the dependencies of a parent chart" .Chart.Name) }}
+  {{- end }}
+  {{- if and (contains "/charts/" .Template.BasePath) (not .Values.name) (not .Values.nameSuffix) }}
+    {{- fail (printf "a subchart needs names of its own: set nameSuffix = db, or name = %s if it is already installed" $name) }}
+  {{- end }}
+{{- end }}
+{{- if and .Values.nameSuffix (not $running) }}
+  {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "serviceName" "" | eq (print .Release.Name "-peers") }}
+    {{- fail (printf "nameSuffix would leave the data of %s behind: set name = %s instead" .Release.Name .Release.Name) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.extraVolumes }}
+  {{- if has .name (list "data" "settings" "tmp" "peer" "client" "tokens" "store" "backup" "archive") }}
+    {{- fail (printf "the chart has its own volume `%s`: choose another name in extraVolumes" .name) }}
+  {{- end }}
+{{- end }}
+{{- range .Values.extraEnv }}
+  {{- if hasPrefix "TIDEGATE_" .name }}
+    {{- fail (printf "%s in extraEnv would not be checked: set its key in config" .name) }}
+  {{- end }}
 {{- end }}
 {{- if and $isPair (gt (int .Values.shards) 1) }}
   {{- fail "shards need 3 or more replicas" }}
@@ -40,15 +68,16 @@
   {{- end }}
 {{- end }}
 {{- /* It could give votes to a majority of pods between the hook that removes members and their stop. */}}
-{{- if ge (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int) (mul 2 .Values.replicas) }}
+{{- if ge (dig "spec" "replicas" 0 $running | int) (mul 2 .Values.replicas) }}
   {{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
     {{- if and (hasPrefix (print $name "-grow-") .metadata.name) (not (dig "status" "conditions" list .)) }}
       {{- fail (printf "the Job %s is still adding members: wait for it, or delete it" .metadata.name) }}
     {{- end }}
   {{- end }}
 {{- end }}
-{{- with lookup "v1" "ConfigMap" .Release.Namespace $name }}
-  {{- if eq $isPair (contains "mode = \"managed\"" (dig "data" "tidegate.toml" "" .)) }}
+{{- $former := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "tidegate.toml" "" }}
+{{- with include "tidegate.configOf" $running | default $former }}
+  {{- if eq $isPair (contains "mode = \"managed\"" .) }}
     {{- fail "an upgrade cannot change between a pair (replicas = 2) and a cluster with automatic failover (3 or more)" }}
   {{- end }}
 {{- end }}

@@ -10,7 +10,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .name }}
-  labels: {app.kubernetes.io/name: {{ .name }}}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name)) }}
 spec:
   selector: {app.kubernetes.io/name: {{ .name }}}
   sessionAffinity: ClientIP
@@ -21,7 +21,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .peers }}
-  labels: {app.kubernetes.io/name: {{ .name }}, app.kubernetes.io/component: peers}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name "app.kubernetes.io/component" "peers")) }}
 spec:
   selector: {app.kubernetes.io/name: {{ .name }}}
   clusterIP: None
@@ -35,6 +35,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .name }}-primary
+  labels: {{ include "tidegate.labels" (list $) }}
 spec:
   selector:
     app.kubernetes.io/name: {{ .name }}

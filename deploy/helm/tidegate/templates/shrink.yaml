@@ -21,6 +21,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-{{ $job }}
+  labels: {{ include "tidegate.labels" (list $) }}
   annotations:
     helm.sh/hook: pre-rollback{{ if $mayShrink }},pre-upgrade{{ end }}
     helm.sh/hook-weight: {{ quote $weight }}
@@ -33,7 +34,7 @@ spec:
   ttlSecondsAfterFinished: 86400
   template:
     metadata:
-      labels: {app.kubernetes.io/name: {{ $name }}-{{ $job }}, tidegate-client: "true"}
+      labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" (print $name "-" $job) "tidegate-client" "true")) }}
     spec:
       {{- include "tidegate.adminPod" $ | nindent 6 }}
       restartPolicy: Never

@@ -14,22 +14,12 @@
 {{- end }}
 {{- range include "tidegate.shards" . | fromYamlArray }}
 {{- $pods := dict "app.kubernetes.io/name" .name | toJson }}
-{{- $config := include "tidegate.config" (list $ .) }}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ .name }}
-  labels: {{ $pods }}
-data:
-  tidegate.toml: |
-    {{- $config | trim | nindent 4 }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .name }}
-  labels: {{ $pods }}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name)) }}
 spec:
   replicas: {{ $.Values.replicas }}
   serviceName: {{ .peers }}
@@ -39,8 +29,8 @@ spec:
     matchLabels: {{ $pods }}
   template:
     metadata:
-      labels: {{ $pods }}
-      annotations: {{ merge (dict "checksum/config" (sha256sum $config)) $.Values.podAnnotations | toJson }}
+      labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name) $.Values.podLabels) }}
+      annotations: {{ merge (include "tidegate.configAnnotation" (list $ .) | fromJson) $.Values.podAnnotations | toJson }}
     spec:
       {{- include "tidegate.pod" $ | nindent 6 }}
       {{- with $.Values.serviceAccountName }}
@@ -63,6 +53,9 @@ spec:
         - name: tidegate
           {{- include "tidegate.container" $ | nindent 10 }}
           args: [serve, --config, /etc/tidegate/tidegate.toml]
+          {{- with $.Values.extraEnv }}
+          env: {{ toJson . }}
+          {{- end }}
           ports:
             - {name: client, containerPort: 8080}
             - {name: peer, containerPort: 9070}
@@ -91,7 +84,7 @@ spec:
           resources: {{ toJson $.Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/tidegate}
-            - {name: config, mountPath: /etc/tidegate}
+            - {name: settings, mountPath: /etc/tidegate}
             - {name: tmp, mountPath: /tmp}
             {{- range $volume, $_ := $secrets }}
             - {name: {{ $volume }}, mountPath: /secrets/{{ $volume }}}
@@ -99,9 +92,11 @@ spec:
             {{- if $archive }}
             - {name: archive, mountPath: /var/backups/tidegate}
             {{- end }}
+            {{- range $.Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
-        - name: config
-          configMap: {name: {{ .name }}}
+        {{- include "tidegate.configVolume" $ | nindent 8 }}
         - name: tmp
           emptyDir: {}
         {{- range $volume, $secret := $secrets }}
@@ -111,6 +106,9 @@ spec:
         {{- with $archive }}
         - name: archive
           persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+        {{- range $.Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
@@ -127,7 +125,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ .name }}
-  labels: {{ $pods }}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" .name)) }}
 spec:
   maxUnavailable: 1
   {{- if eq (int $.Values.replicas) 2 }}

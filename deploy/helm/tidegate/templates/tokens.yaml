@@ -7,7 +7,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-credentials
-  labels: {app.kubernetes.io/name: {{ $name }}}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" $name)) }}
   annotations: {helm.sh/resource-policy: keep}
 data:
   {{- range $user, $rights := merge (dict "admin" (dict "role" "admin")) .Values.security.tokens }}
@@ -23,7 +23,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-tokens
-  labels: {app.kubernetes.io/name: {{ $name }}}
+  labels: {{ include "tidegate.labels" (list $ (dict "app.kubernetes.io/name" $name)) }}
 data:
   tokens: {{ b64enc $file }}
 {{- end }}
