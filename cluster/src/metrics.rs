@@ -101,6 +101,16 @@ impl Metrics {
         self.scrubber.0.set(scrubber).ok();
     }
 
+    /// Returns the node's databases, named or not, with the figures of their scrubs, once the node has started.
+    pub(crate) fn scrubs(&self) -> Option<(&Arc<Databases>, crate::scrub::Figures)> {
+        let node = self.databases.0.get()?;
+        let figures = match node.parts().config.cluster.is_witness {
+            true => crate::scrub::Figures::default(),
+            false => self.scrubber.0.get()?.figures(),
+        };
+        Some((node, figures))
+    }
+
     pub(crate) fn mirrors(&self) -> Report {
         self.mirrors
             .0

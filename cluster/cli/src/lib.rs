@@ -19,6 +19,7 @@ mod config;
 mod converge;
 mod db;
 mod dev;
+mod doctor;
 mod figures;
 mod forget;
 mod health;
@@ -88,6 +89,8 @@ enum Command {
     Changes(Box<changes::ChangesArgs>),
     /// Shows the role, state, replication lag and version of each node
     Status(status::StatusArgs),
+    /// Reviews a running cluster for production, and lists its risks with their remedies, worst first
+    Doctor(doctor::DoctorArgs),
     /// Shows a node's running statements, open transactions and costliest statements, live
     Top(top::TopArgs),
     /// Stops a running statement, or ends a session and rolls back its transaction
@@ -201,6 +204,7 @@ pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>, version: &'static str
         Command::Shard(command) => block_on(shard::run(*command, cli.output)),
         Command::Changes(args) => block_on(changes::run(*args)),
         Command::Status(args) => block_on(status::run(args, cli.output)),
+        Command::Doctor(args) => block_on(doctor::run(args, cli.output)),
         Command::Top(args) => block_on(top::run(args, cli.output)),
         Command::Kill(args) => block_on(kill::run(args, cli.output)),
         Command::Converge(args) => block_on(converge::run(args, cli.output)),

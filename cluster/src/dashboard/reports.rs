@@ -1,4 +1,4 @@
-//! The answers that only the page asks for: a node's figures, and its consistency check table by table.
+//! The answers that the page and `tidegate doctor` ask for: a node's figures, and its consistency check table by table.
 //!
 //! No SQL runs for them. They are reached as calls only, and are no routes of the client listener.
 
@@ -77,6 +77,9 @@ async fn report(State(sources): State<Arc<Sources>>, extensions: Extensions) -> 
         .map(|engine| engine_json(&engine.stats()));
     let mut status = health.status_json(&health.default_status(), &scope(&extensions));
     sources.versions.add_to(&mut status["peers"]);
+    if let Some(control) = health.metrics.control() {
+        control.add_to_status(&mut status["control"]);
+    }
     Json(json!({"status": status, "engine": engine, "now_ms": clock::now_ms()}))
 }
 

@@ -6,6 +6,7 @@
 mod databases;
 mod members;
 mod query;
+mod setup;
 mod versions;
 
 use std::sync::Arc;
@@ -199,6 +200,9 @@ impl Health {
             body["databases"] = json!(all.summary());
             databases::name_worst(all, status, scope, &mut body["replicas"]);
             databases::name_faulty(all, scope, &mut body["alarms"]);
+        }
+        if let Some((node, scrubs)) = self.metrics.scrubs() {
+            body["setup"] = setup::json(node, &scrubs);
         }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body

@@ -30,6 +30,7 @@ struct Seen {
     is_damaged: bool,
     /// The time of its last scrub. For a copy that has had none, this is when the node first saw it.
     scrubbed_ms: i64,
+    awaits_first: bool,
     due: Option<Depth>,
     /// Nothing that was seen before this moment makes a scrub due.
     rests_until: Option<Instant>,
@@ -41,6 +42,8 @@ pub(crate) struct Figures {
     pub damaged: usize,
     /// The age of the oldest scrub.
     pub age_seconds: f64,
+    /// A copy is due that has never been scrubbed, so its age says nothing.
+    pub awaits_first: bool,
 }
 
 impl Scrubber {
@@ -50,6 +53,7 @@ impl Scrubber {
         Figures {
             damaged: copies.values().filter(|it| it.is_damaged).count(),
             age_seconds: oldest.map_or(0, |ms| (clock::now_ms() - ms).max(0)) as f64 / 1e3,
+            awaits_first: copies.is_empty() || copies.values().any(|it| it.awaits_first),
         }
     }
 
@@ -119,6 +123,7 @@ impl Scrubber {
         let mut copies = self.lock();
         let seen = copies.entry(copy).or_default();
         seen.is_damaged = is_damaged;
+        seen.awaits_first = checksums.scrubbed_ms == 0 && due.is_some();
         seen.due = due.filter(|_| seen.rests_until <= Some(began));
         seen.scrubbed_ms = match checksums.scrubbed_ms {
             0 if seen.scrubbed_ms == 0 || due.is_none() => clock::now_ms(),

@@ -1,0 +1,90 @@
+//! The rules that ask who can reach the data.
+
+use super::facts::{Cluster, Report};
+use super::findings::{Findings, Level};
+
+pub(super) fn tokens(cluster: &Cluster, found: &mut Findings) -> Option<String> {
+    for node in &cluster.nodes {
+        let (problem, remedy) = match node.status["auth"]["mode"].as_str() {
+            Some("require") => continue,
+            Some(_) => (
+                "Tokens are optional: a client without one has full access.",
+                "Set `auth.mode = \"require\"`.",
+            ),
+            None => (
+                "Every client has full access, without a token.",
+                "Run `tidegate token create`, and set `auth.tokens_file`.",
+            ),
+        };
+        found.add(exposure(node), Some(&node.name), problem, remedy);
+    }
+    Some("required of every client".to_owned())
+}
+
+pub(super) fn tls(cluster: &Cluster, found: &mut Findings) -> Option<String> {
+    for node in &cluster.nodes {
+        let mut add =
+            |problem, remedy| found.add(exposure(node), Some(&node.name), problem, remedy);
+        match node.status["client_tls"]["mode"].as_str() {
+            Some("require") => {}
+            Some(_) => add(
+                "Clients may connect without TLS.",
+                "Set `tls.client_mode = \"require\"`.",
+            ),
+            None => add(
+                "Clients connect without TLS.",
+                "Run `tidegate certs init` with `--client-host`, and set `tls.client_cert` and `tls.client_key`.",
+            ),
+        }
+        match node.status["tls"]["peer_mode"].as_str() {
+            Some("require") => {}
+            Some(_) => add(
+                "Nodes may connect without TLS.",
+                "Set `tls.peer_mode = \"require\"`.",
+            ),
+            None => add(
+                "Nodes connect without TLS, so whoever reaches the peer port can copy the data.",
+                "Run `tidegate certs init` with `--node`, and set `tls.peer_cert`, `tls.peer_key` and `tls.peer_ca`.",
+            ),
+        }
+    }
+    Some("required of clients and between nodes".to_owned())
+}
+
+pub(super) fn expiry(cluster: &Cluster, found: &mut Findings) -> Option<String> {
+    for node in &cluster.nodes {
+        for (check, warning) in node.reasons("warnings") {
+            let remedy = match check {
+                "tls_cert" => {
+                    "Run `tidegate certs renew DIR`, or ask your own CA, and replace the files. No restart is needed."
+                }
+                "tokens" => "Give its clients a new one from `tidegate token create`.",
+                _ => "Run `tidegate status` of the node's release.",
+            };
+            found.add(
+                Level::Warning,
+                Some(&node.name),
+                &format!("The node warns that {warning}."),
+                remedy,
+            );
+        }
+    }
+    let can_expire = |node: &Report| {
+        ["tls", "client_tls", "auth"]
+            .iter()
+            .any(|it| node.status[it].is_object())
+    };
+    cluster
+        .nodes
+        .iter()
+        .any(can_expire)
+        .then(|| "no certificate or token expires within 14 days".to_owned())
+}
+
+/// A gap is critical unless the node says that only its own machine can use it.
+fn exposure(node: &Report) -> Level {
+    match &node.setup {
+        Some(setup) if !setup.insecure_listen => Level::Warning,
+        _ => Level::Critical,
+    }
+}
