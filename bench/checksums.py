@@ -3,6 +3,7 @@
 
 Both daemons scan the same rows from the disk, write single rows and read cached ones, in turns. Then one client reads
 single rows from the first daemon, with and without a scrub beside it. It needs three times the size free in TMPDIR.
+If EARLIER is `-`, only the scrub is measured.
 """
 
 import os
@@ -14,7 +15,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
@@ -80,24 +81,26 @@ def beside_scrub(node: Node, rows: int, *flags: str) -> float:
 
 def main(program: str, earlier: str, megabytes: str = "1000") -> None:
     rows = int(megabytes) * ROWS_PER_MEGABYTE
-    with tempfile.TemporaryDirectory() as scratch:
-        source, own, other = (Path(scratch, name) for name in ("rows.db", "own", "other"))
-        write_rows(source, rows)
-        for daemon, data in ((program, own), (earlier, other)):
+    with tempfile.TemporaryDirectory() as scratch, ExitStack() as stack:
+        write_rows(source := Path(scratch, "rows.db"), rows)
+
+        def start(daemon: str, data: Path) -> Node:
             subprocess.run([daemon, "import", source, "--data-dir", data], check=True, capture_output=True)
+            return stack.enter_context(single_node(QUIET, program=daemon, data=data))
+
+        node = start(program, Path(scratch, "own"))
+        old = None if earlier == "-" else start(earlier, Path(scratch, "other"))
         source.unlink()
-        with (
-            single_node(QUIET, program=program, data=own) as node,
-            single_node(QUIET, program=earlier, data=other) as old,
-        ):
+        if old:
             turns = [(*cold_scan(node), *cold_scan(old)) for _ in range(TURNS)]
             medians = (statistics.median(column) for column in zip(*turns, strict=True))
             print("cold scan: {:.2f} s ({:.2f} s of CPU), earlier {:.2f} s ({:.2f} s)".format(*medians))
             compare(node, old, "INSERT INTO account (seen, memo) VALUES (?, zeroblob(460))")
             compare(node, old, "SELECT login FROM account WHERE id = ?")
-            print(f"p99 of point reads: {p99_ms(node, rows, lambda: True):.2f} ms")
-            print(f"beside a scrub at full speed: {beside_scrub(node, rows):.2f} ms")
-            print(f"beside a scrub at the scheduled rate: {beside_scrub(node, rows, '--rate=16MiB'):.2f} ms")
+        print(f"p99 of point reads: {p99_ms(node, rows, lambda: True):.2f} ms")
+        print(f"beside a scrub at full speed: {beside_scrub(node, rows):.2f} ms")
+        print(f"beside a scrub at the scheduled rate: {beside_scrub(node, rows, '--rate=16MiB'):.2f} ms")
+        if old:
             print(f"peak memory: {peak_mib(node.process.pid):.0f} MiB, earlier {peak_mib(old.process.pid):.0f} MiB")
 
 

@@ -107,7 +107,7 @@ def measure(both: Sequence[Side], documents: int) -> None:
             report(f"`{query}`, {hits:,} hits, {what}, ms", medians(sql, [[query]] * 9), 1e-3)
 
 
-def measure_vectors(side: Side) -> None:
+def measure_vectors(side: Side, rows_max: int) -> None:
     run, generator = side.run, random.Random(1)
     print("| rows | dimensions | nearest ten, ms | CPU, ms |\n|--:|--:|--:|--:|")
     for dimensions, sizes in VECTOR_TABLES.items():
@@ -117,7 +117,7 @@ def measure_vectors(side: Side) -> None:
         vectors = [json.dumps([generator.random() for _ in range(dimensions)]) for _ in range(STATEMENT_ROWS)]
         for vector in vectors:
             run(f"INSERT INTO {table} (v) VALUES (vector(?))", [vector])
-        for size in sizes:
+        for size in (it for it in sizes if it <= rows_max):
             # The time of a scan does not depend on the values, so the first rows are repeated.
             while (rows := rows + STATEMENT_ROWS) < size:
                 run(f"INSERT INTO {table} (v) SELECT v FROM {table} WHERE id <= {STATEMENT_ROWS}", [])
@@ -151,6 +151,7 @@ def main() -> None:
     parser.add_argument("program", help="the path of tidegate")
     parser.add_argument("--documents", type=int, default=20_000)
     parser.add_argument("--vectors", action="store_true")
+    parser.add_argument("--vectors-max", type=int, default=300_000, help="leave out tables of more rows")
     parser.add_argument("--other-tables", metavar="OLD", help="the path of an older tidegate")
     arguments = parser.parse_args()
     if arguments.other_tables:
@@ -159,7 +160,7 @@ def main() -> None:
     with single_node(QUIET, program=arguments.program) as node, tempfile.TemporaryDirectory() as directory:
         ours = Side(over_http(node.client_port), node.process.pid)
         if arguments.vectors:
-            measure_vectors(ours)
+            measure_vectors(ours, arguments.vectors_max)
         else:
             measure([ours, Side(in_process(Path(directory) / "docs.db"), os.getpid())], arguments.documents)
         print(f"\nThe node's peak memory: {int(peak_mib(node.process.pid))} MiB")

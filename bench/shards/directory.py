@@ -4,6 +4,7 @@ the others, and of the names, are written into the catalogs of its stopped nodes
 import argparse
 import json
 import sqlite3
+import subprocess
 import sys
 import time
 from collections.abc import Iterable, Iterator
@@ -55,6 +56,8 @@ def append(node: Node, records: Iterable[tuple[str, str]]) -> None:
     with closing(sqlite3.connect(catalog_of(node))) as catalog, catalog:
         catalog.execute("PRAGMA cache_size = -100000")
         catalog.executemany("INSERT OR IGNORE INTO databases (id, entry) VALUES (?, ?)", records)
+    # A node does not serve a file that another program has changed, unless it is accepted.
+    subprocess.check_output([node.command[0], "scrub", "--accept", f"--data-dir={catalog_of(node).parent}"])
 
 
 def find_owners(shards: list[Hosting], databases: list[str]) -> dict[str, Any]:

@@ -41,7 +41,7 @@ from hosting import (
 )
 from slow_store import slow_store
 
-PARTS = ["writes", "capped", "create", "restore", "replica", "migrate"]
+PARTS = ["writes", "capped", "create", "restore", "rejoin", "replica", "migrate"]
 CLIENTS = 8
 # A second application would succeed, and add a second row.
 MIGRATION = "CREATE INDEX IF NOT EXISTS by_v ON items (v);\nINSERT INTO items (v) VALUES ('migrated');\n"
@@ -159,6 +159,15 @@ class Bench:
             node.command.pop()
         self.restart()
 
+    def rejoin(self, count: int) -> None:
+        node = self.trio.wait_well()[-1]
+        node.kill()
+        size = sum(it.stat().st_size for it in node.data.rglob("*") if it.is_file())
+        node.start()
+        meter = Meter(self.trio.nodes)
+        self.trio.wait_well()
+        meter.report("Restart of a killed replica", count, count, f"{size / 1e6:,.0f} MB of files")
+
     def replica(self, count: int) -> None:
         node = self.trio.wait_well()[-1]
         node.kill()
@@ -233,7 +242,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", type=os.path.abspath)
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS, help="what to measure")
-    for part, sizes in zip(PARTS, ([100, 1000], [500], [500], [1000], [10000], [10000]), strict=True):
+    for part, sizes in zip(PARTS, ([100, 1000], [500], [500], [1000], [10000], [10000], [10000]), strict=True):
         parser.add_argument(f"--{part}", type=int, nargs="+" if part == "writes" else 1, default=sizes, help="databases")
     parser.add_argument("--open-max", type=int, default=128, help="the limit in the part `capped`")
     parser.add_argument("--seconds", type=float, default=15, help="the duration of random writes")
