@@ -20,7 +20,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tidegate_databases::tally::Figures;
-use tidegate_databases::{Database, Name};
+use tidegate_databases::{DEFAULT, Database, Name};
 use tidegate_engine::damage::{Damage, Kind};
 use tidegate_front::routes::Mount;
 use tokio::sync::Notify;
@@ -201,7 +201,10 @@ impl Health {
             databases::name_worst(all, status, scope, &mut body["replicas"]);
             databases::name_faulty(all, scope, &mut body["alarms"]);
         }
-        if let Some((node, scrubs)) = self.metrics.scrubs() {
+        // A tenant must not learn the size of the largest database.
+        if scope.allows(DEFAULT)
+            && let Some((node, scrubs)) = self.metrics.scrubs()
+        {
             body["setup"] = setup::json(node, &scrubs);
         }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();

@@ -288,7 +288,7 @@ fn reporting_node(node: &Report, found: &mut Findings) {
             word(&node.status["version"])
         );
         let remedy = match node.status["started"] == true {
-            true => "Upgrade it, or compare its configuration with docs/production.md.",
+            true => "Upgrade it past 0.3.0, and use a token that may read `default`.",
             false => "Run `tidegate doctor` again when it has started.",
         };
         found.add(Unknown, name, &problem, remedy);
