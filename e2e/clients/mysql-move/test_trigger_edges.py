@@ -26,6 +26,19 @@ class Edges(Compared):
         super().setUp()
         self.same(*TABLES)
 
+    def test_a_handled_statement_keeps_no_orphan(self) -> None:
+        self.ours.script(
+            "CREATE TABLE parent (k varchar(20) PRIMARY KEY)",
+            "CREATE TABLE child (id int PRIMARY KEY, k varchar(20), FOREIGN KEY (k) REFERENCES parent (k))",
+            r"INSERT parent VALUES ('a\0b'), ('c')",
+            "INSERT child VALUES (1, 'c')",
+            "CREATE FUNCTION adopt(n int, p varchar(20)) RETURNS int BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION DO 0;"
+            " INSERT child VALUES (2, p), (n, 'c'); RETURN 1; END",
+        )
+        for second_id in 1, 3:
+            self.refused(rf"SET @x = adopt({second_id}, 'a\0c')", 1235)
+            self.assertEqual(self.ours.run("SELECT id FROM child"), [(1,)])
+
     def test_a_handled_statement_keeps_its_earlier_rows(self) -> None:
         self.same(
             "CREATE TABLE other (id int)",

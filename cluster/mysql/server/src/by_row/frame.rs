@@ -146,10 +146,25 @@ impl Session {
             read_at: schema.read_at,
         };
         let rows_before = tally.rows;
-        Box::pin(self.each_row(job, tally)).await?;
-        for check in &plan.checks {
-            self.read_for_row(job, check, Vec::new(), tally).await?;
+        let written = Box::pin(self.each_row(job, tally)).await;
+        // A handler keeps the rows before an error, so those are checked too. It must not catch a failed check.
+        if written
+            .as_ref()
+            .err()
+            .is_none_or(|it| self.may_be_handled(it))
+        {
+            for check in &plan.checks {
+                match self.read_for_row(job, check, Vec::new(), tally).await {
+                    Ok(_) => {}
+                    Err(error) if self.may_be_handled(&error) => {
+                        let what = format!("a handler for this error: {}", error.message);
+                        return Err(MysqlError::unsupported(&what));
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
         }
+        written?;
         let mut raised = Raised {
             early: made.warnings.clone(),
             ..Raised::default()

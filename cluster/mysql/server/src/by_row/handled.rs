@@ -22,13 +22,17 @@ impl Session {
             && self.variant.after(error).is_none()
     }
 
+    /// Returns true if a handler may catch this error, and keep the effects before it.
+    pub(super) fn may_be_handled(&self, error: &MysqlError) -> bool {
+        self.programs.handles_errors && self.leaves_undoing_to_caller(error)
+    }
+
     /// Returns true if the engine may have undone rows of this write that a handler would keep.
     pub(crate) fn misses_earlier_rows(&self, outline: &Outline, error: &MysqlError) -> bool {
         let is_about_row = error.state.starts_with("22")
             || error.state.starts_with("23")
             || error.is(errors::CHECK_CONSTRAINT_VIOLATED);
-        self.programs.handles_errors
-            && is_about_row
+        is_about_row
             && !matches!(
                 outline.action,
                 Action::Insert {
@@ -36,7 +40,7 @@ impl Session {
                     ..
                 }
             )
-            && self.leaves_undoing_to_caller(error)
+            && self.may_be_handled(error)
     }
 
     /// Runs such a write once more, up to the row that fails.
