@@ -33,7 +33,7 @@ pub(super) fn tls(cluster: &Cluster, found: &mut Findings) -> Option<String> {
             ),
             None => add(
                 "Clients connect without TLS.",
-                "Run `tidegate certs init` with `--client-host`, and set `tls.client_cert` and `tls.client_key`.",
+                "Make certificates as docs/secure-cluster.md shows, and set `tls.client_cert` and `tls.client_key`.",
             ),
         }
         match node.status["tls"]["peer_mode"].as_str() {
@@ -44,7 +44,7 @@ pub(super) fn tls(cluster: &Cluster, found: &mut Findings) -> Option<String> {
             ),
             None => add(
                 "Nodes connect without TLS, so whoever reaches the peer port can copy the data.",
-                "Run `tidegate certs init` with `--node`, and set `tls.peer_cert`, `tls.peer_key` and `tls.peer_ca`.",
+                "Make certificates as docs/secure-cluster.md shows, and set `tls.peer_cert`, `tls.peer_key` and `tls.peer_ca`.",
             ),
         }
     }

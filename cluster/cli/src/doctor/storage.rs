@@ -15,7 +15,7 @@ const GRACE_SECONDS: f64 = 3_600.0;
 pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     for node in cluster.holders().filter(|it| !it.archives()) {
         let problem = "Nothing is archived, so a mistaken DELETE cannot be undone.";
-        let remedy = "Set `backup.to` to a bucket or a shared directory.";
+        let remedy = "Set `backup.to` to a bucket or a shared directory. Encryption needs `backup.key_file` from the start.";
         found.add(Critical, Some(&node.name), problem, remedy);
     }
     let age = ages(cluster, "recoverable_ms").reduce(f64::min);
