@@ -128,7 +128,9 @@ class Grammar:
         for name, tables, result in ("p0", [], ""), ("p1", TABLES, "SELECT i, o, y;\n"):
             body = self.block(Scope(name, ["i", "o"], ["i", "o"], ["y"], tables, calls=bool(tables)), 2)
             parameters = f"i INT, {self.pick('OUT', 'INOUT')} o INT, y {self.declared}"
-            yield f"CREATE PROCEDURE {name}({parameters}) BEGIN\n{body};\n{result}END"
+            # MariaDB passes the warnings of earlier statements to the caller's handlers, and MySQL does not.
+            quiet = "" if tables else " DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;"
+            yield f"CREATE PROCEDURE {name}({parameters}) BEGIN{quiet}\n{body};\n{result}END"
 
     def trigger(self) -> str:
         table, time, event = (self.pick(*TABLES), self.pick("BEFORE", "AFTER"), self.pick(*EVENTS))

@@ -52,6 +52,17 @@ BODIES = (
 
 
 class Language(Compared):
+    def test_a_caller_handles_only_the_warnings_of_the_last_statement(self) -> None:
+        """These are the answers of MySQL 8.4."""
+        self.ours.run("CREATE PROCEDURE caller() BEGIN DECLARE EXIT HANDLER FOR NOT FOUND SET @h = 1; CALL callee(0); END")
+        for last in "", "SET v = 1;", "SET @u = 1;", "IF v THEN DO 0; END IF;", "DO 0;":
+            self.ours.script(
+                f"CREATE OR REPLACE PROCEDURE callee(v INT) BEGIN SELECT 1 INTO v FROM DUAL WHERE 0; {last} END",
+                "SET @h = 0",
+                "CALL caller()",
+            )
+            self.assertEqual(self.ours.value("SELECT @h"), int(not last), last)
+
     def test_bodies(self) -> None:
         self.same(
             "CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(6, 2), day DATE)",

@@ -57,6 +57,13 @@ impl Session {
                         | Operation::Call(_)
                 );
                 if !is_statement && error.is_none() && self.diagnostics.raised.count == 0 {
+                    // As in MySQL 8, the caller's handlers see no warning that a later statement has followed.
+                    if !matches!(
+                        operation,
+                        Operation::Jump(_) | Operation::Resume | Operation::Diagnostics { .. }
+                    ) {
+                        left = Warnings::default();
+                    }
                     continue;
                 }
                 if is_statement {
