@@ -282,10 +282,14 @@ async fn backup(
             let mut body = copy::told(&found.base, Some(found.dir()));
             let (rows, at) = (found.base.holds.rows(), found.base.position);
             let more = named
-                .map(|count| format!(", and {count} named databases"))
+                .map(|count| match count {
+                    1 => ", and 1 named database".to_owned(),
+                    _ => format!(", and {count} named databases"),
+                })
                 .unwrap_or_default();
+            let noun = if rows == 1 { "row" } else { "rows" };
             let text = format!(
-                "backed up {rows} rows, position {at}, into {}{more}",
+                "backed up {rows} {noun}, position {at}, into {}{more}",
                 found.dir()
             );
             body["message"] = Value::String(text);

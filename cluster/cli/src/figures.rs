@@ -54,6 +54,12 @@ pub(super) fn word(value: &Value) -> String {
     }
 }
 
+/// Writes a count with the singular or the plural of its noun.
+pub(super) fn quantity(count: impl std::fmt::Display, one: &str, several: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {}", if count == "1" { one } else { several })
+}
+
 pub(super) fn or_dash(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "–".to_owned(), |it| it.to_string())
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::address::CLIENT_DEFAULT;
 use super::database::DatabaseAddress;
+use super::figures::quantity;
 use super::{Exit, Failure, Output};
 use tidegate_backup::clock::utc;
 
@@ -49,10 +50,10 @@ fn show(history: &Value) -> String {
     let mut text = table.to_string();
     for file in history["quarantine"].as_array().into_iter().flatten() {
         text += &format!(
-            "\nquarantined on this node: {} ({} transactions, {} rows, {} deleted)",
+            "\nquarantined on this node: {} ({}, {}, {} deleted)",
             file["file"].as_str().unwrap_or_default(),
-            file["transactions"],
-            file["rows"],
+            quantity(&file["transactions"], "transaction", "transactions"),
+            quantity(&file["rows"], "row", "rows"),
             file["deleted"],
         );
     }

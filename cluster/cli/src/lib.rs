@@ -159,7 +159,11 @@ pub struct ServeArgs {
 
 /// What a database holds, for people.
 fn counted(tables: usize, rows: u64) -> String {
-    format!("{tables} tables, {rows} rows")
+    format!(
+        "{}, {}",
+        figures::quantity(tables, "table", "tables"),
+        figures::quantity(rows, "row", "rows")
+    )
 }
 
 /// Parses the command line and runs it. The caller supplies `serve`, so that this crate compiles beside the daemon,

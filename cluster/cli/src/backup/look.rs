@@ -5,6 +5,7 @@ use serde_json::json;
 use tidegate_databases::Name;
 
 use super::chosen::Chosen;
+use crate::figures::quantity;
 use crate::interrupt::Interrupt;
 use crate::store::StoreArgs;
 use crate::{Exit, Failure, Output, compact, terminal};
@@ -218,8 +219,10 @@ fn told(survey: &Survey, abandoned: &[Abandoned], closely: Closely) -> String {
     }
     let (bases, segments) = survey.parts;
     text += &format!(
-        "  {bases} base backups, {segments} log segments, {} digests, {:.1} MB uncompressed\n",
-        survey.proofs,
+        "  {}, {}, {}, {:.1} MB uncompressed\n",
+        quantity(bases, "base backup", "base backups"),
+        quantity(segments, "log segment", "log segments"),
+        quantity(survey.proofs, "digest", "digests"),
         survey.bytes as f64 / 1e6
     );
     for problem in &survey.problems {

@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::buckets::{Difference, Differences};
 use super::layout::Object;
+use crate::figures::quantity;
 use crate::{Output, counted, terminal};
 
 /// People are shown so many rows of a table.
@@ -111,10 +112,10 @@ impl TableReport {
             rows,
         } = &self.differences;
         let mut lines = vec![format!(
-            "{}: {}{changed} changed, {missing} missing, {extra} extra ({} rows in the source, {} in the copy)",
+            "{}: {}{changed} changed, {missing} missing, {extra} extra ({} in the source, {} in the copy)",
             self.table,
             if *counted_all { "" } else { "at least " },
-            self.source_rows,
+            quantity(self.source_rows, "row", "rows"),
             self.copy_rows
         )];
         lines.extend(

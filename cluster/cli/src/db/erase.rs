@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde_json::{Value, json};
+use tidegate_databases::Id;
 use tidegate_node::error::Exit;
 use tidegate_shell::{Failure, Output};
 
@@ -16,7 +17,7 @@ pub struct EraseArgs {
     #[arg(long)]
     id: Option<String>,
     /// Erases these ids, which must be all that were listed. This cannot be undone
-    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    #[arg(long, value_name = "IDS", value_delimiter = ',', value_parser = listed_id)]
     confirm: Option<Vec<String>>,
     /// Includes its archives from before a restore of the cluster. The former cluster must no longer run
     #[arg(long)]
@@ -50,6 +51,12 @@ pub(super) async fn run(args: EraseArgs, output: Output) -> Result<Exit, Failure
     } else {
         Exit::Inconclusive
     })
+}
+
+fn listed_id(text: &str) -> Result<String, String> {
+    Id::try_from(text.to_owned())
+        .map(String::from)
+        .map_err(|why| format!("{why}; run the command without --confirm to list the ids"))
 }
 
 fn texts(list: &Value) -> Vec<&str> {

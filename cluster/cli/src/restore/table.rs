@@ -10,6 +10,7 @@ use tidegate_shell::sql::transfer::{Arrived, Transfer};
 
 use crate::Failure;
 use crate::address::{Access, Node};
+use crate::figures::quantity;
 use crate::interrupt::Interrupt;
 
 /// The copy is read at the pace of the cluster's writes.
@@ -82,18 +83,15 @@ pub async fn run(
 
 /// What has arrived, for people.
 pub fn describe(arrived: &Arrived) -> String {
-    let counted = |count: u64, one: &str, several: &str| {
-        format!("{count} {}", if count == 1 { one } else { several })
-    };
     let counter = arrived
         .counter
         .map(|counter| format!(", AUTOINCREMENT counter {counter}"));
     format!(
         "table {} is back: {}, {}, {}{}",
         arrived.table,
-        counted(arrived.rows, "row", "rows"),
-        counted(arrived.indexes, "index", "indexes"),
-        counted(arrived.triggers, "trigger", "triggers"),
+        quantity(arrived.rows, "row", "rows"),
+        quantity(arrived.indexes, "index", "indexes"),
+        quantity(arrived.triggers, "trigger", "triggers"),
         counter.unwrap_or_default()
     )
 }

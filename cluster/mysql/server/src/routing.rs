@@ -367,7 +367,9 @@ impl Session {
             }
             Some(role) if role >= needed => return Ok(()),
             Some(_) => "this needs a token with the role `schema`",
-            None => "the token is for other databases",
+            None => {
+                "the token is for other databases: use one for this name, or with the role `admin`"
+            }
         };
         let (user, host) = self.client.user.rsplit_once('@').unwrap_or_default();
         let message =

@@ -232,7 +232,7 @@ async fn every_second_is_restored_across_moves() -> Result<()> {
     ))
     .await?;
     ensure!(
-        said.matches("  1 base backups").count() == 2
+        said.matches("  1 base backup,").count() == 2
             && said.matches("point-in-time").count() == 2
             && !said.contains("abandoned"),
         "{said}"

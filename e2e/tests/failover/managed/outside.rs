@@ -107,7 +107,7 @@ async fn an_empty_or_removed_node_runs_nothing_and_a_lone_survivor_can_be_copied
     ];
     let (code, said) = tidegate(&words, LIMIT).await?;
     ensure!(
-        code == 0 && said.contains("warning") && said.contains("1 rows"),
+        code == 0 && said.contains("warning") && said.contains(", 1 row"),
         "{said}"
     );
     Ok(())
