@@ -10,14 +10,14 @@ use tidegate_node::options::to_usize;
 
 use crate::autosize::{Limits, Sizes};
 use crate::daemon::{self, Error};
-use crate::telemetry;
+use crate::{preflight, telemetry};
 
 /// For the runtime's threads to end.
 const THREADS_TIME: Duration = Duration::from_millis(500);
 
 /// Parses the command line and runs it.
 pub fn main() -> ExitCode {
-    tidegate_cli::main(serve, env!("TIDEGATE_LONG_VERSION"))
+    tidegate_cli::main(serve, preflight::problems, env!("TIDEGATE_LONG_VERSION"))
 }
 
 /// Runs a node until it is told to stop.

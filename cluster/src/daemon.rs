@@ -2,6 +2,7 @@
 //!
 //! Start: listeners are bound (a port in use is reported before anything is touched), the health
 //! listener answers, the engine opens and recovers, the node takes its role, clients are let in.
+//! A step that can refuse a configuration also belongs in `preflight`.
 //!
 //! Stop, within one budget: the node becomes unready, hands over if it is a managed primary, and takes no new
 //! connections; requests finish,

@@ -5,7 +5,7 @@
 //! | module | contents |
 //! |---|---|
 //! | [`daemon`], [`tasks`], `signals`, [`telemetry`] | a node from startup to graceful shutdown; logging |
-//! | [`config`], [`autosize`] | configuration, and limits derived from the machine |
+//! | [`config`], `preflight`, [`autosize`] | configuration, its check, and limits derived from the machine |
 //! | [`front`] | client listeners (Hrana and MySQL), and the session that runs or forwards statements |
 //! | [`roles`], [`orders`], [`identity`], [`history`], [`mounted`] | primary and replica roles, promotion and switchover |
 //! | [`control`] | managed clusters: elections and automatic failover |
@@ -28,6 +28,7 @@ pub mod health;
 pub mod metrics;
 mod monitor;
 mod openapi;
+mod preflight;
 mod repairs;
 mod scrub;
 mod signals;

@@ -5,6 +5,7 @@ use std::io::IsTerminal;
 use tidegate_engine::tenant::SPAN;
 use tracing::{Event, Subscriber};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::ParseError;
 use tracing_subscriber::fmt::format::{JsonFields, Writer};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormattedFields};
 use tracing_subscriber::layer::SubscriberExt;
@@ -37,7 +38,7 @@ const MOVED: [(&str, &str); 5] = [
 pub enum Error {
     /// The filter does not parse.
     #[error("log.level: {0}")]
-    Filter(#[from] tracing_subscriber::filter::ParseError),
+    Filter(#[from] ParseError),
     /// Another one may have been installed before.
     #[error("logging: {0}")]
     Init(#[from] TryInitError),
@@ -45,15 +46,7 @@ pub enum Error {
 
 /// Installs the process's log output. Call it once, from main.
 pub fn init(config: &LogConfig) -> Result<(), Error> {
-    let mut level = with_moved_targets(&config.level);
-    for (library, its_level) in QUIET {
-        let crate_name = library.split("::").next().unwrap_or(library);
-        let is_quieter = its_level == "warn" && matches!(&*config.level, "error" | "off");
-        if !config.level.contains(crate_name) && !is_quieter {
-            level = format!("{level},{library}={its_level}");
-        }
-    }
-    let filter = EnvFilter::try_new(&level)?;
+    let filter = filter(config)?;
     let terminal = std::io::stderr().is_terminal();
     let json = match config.format {
         LogFormat::Auto => !terminal,
@@ -72,6 +65,19 @@ pub fn init(config: &LogConfig) -> Result<(), Error> {
         registry.with(layer).try_init()?;
     }
     Ok(())
+}
+
+/// Parses `log.level`.
+pub(crate) fn filter(config: &LogConfig) -> Result<EnvFilter, ParseError> {
+    let mut level = with_moved_targets(&config.level);
+    for (library, its_level) in QUIET {
+        let crate_name = library.split("::").next().unwrap_or(library);
+        let is_quieter = its_level == "warn" && matches!(&*config.level, "error" | "off");
+        if !config.level.contains(crate_name) && !is_quieter {
+            level = format!("{level},{library}={its_level}");
+        }
+    }
+    EnvFilter::try_new(&level)
 }
 
 /// Adds the field `database` to the JSON lines of a named database.

@@ -2,35 +2,54 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use serde_json::json;
 
 use crate::{Exit, Failure, Output};
 use tidegate_backup::credentials::INSTANCE;
-use tidegate_node::config::{Config, KEYS, Kind, Low, Problem, Problems, default_toml};
+use tidegate_node::config::{Config, Extra, KEYS, Kind, Low, Problem, Problems, default_toml};
+
+/// Finds what the daemon would refuse in a resolved configuration. The third argument is `--strict`.
+pub type Preflight = fn(&Config, &Extra, bool) -> Vec<Problem>;
 
 /// What to do.
 #[derive(Subcommand)]
 pub enum ConfigCommand {
     /// Validates a configuration file; exits with 1 if it is invalid, and warns about files that cannot be opened
-    Check {
-        /// Configuration file, in TOML
-        file: PathBuf,
-    },
+    Check(FileArgs),
     /// Prints a complete configuration file: every key with its default and description
     Default,
 }
 
+/// The file to check, and how strictly.
+#[derive(Args)]
+pub struct FileArgs {
+    /// Configuration file, in TOML
+    file: PathBuf,
+    /// Also exits with 1 if this user cannot use a file, certificate or address on this machine
+    #[arg(long, env = "TIDEGATE_CHECK_STRICT")]
+    strict: bool,
+    /// A file or directory that will be provided later, so that --strict only warns if it cannot be opened
+    #[arg(
+        long,
+        value_name = "PATH",
+        env = "TIDEGATE_CHECK_PENDING",
+        value_delimiter = ','
+    )]
+    pending: Vec<PathBuf>,
+}
+
 /// Runs it.
-pub fn run(command: &ConfigCommand, output: Output) -> Result<Exit, Failure> {
+pub fn run(command: &ConfigCommand, preflight: Preflight, output: Output) -> Result<Exit, Failure> {
     match command {
-        ConfigCommand::Check { file } => {
-            let low = Low::from_file(file);
-            let warnings = low.as_ref().map(unreadable_files).unwrap_or_default();
-            let checked = low.and_then(|low| Config::resolve(&low));
-            Ok(tell(&checked.err().unwrap_or_default(), &warnings, output))
+        ConfigCommand::Check(args) => {
+            let (problems, warnings) = match Low::from_file(&args.file) {
+                Ok(low) => check(&low, args, preflight),
+                Err(problems) => (problems, Vec::new()),
+            };
+            Ok(tell(&problems, &warnings, output))
         }
         ConfigCommand::Default => {
             match output {
@@ -42,8 +61,41 @@ pub fn run(command: &ConfigCommand, output: Output) -> Result<Exit, Failure> {
     }
 }
 
-/// Only warnings, because the configuration may be for another machine or user.
-fn unreadable_files(low: &Low) -> Vec<Problem> {
+/// Returns the problems and the warnings. Without `--strict`, the configuration may be for another machine or user.
+fn check(low: &Low, args: &FileArgs, preflight: Preflight) -> (Problems, Vec<Problem>) {
+    let unreadable = unreadable_files(low);
+    let mut problems = match (Config::resolve(low), Extra::resolve(low)) {
+        (Ok(mut config), Ok(extra)) => {
+            for (_, problem) in &unreadable {
+                leave_out(&mut config, &problem.place);
+            }
+            Problems(preflight(&config, &extra, args.strict))
+        }
+        (Err(problems), _) | (_, Err(problems)) => problems,
+    };
+    let mut warnings = Vec::new();
+    for (file, problem) in unreadable {
+        if args.strict && !args.pending.iter().any(|it| file.starts_with(it)) {
+            problems.0.push(problem);
+        } else {
+            warnings.push(problem);
+        }
+    }
+    (problems, warnings)
+}
+
+/// Turns off the part that needs the file of this key, so that the other parts can still be loaded.
+fn leave_out(config: &mut Config, key: &str) {
+    if key.starts_with("tls.peer_") {
+        config.tls.peers = None;
+    } else if key.starts_with("tls.client_") {
+        config.tls.clients = None;
+    } else if key.starts_with("auth.") {
+        config.auth.sources = None;
+    }
+}
+
+fn unreadable_files(low: &Low) -> Vec<(&Path, Problem)> {
     const CREATED: [&str; 2] = ["node.data_dir", "listen.mysql_socket"];
     let keys = KEYS
         .iter()
@@ -54,10 +106,11 @@ fn unreadable_files(low: &Low) -> Vec<Problem> {
             return None;
         }
         let error = try_to_open(file).err()?;
-        Some(Problem {
+        let problem = Problem {
             place: key.path.to_owned(),
             message: format!("cannot open {file}: {error}"),
-        })
+        };
+        Some((Path::new(file), problem))
     })
     .collect()
 }

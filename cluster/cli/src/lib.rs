@@ -51,6 +51,7 @@ pub use tidegate_shell::{Failure, Output};
 use tidegate_shell::{address, database, sql, terminal, text, top, write_out};
 
 pub use allocator::fit_into;
+pub use config::Preflight;
 pub use tidegate_node::error::Exit;
 
 /// A replicated SQL database server for libSQL and MySQL clients, built on the Turso engine.
@@ -166,9 +167,13 @@ fn counted(tables: usize, rows: u64) -> String {
     )
 }
 
-/// Parses the command line and runs it. The caller supplies `serve`, so that this crate compiles beside the daemon,
-/// and the text of `--version`, so that a new commit does not recompile this crate.
-pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>, version: &'static str) -> ExitCode {
+/// Parses the command line and runs it. The caller supplies `serve` and `preflight`, so that this crate compiles beside
+/// the daemon, and the text of `--version`, so that a new commit does not recompile this crate.
+pub fn main(
+    serve: fn(ServeArgs) -> Result<Exit, Failure>,
+    preflight: Preflight,
+    version: &'static str,
+) -> ExitCode {
     leave_no_core_file();
     let matches = Cli::command().long_version(version).try_get_matches();
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
@@ -199,7 +204,7 @@ pub fn main(serve: fn(ServeArgs) -> Result<Exit, Failure>, version: &'static str
         Command::Compare(args) => block_on(compare::run(args, cli.output)),
         Command::Certs(command) => certs::run(&command, cli.output),
         Command::Token(command) => token::run(&command, cli.output),
-        Command::Config(command) => config::run(&command, cli.output),
+        Command::Config(command) => config::run(&command, preflight, cli.output),
         Command::Completions(args) => pages::completions(&args),
         Command::Man(args) => pages::man(&args),
         Command::Backfill(args) => block_on(sql::backfill::run(args, cli.output)),
