@@ -16,6 +16,8 @@ def sections(titles: list[str], output: str) -> str:
     if not bodies.keys() >= set(titles):
         return ""
     text = bodies[titles[0]] + "".join(f"## {title}\n{bodies[title]}" for title in titles[1:])
+    # The table of targets has the build in its last column.
+    text = re.sub(r"(?m)^.*\| build \|\n(?:\|.*\n)+", lambda rows: re.sub(r"[^|]*\|\n", "\n", rows[0]), text)
     return re.sub(r"(?m)^Build: .*?\. ", "", text)
 
 

@@ -22,7 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # The load generator starts the programs that lie beside it.
 TOOLS = ("tidegate-bench", "sqlite_lane")
 # A part that takes longer is interrupted, and fails.
-PART_SECONDS_MAX = 2 * 3600
+PART_SECONDS_MAX = 20 * 60
 # An interrupted script that has not stopped its servers by then is killed.
 STOP_SECONDS_MAX = 20
 
@@ -64,6 +64,8 @@ class Build:
         out = self.folder / name
         shutil.rmtree(out, ignore_errors=True)
         (out / "plots").mkdir(parents=True)
+        # Otherwise this part's syncs would wait for what the previous one wrote.
+        os.sync()
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
             # PostgreSQL may run as another user.
             Path(scratch).chmod(0o711)

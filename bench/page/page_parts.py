@@ -29,20 +29,14 @@ class Part:
 def suite(name: str, titles: list[str], method: str, size: str = "", trial: str = "") -> Part:
     command = f"tidegate-bench suite --only {name} --out $OUT --data-dir $TMPDIR {{}}"
     return Part(
-        titles[0], method, command, size, trial, "tidegate-bench sqlite_lane", "RESULTS.md", partial(sections, titles)
+        titles[0], method, command, size, trial, "tidegate-bench sqlite_lane", "report.md", partial(sections, titles)
     )
-
-
-def failovers(title: str, method: str, test: str) -> Part:
-    command = f"TIDEGATE_FAILOVERS={{}} bash e2e/test --test failover slow::failovers_{test} --no-capture"
-    take = partial(matches, ["Failover", "Time"], r"failover (\d+): ([\d.]+m?s),")
-    return Part(title, method, command, "3", "1", "cargo", take=take)
 
 
 PARTS = {
     "requests": suite(
         "throughput",
-        ["One durable INSERT per request", "One SELECT by key per request"],
+        ["One durable INSERT per request", "One SELECT by key per request", "Targets"],
         "Here and in the next section, the servers take turns, and a figure is the median of the rounds. Every "
         "acknowledged INSERT is counted in the table afterwards.",
         "--rounds 3 --seconds 1",
@@ -50,38 +44,49 @@ PARTS = {
     ),
     "postgres": Part(
         "Replication, bulk changes and sysbench",
-        "Each commit is synced on a primary and on one synchronous replica.",
-        "bench/speed/speed.py $DAEMON --build this --out $OUT --only postgres {}",
-        "--rounds 3",
+        "Each commit is synced on a primary and on one synchronous replica (`--ack 1`). The figures are medians of "
+        "alternating rounds of 2 s. [PEERS.md](PEERS.md#postgresql) describes the loads.",
+        "bench/speed/speed.py $DAEMON --only postgres --plot $OUT/plots/postgres.svg {}",
+        "--rounds 5",
         "--rounds 1 --seconds 1",
         needs="tidegate-bench pgbench",
-        source="PEERS.md",
-        take=partial(sections, ["PostgreSQL"]),
+        image="![Synchronous INSERTs per second beside PostgreSQL](plots/postgres.svg)",
     ),
     "sysbench": Part(
         "",
-        "These figures are medians of alternating rounds. In a ratio to SQLite, a time under 2 ms counts as 2 ms.",
-        "bench/speed/speed.py $DAEMON --build this --out $OUT --only bulk sysbench {}",
+        "The next figures are medians too. In a ratio to SQLite, a time under 2 ms counts as 2 ms.",
+        "bench/speed/speed.py $DAEMON --only lag bulk sysbench {}",
         "--rounds 3",
         "--rounds 1 --seconds 1 --rows 1000",
-        needs="sysbench mariadbd",
-        source="RESULTS.md",
+        needs="tidegate-bench sysbench mariadbd",
     ),
     "delays": Part(
         "Slow syncs and round trips",
         "Both sides get [equal delays](README.md#slow-disks-and-links), and a figure is the median of their turns. "
         "Tidegate has `--ack 1 --overlap-syncs`, and PostgreSQL a synchronous standby.",
         "bench/delays/run.py $DAEMON {}",
-        "--rounds 3 --cases 'insert-*-1,insert-*-16,transaction-*'",
+        "--rounds 3 --cases 'insert-*-1,insert-*-16,trans*'",
         "--rounds 1 --seconds 1 --cases insert-fast-1",
         needs="cc sysbench pgbench",
     ),
-    "slow-disks": failovers(
-        "Failovers on slow hardware",
-        "The primary of three nodes is killed under writes, and no acknowledged write may be lost. A sync takes 300 ms.",
-        "on_slow_disks",
+    "failover": Part(
+        "Failover",
+        "The primary of three nodes with `ack = 1` is killed under writes to four databases. A pause lasts until every "
+        "database acknowledges writes again.",
+        "bench/databases/failovers.py $DAEMON --replica-faults 0 --failovers {}",
+        "7",
+        "1",
+        take=partial(
+            records,
+            {
+                "Failovers": "failovers",
+                "Median pause, s": "pause_seconds.failover.median",
+                "Longest pause, s": "pause_seconds.failover.max",
+                "Acknowledged rows": "rows.acknowledged",
+                "Lost": "rows.lost",
+            },
+        ),
     ),
-    "far-links": failovers("", "Here a round trip takes 300 ms instead.", "over_far_links"),
     "freshness": Part(
         "Freshness of reads",
         "Clients read one row from three nodes, beside 50 writes a second. Times are medians of one client, and rates "
@@ -98,6 +103,16 @@ PARTS = {
         "PHP and `mariadb-slap` use one node and MariaDB in turns. Both sync each commit. The figures are medians.",
         "bench/mysql.sh $BIN",
         needs="php mariadbd mariadb-slap",
+    ),
+    "transactions": Part(
+        "Interactive transactions",
+        "Sixteen PyMySQL clients pause for 2 ms between statements, on MariaDB and then with "
+        "[serial and concurrent transactions](../docs/transactions.md). Each figure is of one run.",
+        "bench/transactions.py own_rows hot_row --seconds {}",
+        "3",
+        "1",
+        needs="mariadbd",
+        take=str,
     ),
     "triggers": Part(
         "MySQL triggers",
@@ -116,6 +131,15 @@ PARTS = {
         "10000",
         image="![CPU time of each query, as a multiple of SQLite's](plots/queries.svg)",
     ),
+    "schema": Part(
+        "Schema statements",
+        "One node, SQLite and the bare engine take turns. The bare engine is the release of pyturso that the tests use.",
+        "e2e/harness/prepare e2e/clients/embedded &&\n"
+        "  e2e/clients/embedded/.venv/bin/python bench/queries/schema.py --tables {}",
+        "1000",
+        "2",
+        needs="npm",
+    ),
     "search": Part(
         "Full-text search",
         "One node and SQLite take turns. Elapsed times come first, then CPU times. Those of Tidegate include HTTP.",
@@ -130,33 +154,18 @@ PARTS = {
         "100000",
         "10000",
     ),
-    "kills": Part(
-        "Kills and statement statistics",
-        "Each statement is killed at several moments, and timed from the kill to the client's error.",
-        "bench/activity/kills.py $DAEMON {}",
-        "200000",
-        "3000",
-        needs="mariadb",
-    ),
-    "restore": suite(
-        "large",
-        ["A large table with an index"],
-        "The table is imported, replicated, and restored from a local archive.",
-        "--grown-rows 3000000",
-        "--grown-rows 10000",
-    ),
     "compaction": Part(
         "Compaction",
         "One node compacts a database under 16 writers, after nine tenths of its rows were deleted.",
         "bench/compaction.py $DAEMON {}",
-        "100 1000",
+        "300",
         "2",
     ),
     "scrub": Part(
         "Checksums and damage",
-        "One client reads random rows of 1 GB, alone and beside a scrub.",
+        "One client reads random rows of 500 MB, alone and beside a scrub.",
         "bench/checksums.py $DAEMON - {}",
-        "1000",
+        "500",
         "20",
         take=partial(matches, ["", "ms"], r"(p99 of point reads|beside a scrub.*): ([\d.]+) ms"),
     ),
@@ -164,27 +173,20 @@ PARTS = {
         "A database larger than memory",
         "A pair with `--memory 256MiB` and `ack = 0` holds 500 MB, beside one light writer. CPU time is that of both "
         "nodes and the command, and the peak is that of the largest of them. Extra space is that of the whole volume. "
-        "The DELETE runs in key ranges.",
+        "The DELETE runs in key ranges. The [sizing guide](../docs/sizing.md#what-was-measured) has an earlier run on 5 GB.",
         "bench/large.py $DAEMON {}",
         "500",
         "2",
         needs="mariadb-dump",
     ),
-    "5gb": Part("", "Here the pair holds 5 GB.", "bench/large.py $DAEMON {}", "5000", "4", needs="mariadb-dump"),
     "tenants": Part(
         "Tenants",
         "Three managed nodes hold [small databases](README.md#tenants). CPU time is that of all nodes and "
-        "commands, and the peak is that of the largest node, or in a restore that of the command.",
-        "bench/tenants/customers.py $DAEMON --parts writes capped migrate restore {}",
-        "--writes 1000 --capped 1000 --migrate 1000 --restore 1000 --seconds 10 --warm-up 5",
-        "--writes 4 --capped 4 --migrate 60 --restore 4 --seconds 1 --warm-up 0",
-    ),
-    "databases": Part(
-        "Named databases",
-        "The nodes and columns are those of [Tenants](#tenants). A replica verifies every database before it is ready.",
-        "bench/tenants/customers.py $DAEMON --parts rejoin replica --rejoin {} --replica {}",
-        "10000",
-        "5",
+        "commands, and the peak is that of the largest node. The [sizing guide](../docs/sizing.md#what-was-measured) "
+        "has an earlier run with 10,000.",
+        "bench/tenants/customers.py $DAEMON --parts writes migrate rejoin replica capped \\\n  {}",
+        "--writes 1000 --migrate 1000 --rejoin 1000 --replica 1000 --capped 1000 --seconds 10 --warm-up 5",
+        "--writes 4 --migrate 60 --rejoin 60 --replica 60 --capped 60 --seconds 1 --warm-up 0",
     ),
     "moves": Part(
         "Shards",
@@ -202,23 +204,6 @@ PARTS = {
             },
         ),
     ),
-    "directory": Part(
-        "",
-        "The shard `s1` holds a directory of 100 shards. The start includes computing the checksums of its file.",
-        "bench/shards/directory.py $DAEMON {}",
-        "--sizes 10000 100000 1000000",
-        "--sizes 100 --samples 2",
-        take=partial(
-            records,
-            {
-                "Names": "names",
-                "File, MiB": "disk_mib",
-                "Primary's memory, MiB": "memory_mib.0",
-                "Failover until a write, s": "failover_seconds.named_write",
-                "Start until all are ready, s": "all_ready_seconds",
-            },
-        ),
-    ),
     "embedded": Part(
         "Embedded replicas",
         "Each client syncs from one node. A first sync includes building the mirror; one row is the median of nine.",
@@ -226,12 +211,5 @@ PARTS = {
         "100",
         "1",
         needs="node npm",
-    ),
-    "kubernetes": Part(
-        "Kubernetes",
-        "Clients write through the Service of [a test cluster](../docs/testing.md#kubernetes) without retries. A pause "
-        "is the time between two acknowledged writes of a client, and includes its own wait of 0.2 s.",
-        "deploy/test/kubernetes/test chart-trio",
-        needs="micromamba",
     ),
 }

@@ -1,26 +1,12 @@
-"""Writes the sections of RESULTS.md and PEERS.md, and the plot, from the stored samples."""
+"""Turns the samples of a part into a table or a plot."""
 
-import re
-import textwrap
 from collections.abc import Iterator
-from pathlib import Path
 from statistics import median
-from typing import TypedDict
 
-from workloads import BULK, CLIENTS, KEYS, MEMORY_MIB, OLTP, PARTS, WARMUP_SECONDS
+from workloads import BULK, CLIENTS, KEYS, MEMORY_MIB, OLTP
 
 FLOOR_MS = 2
-PLOT = "plots/postgres.svg"
-IMAGE = f"![Synchronous INSERTs per second beside PostgreSQL]({PLOT})"
 SIDES = {"ours": ("Tidegate, ack = 1", "#1f77b4"), "theirs": ("PostgreSQL, a synchronous standby", "#999")}
-
-
-class Part(TypedDict):
-    build: str
-    rounds: int
-    seconds: int
-    # A comparison has two figures, whose names end in "ours" and in "theirs", the baseline.
-    samples: dict[str, list[float]]
 
 
 def number(value: float) -> str:
@@ -45,17 +31,19 @@ def rows(name: str, samples: dict[str, list[float]]) -> Iterator[str]:
     def alone(title: str, figure: str, target: str = "") -> str:
         return line(title, number(figures[figure]), "", "", target, verdict(figures[figure], target))
 
-    def beside(title: str, figure: str, target: str, floor: float = 0) -> str:
+    def beside(title: str, figure: str, target: str = "", floor: float = 0) -> str:
         ours, theirs = (figures[f"{figure} {side}"] for side in SIDES)
         ratio = max(ours, floor) / max(theirs, floor)
-        return line(title, number(ours), number(theirs), number(ratio), f"{target} ×", verdict(ratio, target))
+        return line(title, number(ours), number(theirs), number(ratio), target and f"{target} ×", verdict(ratio, target))
 
     match name:
         case "postgres":
             for shape, keys in KEYS.items():
                 for clients, target in zip(CLIENTS, ("≥ 0.9", "≥ 1.1", "≥ 1.2"), strict=True):
-                    title = f"INSERTs/s with `ack = 1` beside PostgreSQL, {keys}, {clients} at a time"
-                    yield beside(title, f"{shape} {clients}", target)
+                    yield beside(f"INSERTs/s, {keys}, {clients} at a time", f"{shape} {clients}", target)
+            yield beside("SELECTs/s by key on the replica, 16 at a time", "read 16")
+            delays = (number(figures[f"lag {side}"]) for side in SIDES)
+            yield line("From the acknowledgement until the replica shows the row, ms", *delays, "", "", "")
         case "replicas":
             for ack in 0, 1:
                 title = f"Four replicas beside one, `ack = {ack}`: CPU µs for a row"
@@ -86,53 +74,11 @@ def rows(name: str, samples: dict[str, list[float]]) -> Iterator[str]:
         yield alone(f"Peak memory of any of those nodes with `--memory {MEMORY_MIB}MiB`, MiB", "peak", f"≤ {MEMORY_MIB}")
 
 
-def method(part: Part) -> str:
-    return f"Build: {part['build']}. Medians of {part['rounds']} alternating rounds, with loads of {part['seconds']} s."
-
-
-def results(parts: dict[str, Part]) -> str:
-    tables: dict[str, list[str]] = {}
-    for name in PARTS:
-        if name in parts:
-            tables.setdefault(method(parts[name]), []).extend(rows(name, parts[name]["samples"]))
-    blocks = [
-        textwrap.fill(
-            "`bench/speed/speed.py` writes this section, and keeps each round in `bench/speed.json`. In a ratio to "
-            f"SQLite, a time under {FLOOR_MS} ms counts as {FLOOR_MS} ms. [PEERS.md](PEERS.md#postgresql) describes the "
-            "comparison with PostgreSQL, and [LIMITS.md](LIMITS.md) says where the time goes.",
-            120,
-        )
-    ]
-    for heading, lines in tables.items():
-        head = "| | Measured | Baseline | Ratio | Target | |\n|---|--:|--:|--:|--:|---|"
-        blocks += [heading, "\n".join([head, *lines])]
-    return "\n\n".join([*blocks, IMAGE] if "postgres" in parts else blocks)
-
-
-def peers(part: Part) -> str:
-    samples = part["samples"]
-    titles = {
-        f"{shape} {clients}": f"INSERTs/s, {keys}, {clients} at a time"
-        for shape, keys in KEYS.items()
-        for clients in CLIENTS
-    }
-    titles["read 16"] = "SELECTs/s by key on a replica, 16 at a time"
-    titles["lag"] = "from acknowledgement until a replica shows the row, ms"
-    table = "\n".join(
-        line(title, *(number(median(samples[f"{figure} {side}"])) for side in SIDES)) for figure, title in titles.items()
-    )
-    return f"""{method(part)}
-Written by `bench/speed/speed.py`. The first {WARMUP_SECONDS} s of a load are not counted.
-
-| | Tidegate, `--ack 1` | PostgreSQL {samples["version"][0]:.0f}, a synchronous standby |
-|---|--:|--:|
-{table}
-
-{IMAGE}
-
-- The server chooses appended keys, so concurrent rows share a page. With a range for each client they do not.
-- PostgreSQL has its default settings, and pgbench sends prepared statements. Tidegate's clients send JSON over HTTP.
-- PostgreSQL's delay is its own `replay_lag - flush_lag`. Tidegate's includes the read that sees the row."""
+def table(name: str, samples: dict[str, list[float]]) -> str:
+    """A comparison has two figures, whose names end in "ours" and in "theirs", the baseline."""
+    baseline = f"PostgreSQL {samples['version'][0]:.0f}" if name == "postgres" else "Baseline"
+    head = line("", "Tidegate", baseline, "Ratio", "Target", "")
+    return "\n".join([head, "|---|--:|--:|--:|--:|---|", *rows(name, samples), ""])
 
 
 def plot(samples: dict[str, list[float]]) -> str:
@@ -166,19 +112,3 @@ def plot(samples: dict[str, list[float]]) -> str:
         + "\n".join(shapes)
         + "</svg>\n"
     )
-
-
-def replace_section(page: Path, heading: str, body: str) -> None:
-    """A page that lacks the section gets it at its end."""
-    text = page.read_text() if page.exists() else ""
-    section = f"## {heading}\n\n{body}\n"
-    text, found = re.subn(rf"(?ms)^## {re.escape(heading)}\n.*?(?=\n## |\Z)", lambda _: section, text)
-    page.write_text(text if found else f"{text}\n{section}")
-
-
-def write_pages(parts: dict[str, Part], directory: Path) -> None:
-    replace_section(directory / "RESULTS.md", "Replication, bulk changes and sysbench", results(parts))
-    if "postgres" in parts:
-        replace_section(directory / "PEERS.md", "PostgreSQL", peers(parts["postgres"]))
-        (directory / PLOT).parent.mkdir(exist_ok=True)
-        (directory / PLOT).write_text(plot(parts["postgres"]["samples"]))

@@ -255,7 +255,7 @@ impl Subscriber {
     }
 }
 
-/// The section of `RESULTS.md`.
+/// The section of `report.md`.
 pub(crate) fn section(out: &mut String, changes: &Changes, build: &str) -> Result<()> {
     let verdict = |is_met| if is_met { "met" } else { "**missed**" };
     let Changes {

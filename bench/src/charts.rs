@@ -1,4 +1,4 @@
-//! What `RESULTS.md` shows as curves.
+//! What `report.md` shows as curves.
 
 use crate::lane::LaneKind;
 use crate::plot::{Chart, Series};

@@ -1,5 +1,5 @@
 //! The load program. `tidegate-bench run --port 8080 --shape insert --clients 16` measures a
-//! running node; `tidegate-bench suite` starts all lanes itself and writes `RESULTS.md`.
+//! running node; `tidegate-bench suite` starts all lanes itself and writes `report.md`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -114,15 +114,15 @@ enum Command {
     /// Runs all lanes and writes the results.
     Suite {
         /// Where results go.
-        #[arg(long, default_value = "bench")]
+        #[arg(long)]
         out: PathBuf,
         #[command(flatten)]
         options: suite::Options,
     },
-    /// Writes `RESULTS.md` and the charts again from `results.json`.
+    /// Writes `report.md` and the charts again from `results.json`.
     Report {
         /// Where the results are.
-        #[arg(long, default_value = "bench")]
+        #[arg(long)]
         out: PathBuf,
     },
 }
@@ -201,7 +201,7 @@ async fn main() -> Result<()> {
     }
 }
 
-/// Each part is written when it is measured. One that fails ends the run, and leaves the page as it was.
+/// Each part is written when it is measured. One that fails ends the run, and leaves the report as it was.
 async fn renew(options: &suite::Options, out: &Path) -> Result<()> {
     let mut all = match out.join("results.json").exists() {
         true => results::read(out)?,

@@ -158,7 +158,7 @@ pub async fn tidegate(words: &[&str], codes: &[i32]) -> Result<f64> {
 }
 
 /// A program beside the running one.
-fn beside(program: &str) -> Result<PathBuf> {
+pub(crate) fn beside(program: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;
     let path = own.with_file_name(program);
     if !path.is_file() {

@@ -1,4 +1,4 @@
-//! Turns measurements into `RESULTS.md` and its charts. Nothing here measures.
+//! Turns measurements into `report.md` and its charts. Nothing here measures.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -20,20 +20,14 @@ pub(crate) const LANES: [LaneKind; 4] = [
     LaneKind::Pair,
 ];
 
-/// From this heading on, `RESULTS.md` is not generated, and is kept.
-const TRANSACTIONS: &str = "\n## Interactive transactions\n";
-
-/// Writes `RESULTS.md`, `results.json` and the charts into a directory.
+/// Writes `report.md`, `results.json` and the charts into a directory.
 pub fn write(results: &Results, directory: &Path) -> Result<()> {
     std::fs::create_dir_all(directory.join("plots"))?;
     std::fs::write(
         directory.join("results.json"),
         serde_json::to_string_pretty(results)? + "\n",
     )?;
-    let page = directory.join("RESULTS.md");
-    let earlier = std::fs::read_to_string(&page).unwrap_or_default();
-    let kept = earlier.find(TRANSACTIONS).map_or("", |at| &earlier[at..]);
-    std::fs::write(page, markdown(results)? + kept)?;
+    std::fs::write(directory.join("report.md"), markdown(results)?)?;
     for (name, chart) in charts(results) {
         std::fs::write(directory.join("plots").join(name), chart.svg())?;
     }
@@ -54,8 +48,7 @@ fn markdown(results: &Results) -> Result<String> {
         .collect();
     writeln!(
         out,
-        "# Results\n\n<!-- `bench/run.sh` writes this page, up to \"Interactive transactions\". -->\n\n\
-         Nodes and clients share one disk and one machine: {}. See [Method and builds](#method-and-builds).",
+        "# Report\n\nNodes and clients share one disk and one machine: {}.",
         machine.join(", ")
     )?;
     for shape in SHAPES {

@@ -1,4 +1,4 @@
-//! All lanes, interleaved, several rounds: the figures of `RESULTS.md`.
+//! All lanes, interleaved, several rounds: the figures of `report.md`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use crate::lag::{self, Lag};
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::large::{self, Large};
 use crate::load::{self, Measurement, Plan};
-use crate::process::{Usage, tidegate};
+use crate::process::{self, Usage, tidegate};
 use crate::shape::{self, Shape};
 use crate::socket::{self, Socket};
 use crate::turns::{self, Cost, Costs};
@@ -232,7 +232,7 @@ pub async fn run_part(part: Part, options: &Options, results: &mut Results) -> R
     if results.machine.is_empty() {
         results.machine = machine();
     }
-    results.builds.insert(format!("{part:?}"), build());
+    results.builds.insert(format!("{part:?}"), build()?);
     let (dir, costs) = (&options.data_dir, &mut results.costs);
     let cost = async |cost| turns::run(cost, dir, options.meetings).await.map(Some);
     match part {
@@ -468,22 +468,11 @@ fn used_since(before: &[Usage], after: &[Usage]) -> Vec<Usage> {
     .collect()
 }
 
-/// The checkout's commit, and the profile of this program, beside which the daemon lies. `bench/run.sh` has just built
-/// both from that checkout.
-fn build() -> String {
-    let git = |arguments: &[&str]| {
-        let output = Command::new("git").args(arguments).output().ok()?;
-        let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-        (!text.is_empty()).then_some(text)
-    };
-    let commit = git(&["rev-parse", "--short=7", "HEAD"]);
-    let commit = commit.as_deref().unwrap_or("unknown commit");
-    let changes = git(&["status", "--porcelain", "--", ":/*.rs", ":/*Cargo.*"]);
-    let changes = changes.map_or("", |_| " with changes");
-    let program = std::env::current_exe().unwrap_or_default();
-    let profile = program.parent().and_then(Path::file_name);
-    let profile = profile.unwrap_or_default().to_string_lossy();
-    format!("{commit}{changes}, {profile} profile")
+/// The version of the daemon that is measured.
+fn build() -> Result<String> {
+    let mut daemon = Command::new(process::beside("tidegate")?);
+    let version = String::from_utf8(daemon.arg("--version").output()?.stdout)?;
+    Ok(version.trim().to_owned())
 }
 
 fn machine() -> Vec<(String, String)> {
