@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::Extensions;
+use axum::http::{Extensions, Uri};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
@@ -69,13 +69,19 @@ fn engine_json(stats: &Stats) -> Value {
     })
 }
 
-async fn report(State(sources): State<Arc<Sources>>, extensions: Extensions) -> Json<Value> {
+async fn report(
+    State(sources): State<Arc<Sources>>,
+    uri: Uri,
+    extensions: Extensions,
+) -> Json<Value> {
     let health = &sources.health;
     let engine = health
         .engine
         .get()
         .map(|engine| engine_json(&engine.stats()));
-    let mut status = health.status_json(&health.default_status(), &scope(&extensions));
+    let scope = scope(&extensions);
+    let mut status = health.status_json(&health.default_status(), &scope);
+    health.add_setup(&uri, &scope, &mut status).await;
     sources.versions.add_to(&mut status["peers"]);
     if let Some(control) = health.metrics.control() {
         control.add_to_status(&mut status["control"]);

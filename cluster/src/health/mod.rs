@@ -3,6 +3,7 @@
 //! It has a port and connections of its own, so that it answers when clients have used up
 //! theirs, and it reads nothing but the status value and counters: no SQL runs for a probe.
 
+mod archive;
 mod databases;
 mod members;
 mod query;
@@ -20,7 +21,7 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::{Value, json};
 use tidegate_databases::tally::Figures;
-use tidegate_databases::{DEFAULT, Database, Name};
+use tidegate_databases::{Database, Name};
 use tidegate_engine::damage::{Damage, Kind};
 use tidegate_front::routes::Mount;
 use tokio::sync::Notify;
@@ -200,12 +201,6 @@ impl Health {
             body["databases"] = json!(all.summary());
             databases::name_worst(all, status, scope, &mut body["replicas"]);
             databases::name_faulty(all, scope, &mut body["alarms"]);
-        }
-        // A tenant must not learn the size of the largest database.
-        if scope.allows(DEFAULT)
-            && let Some((node, scrubs)) = self.metrics.scrubs()
-        {
-            body["setup"] = setup::json(node, &scrubs);
         }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body
@@ -551,6 +546,10 @@ async fn status(
         && Query::of(&uri).has("shards")
     {
         body["shards"] = json!(all.shards().await);
+    }
+    if selected(&extensions).is_none() {
+        let scope = view.scope(&extensions);
+        view.health.add_setup(&uri, &scope, &mut body).await;
     }
     if let Some(Extension(versions)) = versions {
         versions.add_to(&mut body["peers"]);

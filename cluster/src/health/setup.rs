@@ -4,11 +4,15 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use axum::http::Uri;
 use serde_json::{Value, json};
-use tidegate_databases::Databases;
+use tidegate_databases::{DEFAULT, Databases};
 use tidegate_engine::store::Synchronous;
 use tidegate_node::capacity;
 
+use super::query::Query;
+use super::{Health, archive};
+use crate::auth::Scope;
 use crate::autosize::Limits;
 use crate::scrub::Figures;
 
@@ -16,12 +20,40 @@ use crate::scrub::Figures;
 static OPEN_FILES: LazyLock<Option<u64>> = LazyLock::new(open_files);
 static SYSTEM_MEMORY: LazyLock<u64> = LazyLock::new(|| Limits::read().memory);
 
-pub(super) fn json(node: &Databases, scrubs: &Figures) -> Value {
+impl Health {
+    /// Adds `setup` to a status if the query asks for it. It visits every database and the archive, which a poll must not.
+    pub(crate) async fn add_setup(&self, uri: &Uri, scope: &Scope, status: &mut Value) {
+        // A tenant must not learn the size of the largest database.
+        if !Query::of(uri).has("setup") || !scope.allows(DEFAULT) {
+            return;
+        }
+        let Some((node, scrubs)) = self.metrics.scrubs() else {
+            return;
+        };
+        let mut setup = settings(node, &scrubs);
+        setup["disk_free_min_bytes"] = json!(self.bounds.disk_free_min);
+        let config = &node.parts().config;
+        let cluster = self.status.borrow().cluster_id.clone();
+        if let Some(backup) = &config.backup
+            && !config.cluster.is_witness
+            && !cluster.is_empty()
+        {
+            let facts = archive::facts(backup, &config.node.data_dir, cluster).await;
+            setup["archive"] = json!(facts);
+        }
+        status["setup"] = setup;
+    }
+}
+
+fn settings(node: &Databases, scrubs: &Figures) -> Value {
     let (config, extra) = (&node.parts().config, &node.parts().extra);
     let has_mysql = config.mysql.address.is_some() || config.mysql.socket.is_some();
     let mysql = usize::from(has_mysql) * config.mysql.connections_max;
     let open_max = extra.databases.configured_open_max();
-    let sizes = node.live_ids().into_iter().map(|id| node.bytes_of(id));
+    let named = node.live_ids();
+    // After a start, the scrubber needs a while to look at `default` and at each of these.
+    let is_surveyed = scrubs.copies > named.len();
+    let sizes = named.into_iter().map(|id| node.bytes_of(id));
     json!({
         "ack": config.cluster.ack,
         "goes_on_alone": config.cluster.goes_on,
@@ -29,11 +61,13 @@ pub(super) fn json(node: &Databases, scrubs: &Figures) -> Value {
         "lease_seconds": config.cluster.lease.as_secs_f64(),
         "insecure_listen": config.is_open_to_others(),
         "archives": config.backup.is_some(),
+        "encrypts": config.backup.as_ref().is_some_and(|it| it.access.keys.is_some()),
         "exam_every_seconds": config.backup.as_ref().and_then(|it| interval(it.pace.exam_every)),
         "checksums": extra.checksums,
         "scrub_every_seconds": interval(extra.scrub.schedule.pages),
+        "checks_indexes": interval(extra.scrub.schedule.indexes).is_some(),
         "scrub_age_seconds": scrubs.age_seconds,
-        "awaits_first_scrub": scrubs.awaits_first,
+        "awaits_first_scrub": scrubs.awaits_first || !is_surveyed,
         "largest_named_bytes": sizes.max().unwrap_or(0),
         "memory_bytes": config.node.memory,
         "system_memory_bytes": *SYSTEM_MEMORY,

@@ -39,6 +39,8 @@ struct Seen {
 /// What the metrics show.
 #[derive(Debug, Default)]
 pub(crate) struct Figures {
+    /// The number of copies that these figures cover.
+    pub copies: usize,
     pub damaged: usize,
     /// The age of the oldest scrub.
     pub age_seconds: f64,
@@ -51,9 +53,10 @@ impl Scrubber {
         let copies = self.lock();
         let oldest = copies.values().map(|it| it.scrubbed_ms).min();
         Figures {
+            copies: copies.len(),
             damaged: copies.values().filter(|it| it.is_damaged).count(),
             age_seconds: oldest.map_or(0, |ms| (clock::now_ms() - ms).max(0)) as f64 / 1e3,
-            awaits_first: copies.is_empty() || copies.values().any(|it| it.awaits_first),
+            awaits_first: copies.values().any(|it| it.awaits_first),
         }
     }
 

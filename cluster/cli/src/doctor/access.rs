@@ -51,6 +51,21 @@ pub(super) fn tls(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     Some("required of clients and between nodes".to_owned())
 }
 
+pub(super) fn encryption(cluster: &Cluster, found: &mut Findings) -> Option<String> {
+    for (node, _) in cluster
+        .setups()
+        .filter(|(_, it)| it.archives && !it.encrypts)
+    {
+        let problem = "The archive is in plain text: whoever can read it can read every row.";
+        let remedy = "Set `backup.key_file` together with a new, empty `backup.to`.";
+        found.add(Level::Warning, Some(&node.name), problem, remedy);
+    }
+    cluster
+        .holders()
+        .any(Report::archives)
+        .then(|| "the archive is encrypted".to_owned())
+}
+
 pub(super) fn expiry(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     for node in &cluster.nodes {
         for (check, warning) in node.reasons("warnings") {
@@ -78,7 +93,7 @@ pub(super) fn expiry(cluster: &Cluster, found: &mut Findings) -> Option<String> 
         .nodes
         .iter()
         .any(can_expire)
-        .then(|| "no certificate or token expires within 14 days".to_owned())
+        .then(|| "no certificate or listed token expires within 14 days".to_owned())
 }
 
 /// A gap is critical unless the node says that only its own machine can use it.

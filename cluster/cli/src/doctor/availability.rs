@@ -13,15 +13,10 @@ use crate::figures::{items, word};
 const STEPS_PER_LEASE: f64 = 3.0;
 
 pub(super) fn nodes(cluster: &Cluster, found: &mut Findings) -> Option<String> {
-    let primaries = cluster
-        .nodes
-        .iter()
-        .filter(|it| it.status["role"] == "primary")
-        .count();
     if cluster.sightings().any(|it| it["also_leads"] == true) {
         let remedy = "Stop the clients of one, and follow \"Split brain\" in docs/failover.md.";
         found.add(Critical, None, "Two nodes accept writes.", remedy);
-    } else if primaries == 0
+    } else if cluster.primaries() == 0
         && cluster
             .silent
             .values()

@@ -35,7 +35,7 @@ pub(super) enum Silence {
     Failed(String),
 }
 
-/// The field `setup` of `/status`. An interval is `None` if its schedule is turned off.
+/// The field `setup` of `/status?setup`. An interval is `None` if its schedule is turned off.
 #[derive(Deserialize)]
 pub(super) struct Setup {
     pub ack: usize,
@@ -44,12 +44,18 @@ pub(super) struct Setup {
     pub lease_seconds: f64,
     pub insecure_listen: bool,
     pub archives: bool,
+    pub encrypts: bool,
+    /// This is also `None` if the node cannot read its archive.
+    pub archive: Option<Archive>,
     pub exam_every_seconds: Option<f64>,
     pub checksums: bool,
     pub scrub_every_seconds: Option<f64>,
+    pub checks_indexes: bool,
     pub scrub_age_seconds: f64,
     pub awaits_first_scrub: bool,
     pub largest_named_bytes: u64,
+    /// The node is unready with less free space.
+    pub disk_free_min_bytes: u64,
     pub memory_bytes: Option<u64>,
     pub system_memory_bytes: u64,
     pub open_files_max: Option<u64>,
@@ -59,10 +65,24 @@ pub(super) struct Setup {
     pub databases_open_max: u64,
 }
 
+/// What a node has read from the archive of `default`.
+#[derive(Deserialize)]
+pub(super) struct Archive {
+    /// This is `None` until a restore verification has passed.
+    pub verified_ms: Option<i64>,
+    /// The archive is on the file system of the data directory.
+    pub shares_volume: bool,
+}
+
 impl Cluster {
     /// Returns the status of the addressed node.
     pub fn entry(&self) -> &Value {
         &self.nodes[0].status
+    }
+
+    pub fn primaries(&self) -> usize {
+        let all = self.nodes.iter();
+        all.filter(|it| it.status["role"] == "primary").count()
     }
 
     pub fn is_managed(&self) -> bool {
@@ -129,6 +149,21 @@ impl Report {
     pub fn reasons(&self, list: &str) -> impl Iterator<Item = (&str, String)> {
         let all = self.status[list].as_object().into_iter().flatten();
         all.map(|(check, reason)| (check.as_str(), word(reason)))
+    }
+
+    pub fn has_alarm(&self, name: &str) -> bool {
+        self.reasons("alarms").any(|(alarm, _)| alarm == name)
+    }
+
+    /// Returns whether the node is ready, and none of its copies is faulty.
+    pub fn is_sound(&self) -> bool {
+        self.status["ready"] == true
+            && !self.has_alarm("damage")
+            && !self.has_alarm("database_copies")
+    }
+
+    pub fn seconds_since(&self, ms: i64) -> f64 {
+        self.now_ms.saturating_sub(ms) as f64 / 1e3
     }
 
     pub fn archives(&self) -> bool {

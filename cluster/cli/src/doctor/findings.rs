@@ -25,6 +25,7 @@ pub(super) enum Check {
     Copies,
     Tokens,
     Tls,
+    Encryption,
     Expiry,
     Failover,
     Lease,

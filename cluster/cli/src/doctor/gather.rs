@@ -43,7 +43,7 @@ pub(super) async fn cluster(entry: &Node) -> Result<Cluster, Failure> {
 }
 
 async fn status(entry: &Node) -> Result<Value, Failure> {
-    let (status, base) = (entry.get_json("/status").await?, entry.base());
+    let (status, base) = (entry.get_json("/status?setup").await?, entry.base());
     if !status["node"].is_string() {
         return Err(Failure::usage(format!(
             "{base} is not a Tidegate node{WRONG_PORT}"
@@ -55,14 +55,17 @@ async fn status(entry: &Node) -> Result<Value, Failure> {
         )));
     }
     if status["databases"]["shard"].is_object() {
-        return Ok(entry.get_json("/status?shards").await.unwrap_or(status));
+        return Ok(entry
+            .get_json("/status?setup&shards")
+            .await
+            .unwrap_or(status));
     }
     Ok(status)
 }
 
 async fn report(entry: &Node, name: &str) -> Result<Report, Silence> {
     let path = format!(
-        "/ui/api/nodes/{}/report",
+        "/ui/api/nodes/{}/report?setup",
         utf8_percent_encode(name, NON_ALPHANUMERIC)
     );
     let (code, text) = tokio::time::timeout(REPORT_MAX, entry.post(&path, String::new()))

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::ValueEnum;
 use serde::Serialize;
 
-use super::facts::Cluster;
+use super::facts::{Cluster, Report};
 use super::findings::{Check, Finding, Findings, Level};
 use super::{access, availability, storage};
 use crate::figures::word;
@@ -20,7 +20,7 @@ pub(super) struct Review {
     pub findings: Vec<Finding>,
     /// The checks that hold on every node, each with its evidence.
     pub passed: BTreeMap<Check, String>,
-    /// The checks that found nothing, but lacked the facts of a node.
+    /// The checks that found nothing, but cannot vouch for every node.
     pub incomplete: Vec<Check>,
     pub skipped: Vec<Check>,
 }
@@ -33,6 +33,8 @@ enum Needs {
     Nothing,
     Status,
     Setup,
+    /// The settings prove nothing unless there is one primary, and every node is sound.
+    Soundness,
 }
 
 pub(super) fn of(cluster: &Cluster, skip: &[Check]) -> Review {
@@ -77,6 +79,11 @@ impl Needs {
             Self::Setup => {
                 cluster.silent.is_empty() && cluster.nodes.iter().all(|it| it.setup.is_some())
             }
+            Self::Soundness => {
+                Self::Setup.are_met_by(cluster)
+                    && cluster.primaries() == 1
+                    && cluster.nodes.iter().all(Report::is_sound)
+            }
         }
     }
 }
@@ -84,16 +91,17 @@ impl Needs {
 fn rule_of(check: Check) -> (Rule, Needs) {
     match check {
         Check::Nodes => (availability::nodes, Needs::Status),
-        Check::Backup => (storage::backup, Needs::Status),
-        Check::Copies => (availability::copies, Needs::Setup),
+        Check::Backup => (storage::backup, Needs::Setup),
+        Check::Copies => (availability::copies, Needs::Soundness),
         Check::Tokens => (access::tokens, Needs::Status),
         Check::Tls => (access::tls, Needs::Status),
+        Check::Encryption => (access::encryption, Needs::Setup),
         Check::Expiry => (access::expiry, Needs::Setup),
-        Check::Failover => (availability::failover, Needs::Setup),
+        Check::Failover => (availability::failover, Needs::Soundness),
         Check::Lease => (availability::lease, Needs::Setup),
         Check::Restore => (storage::restore, Needs::Setup),
-        Check::Scrub => (storage::scrub, Needs::Setup),
-        Check::Disk => (storage::disk, Needs::Setup),
+        Check::Scrub => (storage::scrub, Needs::Soundness),
+        Check::Disk => (storage::disk, Needs::Soundness),
         Check::Limits => (storage::limits, Needs::Setup),
         Check::Versions => (availability::versions, Needs::Status),
         Check::Shards => (availability::shards, Needs::Nothing),

@@ -10,9 +10,10 @@ use super::review::Review;
 use crate::figures::{WIDTH, note, word};
 use crate::terminal::inert;
 
-/// The columns of the level and the check are so wide with their padding. A space follows each.
-const LABEL_WIDTH: u16 = 10;
-const TEXT_WIDTH: u16 = WIDTH - 2 * (LABEL_WIDTH + 1);
+/// The columns are so wide with their padding. A space follows each of the first two.
+const LEVEL_WIDTH: u16 = 10;
+const CHECK_WIDTH: u16 = 12;
+const TEXT_WIDTH: u16 = WIDTH - LEVEL_WIDTH - CHECK_WIDTH - 2;
 
 pub(super) fn text(review: &Review) -> String {
     let id = review.cluster_id.get(..8).unwrap_or(&review.cluster_id);
@@ -25,7 +26,7 @@ pub(super) fn text(review: &Review) -> String {
     table.load_preset(UTF8_HORIZONTAL_ONLY);
     table.add_rows(review.findings.iter().map(|it| row(it, review)));
     table.set_constraints(
-        [LABEL_WIDTH, LABEL_WIDTH, TEXT_WIDTH]
+        [LEVEL_WIDTH, CHECK_WIDTH, TEXT_WIDTH]
             .map(|it| ColumnConstraint::Absolute(Width::Fixed(it))),
     );
     let mut text = note(&head).trim_start().to_owned();
@@ -33,7 +34,7 @@ pub(super) fn text(review: &Review) -> String {
         text += &format!("\n{}", table.trim_fmt());
     }
     for (check, evidence) in &review.passed {
-        text += &note(&format!("ok  {:<9} {evidence}", list([check])));
+        text += &note(&format!("ok  {:<11} {evidence}", list([check])));
     }
     for (label, checks) in [
         ("not checked on every node", &review.incomplete),

@@ -5,8 +5,6 @@ use super::findings::Level::{Critical, Unknown, Warning};
 use super::findings::{Findings, span};
 use crate::compact::size;
 
-/// A compaction needs this space beside a copy of the used pages.
-const COMPACTION_SPARE_BYTES: u64 = 16 << 20;
 /// A node keeps at least so many open files from its clients.
 const RESERVED_FILES: u64 = 256;
 /// Scheduled work is overdue after two intervals and this time for the work itself.
@@ -18,6 +16,22 @@ pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> 
         let remedy = "Set `backup.to` to a bucket or a shared directory. Encryption needs `backup.key_file` from the start.";
         found.add(Critical, Some(&node.name), problem, remedy);
     }
+    for (node, setup) in cluster.setups().filter(|(_, it)| it.archives) {
+        let (level, problem, remedy) = match &setup.archive {
+            None => (
+                Unknown,
+                "The node cannot read the archive now.",
+                "Run `tidegate backup list DESTINATION` on its machine.",
+            ),
+            Some(archive) if archive.shares_volume => (
+                Warning,
+                "The archive is on the volume of the data, and would be lost with it.",
+                "Set `backup.to` to a bucket or to another machine's directory.",
+            ),
+            Some(_) => continue,
+        };
+        found.add(level, Some(&node.name), problem, remedy);
+    }
     let age = ages(cluster, "recoverable_ms").reduce(f64::min);
     if age.is_none() && cluster.holders().any(|it| it.archives()) {
         let remedy = "Wait for the first one; `tidegate backup list` shows it.";
@@ -28,34 +42,43 @@ pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> 
 
 pub(super) fn restore(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     // Only the node that archives named databases knows of theirs, so the oldest time counts.
-    let age = ages(cluster, "proven_ms").reduce(f64::max);
+    let oldest = ages(cluster, "proven_ms").fold(0.0, f64::max);
+    let mut evidence = None;
     for (node, setup) in cluster.setups().filter(|(_, it)| it.archives) {
-        match (setup.exam_every_seconds, age) {
-            (None, _) => {
-                let remedy = "Set `backup.exam_every = \"7d\"`.";
-                found.add(
-                    Warning,
-                    Some(&node.name),
-                    "Restore verification is turned off.",
-                    remedy,
-                );
-            }
-            (_, None) => {
-                let problem = "No node knows yet when a restore was last verified.";
-                found.add(Unknown, None, problem, "Run `tidegate doctor` again later.");
-            }
-            (Some(every), Some(age)) if is_overdue(age, every) => {
-                let problem = format!("No restore has been verified for {}.", span(age));
-                let remedy = "Run `tidegate backup verify DESTINATION --deep`, and read the log of the uploader.";
-                found.add(Warning, None, &problem, remedy);
-            }
-            _ => {}
+        let name = Some(node.name.as_str());
+        let Some(every) = setup.exam_every_seconds else {
+            let remedy = "Set `backup.exam_every = \"7d\"`.";
+            found.add(Warning, name, "Restore verification is turned off.", remedy);
+            continue;
+        };
+        // A verification that fails raises this alarm, and leaves the time of the last success.
+        let Some(archive) = setup.archive.as_ref().filter(|_| !node.has_alarm("backup")) else {
+            let problem = "The archive has a problem, so a restore may fail.";
+            found.add(
+                Unknown,
+                name,
+                problem,
+                "Resolve the finding of the check `backup`.",
+            );
+            continue;
+        };
+        if is_overdue(oldest, every) {
+            let problem = format!("No restore has been proven for {}.", span(oldest));
+            let remedy = "Run `tidegate backup verify DESTINATION --deep`, and read the log of the uploader.";
+            found.add(Warning, None, &problem, remedy);
+        } else if let Some(ms) = archive.verified_ms {
+            let age = span(node.seconds_since(ms));
+            evidence = Some(format!("`default` was restored and compared {age} ago"));
+        } else {
+            let problem = format!(
+                "No restore has been proven yet. The cluster first tries one when the archive is {} old.",
+                span(every)
+            );
+            let remedy = "Lower `backup.exam_every`. Or run `tidegate backup verify DESTINATION --deep`, which leaves no record, and use `--skip restore` until then.";
+            found.add(Warning, None, &problem, remedy);
         }
     }
-    Some(format!(
-        "not overdue; the archive began or was verified {} ago",
-        span(age?)
-    ))
+    evidence
 }
 
 pub(super) fn scrub(cluster: &Cluster, found: &mut Findings) -> Option<String> {
@@ -65,6 +88,15 @@ pub(super) fn scrub(cluster: &Cluster, found: &mut Findings) -> Option<String> {
             let problem =
                 "Pages have no checksums, so a damaged value would be served and replicated.";
             found.add(Warning, name, problem, "Set `scrub.checksums = true`.");
+        }
+        if !setup.checks_indexes {
+            let remedy = "Set `scrub.indexes_every = \"7d\"`.";
+            found.add(
+                Warning,
+                name,
+                "No check of the indexes is scheduled.",
+                remedy,
+            );
         }
         match setup.scrub_every_seconds {
             None => found.add(
@@ -84,7 +116,12 @@ pub(super) fn scrub(cluster: &Cluster, found: &mut Findings) -> Option<String> {
             }
             _ if setup.awaits_first_scrub => {
                 let remedy = "Wait, or run `tidegate scrub URL --all`.";
-                found.add(Unknown, name, "A database awaits its first scrub.", remedy);
+                found.add(
+                    Unknown,
+                    name,
+                    "No scrub is known yet of some database.",
+                    remedy,
+                );
             }
             _ => {}
         }
@@ -93,16 +130,21 @@ pub(super) fn scrub(cluster: &Cluster, found: &mut Findings) -> Option<String> {
         .setups()
         .map(|(_, it)| it.scrub_age_seconds)
         .reduce(f64::max)?;
-    Some(format!("the oldest scrub was {} ago", span(oldest)))
+    Some(format!(
+        "each database was scrubbed or created within {}",
+        span(oldest)
+    ))
 }
 
 pub(super) fn disk(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     let mut rooms = Vec::new();
-    for node in cluster.holders() {
+    for (node, setup) in cluster.setups() {
         let bytes = |of: &str, field: &str| node.status[of][field].as_u64().unwrap_or(0);
         let used = bytes("database", "bytes").saturating_sub(bytes("database", "free_bytes"));
-        let named = node.setup.as_ref().map_or(0, |it| it.largest_named_bytes);
-        let needed = used.max(named).saturating_add(COMPACTION_SPARE_BYTES);
+        // The node must stay ready while the copy exists.
+        let needed = used
+            .max(setup.largest_named_bytes)
+            .saturating_add(setup.disk_free_min_bytes);
         let free = bytes("disk", "free_bytes");
         let room = format!(
             "{} is free, and a compaction needs {}",
@@ -176,7 +218,7 @@ pub(super) fn limits(cluster: &Cluster, found: &mut Findings) -> Option<String> 
 fn ages(cluster: &Cluster, field: &str) -> impl Iterator<Item = f64> {
     cluster.holders().filter_map(move |node| {
         let ms = node.status["backup"][field].as_i64().filter(|ms| *ms > 0)?;
-        Some(node.now_ms.saturating_sub(ms) as f64 / 1e3)
+        Some(node.seconds_since(ms))
     })
 }
 
