@@ -109,6 +109,38 @@ class Edges(Compared):
         self.same("ALTER TABLE t ADD FOREIGN KEY (u) REFERENCES t (id) ON DELETE CASCADE")
         self.same(trigger("BEFORE DELETE"), trigger("AFTER DELETE"), "DELETE FROM t", *STATE)
 
+    def test_a_row_that_a_cascade_removes_does_not_count_towards_the_limit(self) -> None:
+        self.same("ALTER TABLE t ADD FOREIGN KEY (u) REFERENCES t (id) ON DELETE CASCADE ON UPDATE CASCADE")
+        self.same("INSERT t (id) VALUES (4), (5), (6)", trigger("AFTER DELETE"), trigger("AFTER UPDATE"))
+        self.same("UPDATE t SET id = id + 10 WHERE u < 9", "UPDATE t SET id = 7 WHERE id = 6")
+        self.same("DELETE FROM t ORDER BY id LIMIT 2", *STATE)
+
+    def test_a_delete_is_refused_if_set_null_changes_which_rows_match(self) -> None:
+        self.same("ALTER TABLE t ADD FOREIGN KEY (u) REFERENCES t (id) ON DELETE SET NULL", trigger("AFTER DELETE"))
+        for where in "u IS NOT NULL", "u IS NULL", "id = 2 OR u = 2", "u + 0 > 0 LIMIT 2":
+            self.assertIn("SET NULL", self.refused(f"DELETE FROM t WHERE {where}"))
+        leaves = "id NOT IN (SELECT u FROM (SELECT DISTINCT u FROM t WHERE u > 0) parents)"
+        for where in "id = 2", "u = 1", "v > 0", "u IS NULL OR v > 1", "id = 1 AND u IS NULL", leaves:
+            self.same("BEGIN", f"DELETE FROM t WHERE {where}", *STATE, "ROLLBACK")
+
+    def test_set_null_comes_back_through_another_table(self) -> None:
+        self.addCleanup(self.same, "ALTER TABLE t DROP FOREIGN KEY back", "DROP TABLE other")
+        self.same(
+            "CREATE TABLE other (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)",
+            "INSERT other SELECT id FROM t",
+            "ALTER TABLE t ADD CONSTRAINT back FOREIGN KEY (u) REFERENCES other (id) ON DELETE SET NULL",
+            trigger("BEFORE DELETE"),
+        )
+        self.refused("DELETE FROM t WHERE u > 0")
+        self.same("DELETE FROM t WHERE u = 1", *STATE)
+
+    def test_an_upsert_never_reads_null_for_a_generated_id(self) -> None:
+        self.same("ALTER TABLE t MODIFY id int AUTO_INCREMENT", trigger("AFTER UPDATE"))
+        upsert = "INSERT t (id, u) VALUES ({}) ON DUPLICATE KEY UPDATE v = COALESCE(VALUES(id), 0)"
+        self.same(upsert.format("NULL, 7"), upsert.format("9, 1"))
+        self.assertIn("VALUES(id)", self.refused(upsert.format("NULL, 1")))
+        self.same(*STATE)
+
     def test_safe_updates_and_load_data(self) -> None:
         self.same(trigger("BEFORE INSERT"), trigger("AFTER UPDATE"), trigger("AFTER DELETE"))
         self.same("SET sql_safe_updates = 1", "UPDATE t SET v = 9 WHERE v = 1", "DELETE FROM t WHERE v = 1")

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use tidegate_engine::Value;
+use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::row_plan::{Adding, Changing, Removing, Work};
 use tidegate_mysql_dialect::{Action, MysqlError};
 use tidegate_mysql_functions::errors;
@@ -10,6 +10,7 @@ use tidegate_mysql_functions::warnings::Level;
 use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::program::{Event, Timing};
 
+use super::cascades::Feedback;
 use super::state::{Job, Row, Tally};
 use super::steps::Fate;
 use crate::session::Session;
@@ -42,6 +43,12 @@ impl Session {
                 let mut seen = HashSet::new();
                 rows.retain(|row| row[0].as_integer().is_some_and(|id| seen.insert(id)));
             }
+            if self.variables.usual().foreign_key_checks
+                && let Some(feedback) = Feedback::of(job, source)
+            {
+                Box::pin(self.remove_with_feedback(job, source, &feedback, rows, tally)).await?;
+                continue;
+            }
             for row in rows {
                 tokio::task::coop::consume_budget().await;
                 self.check_stop()?;
@@ -52,7 +59,7 @@ impl Session {
         Ok(())
     }
 
-    async fn take_row(
+    pub(super) async fn take_row(
         &mut self,
         job: Job<'_>,
         row: Row,
@@ -158,6 +165,9 @@ impl Session {
             }
             if let Some(changing) = &adding.update {
                 self.check_bound_variables()?;
+                if makes_id {
+                    check_id_unread(job, changing)?;
+                }
                 new[0] = stored.swap_remove(0);
                 return match self
                     .read_for_row(job, &changing.read, new, tally)
@@ -209,6 +219,7 @@ impl Session {
                 settle_null(job, at, &mut new[at + 1], false, tally)?;
             }
         }
+        self.check_own_children(job, &old, &new).await?;
         let write = changing.writes.iter().find(|(written, _)| {
             touched
                 .iter()
@@ -303,6 +314,21 @@ fn id_place(job: Job<'_>) -> Option<usize> {
         .iter()
         .position(|it| it.auto_increment)?;
     Some(at + 1)
+}
+
+/// The engine does not tell which id it has made for a row that has met a duplicate.
+fn check_id_unread(job: Job<'_>, changing: &Changing) -> Result<(), MysqlError> {
+    let Some(id) = job.plan.table.auto_increment() else {
+        return Ok(());
+    };
+    let offered = format!("excluded.{}", names::quote(&id.name));
+    match changing.read.sql.contains(&offered) {
+        true => Err(MysqlError::unsupported(&format!(
+            "VALUES({}) of a generated id (give the id, or leave it out of ON DUPLICATE KEY UPDATE)",
+            id.name
+        ))),
+        false => Ok(()),
+    }
 }
 
 fn id_in(job: Job<'_>, row: &[Value]) -> i64 {
