@@ -28,6 +28,8 @@ class Guide(Compared):
         )
         # The number of statements depends on the version of the client.
         replacements = {"http://new-db:8080": self.primary.url, "all 57": "all …"}
+        # The administrator of the harness's MariaDB has another name.
+        replacements |= {"-u root": "-u app", "root@": "app@"}
         for name, port in (
             ("old-db", reference().mysql_port),
             ("new-db", self.primary.mysql_port),

@@ -1,15 +1,15 @@
 """Runs the commands of docs/host-tenants.md and docs/sizing.md."""
 
-import re
 import tempfile
 import unittest
 from pathlib import Path
 
 from harness import guides
+from harness.mysql import MySql
 from harness.ports import HOST
 from harness.servers import pair, single_node
+from harness.sessions import SqlError
 from tenancy import Cluster
-from test_erase import moment
 
 NOTES = "SELECT body, title FROM notes"
 
@@ -20,11 +20,11 @@ class Guides(unittest.TestCase):
         node = self.enterContext(single_node(*cluster.flags))
         cluster.nodes = {"s1": [node]}
         settings = f"export TIDEGATE_URL={node.url} TIDEGATE_TOKEN_FILE=token"
-        steps = guides.steps("host-tenants.md", {"'10m ago'": "$at", "ID,ID": "$ids"})
+        steps = guides.steps("host-tenants.md", {})
         *opening, restore, suspend, resume, drop, erase = steps
 
-        def run(step: guides.Step, variable: str = "") -> str:
-            return step.run(cluster.directory, f"{settings} {variable}")
+        def run(step: guides.Step) -> str:
+            return step.run(cluster.directory, settings)
 
         def assert_forbidden(name: str, sql: str) -> None:
             self.assertIn("TIDEGATE_FORBIDDEN", str(cluster.execute(name, sql, token=token).body))
@@ -35,19 +35,25 @@ class Guides(unittest.TestCase):
         assert_forbidden("seed", NOTES)
         assert_forbidden("shop_1", "DROP TABLE notes")
 
-        cluster.command("backup", "base", "--database=shop_1")
-        before = moment()
-        cluster.sql("shop_1", "DELETE FROM notes", token=token)
         cluster.command("db", "restore", "shop_1", "--at=10m ago", code=1)
-        run(restore, f"at={before}")
+        run(restore)
         run(suspend)
         assert_forbidden("shop_1", "DELETE FROM notes")
         self.assertEqual(cluster.sql("shop_1", NOTES, token=token), [("hello", None)])
         run(resume)
-        (ids,) = re.findall(r"--confirm ([\w,]+)", run(drop))
+        run(drop)
         repeated = f"until {erase.commands} do (($? == 2)); done"
-        run(guides.Step(repeated, erase.expected), f"ids={ids}")
+        run(guides.Step(repeated, erase.expected))
         self.assertIn("erased", cluster.command("db", "restore", "shop_1", code=1))
+
+    def test_a_wrong_token_or_id_is_refused_with_its_remedy(self) -> None:
+        cluster = Cluster(self.enterContext(tempfile.TemporaryDirectory()), tokens=True, archive=False)
+        token = cluster.run("token", "create", "app", "--role=schema", f"--file={cluster.tokens_file}").strip()
+        node = self.enterContext(single_node(*cluster.flags))
+        cluster.enable([node])
+        with MySql(node.mysql_port, password=token) as session, self.assertRaisesRegex(SqlError, "role `admin`"):
+            session.run("CREATE DATABASE shop")
+        self.assertIn("without --confirm", cluster.command("db", "erase", "shop", "--confirm=ID,ID", code=3))
 
     def test_the_size_of_a_machine_is_checked(self) -> None:
         primary, replica = self.enterContext(pair())
