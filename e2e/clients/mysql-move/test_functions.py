@@ -64,6 +64,24 @@ class Functions(Compared):
                 on=session,
             )
 
+    def test_a_constant_call_fails_only_if_a_row_reaches_it(self) -> None:
+        body = "BEGIN SIGNAL SQLSTATE '45000'; RETURN x; END"
+        self.same(
+            "CREATE TABLE few (id INT PRIMARY KEY, u INT UNIQUE, v INT)",
+            f"CREATE FUNCTION fails(x INT) RETURNS INT READS SQL DATA {body}",
+            f"CREATE FUNCTION surely_fails(x INT) RETURNS INT DETERMINISTIC {body}",
+        )
+        for change in "BEGIN", "INSERT few VALUES (1, 1, 1), (2, 2, 2)", "COMMIT":
+            self.same(
+                change,
+                "UPDATE few SET v = v WHERE u = fails(4) ORDER BY id DESC LIMIT 2",
+                "DELETE FROM few WHERE id = fails(4)",
+                "SELECT id FROM few WHERE v = 9 AND u = fails(fails(4))",
+                "SELECT fails(4), surely_fails(4) FROM few WHERE v = 9",
+                "SELECT fails(4) FROM few a JOIN few b USING (v)",
+                "SELECT id FROM few WHERE id = surely_fails(4)",
+            )
+
     def test_effects_happen_once_or_not_at_all(self) -> None:
         self.same(
             "CREATE TABLE log (n INT PRIMARY KEY)",

@@ -3,6 +3,7 @@
 //! The engine cannot call this server. So a step fails with the calls whose results it lacks, and runs again once they
 //! are known. Only its last round gives rows, warnings and variables.
 
+mod deferring;
 mod reach;
 mod spans;
 
@@ -27,6 +28,7 @@ use crate::reading::Reading;
 use crate::run::{CONCURRENT_TRIES, Frame};
 use crate::session::Session;
 use crate::transaction::lost;
+use deferring::deferred_forms;
 use reach::Reach;
 
 /// What holds a query and the statements of its functions together.
@@ -180,7 +182,7 @@ impl Session {
     pub(crate) async fn in_rounds(
         &mut self,
         sql: &str,
-        values: Vec<Value>,
+        mut values: Vec<Value>,
         outline: &Outline,
     ) -> Result<ResultSet, MysqlError> {
         let Some(mut calls) = self.stored_calls.take() else {
@@ -188,7 +190,17 @@ impl Session {
                 "a stored function in this statement",
             ));
         };
-        let ran = self.rounds(sql, values, outline, &mut calls).await;
+        let mut ran = self.rounds(sql, &mut values, outline, &mut calls).await;
+        let has_failed_call = ran.as_ref().is_err_and(|it| calls.failures.contains(it));
+        if has_failed_call && self.lost.is_none() {
+            for form in deferred_forms(sql, &calls) {
+                let again = self.rounds(&form, &mut values, outline, &mut calls).await;
+                if self.lost.is_some() || again.as_ref().err().is_none_or(is_final) {
+                    ran = again;
+                    break;
+                }
+            }
+        }
         self.stored_calls = Some(calls);
         ran
     }
@@ -196,7 +208,7 @@ impl Session {
     async fn rounds(
         &mut self,
         sql: &str,
-        mut values: Vec<Value>,
+        values: &mut [Value],
         outline: &Outline,
         calls: &mut Calls,
     ) -> Result<ResultSet, MysqlError> {
@@ -211,8 +223,8 @@ impl Session {
             // A snapshot can end at any time, and is then replaced.
             let has_snapshot = !outline.reads_no_table || self.has_engine_transaction();
             let ran = match self.reads_repeatably() && has_snapshot {
-                true => self.read_repeatably(sql, values.clone()).await,
-                false => self.execute(sql, values.clone(), true).await,
+                true => self.read_repeatably(sql, values.to_vec()).await,
+                false => self.execute(sql, values.to_vec(), true).await,
             };
             let Err(error) = &ran else {
                 if self.confirm_calls(calls).await? {
