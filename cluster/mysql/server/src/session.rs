@@ -298,8 +298,11 @@ impl Session {
         }
         // The last statement may have been killed.
         (self.is_for_variables, self.is_for_client) = (false, false);
+        let mut has_span = false;
         let answer = match SessionCommand::read(statement)? {
             Some(order) => {
+                // The query of an expression runs in the span of its operation.
+                has_span = !evaluates && self.want_span();
                 self.diagnostics.note_command(&order);
                 self.note_for_restoring(&order);
                 Box::pin(self.order(order, given)).await
@@ -318,6 +321,9 @@ impl Session {
                 let statement = inlined.as_ref().unwrap_or(statement);
                 self.wording = statement.wording();
                 let values = self.values(statement, given)?;
+                // Any other statement ends with its plan, which has a frame of its own.
+                let assigns = !statement.into.is_empty() || !statement.assigned.is_empty();
+                has_span = assigns && !evaluates && self.want_span();
                 match statement.shape.split_at_checked(3) {
                     _ if self.checks_safety()
                         && let Err(refusal) =
@@ -355,11 +361,15 @@ impl Session {
         if self.streamed.is_some() && !matches!(answer, Ok(Answer::Rows { .. })) {
             Box::pin(self.abandon_rows()).await;
         }
+        let mut answer = self.assign(statement, answer);
+        if has_span {
+            answer = self.close_span(answer).await;
+        }
         // The statement that runs a trigger or a function may try again.
         if answer.as_ref().is_err_and(ends_transaction) && self.programs.within().is_none() {
             Box::pin(self.lose()).await;
         }
-        let answer = self.assign(statement, answer)?;
+        let answer = answer?;
         self.note_row_count(&answer);
         Ok(answer)
     }

@@ -34,12 +34,12 @@ impl Session {
         let names_grouping = assignments.iter().any(|Assignment { name, value, .. }| {
             system_name(name) == "sql_mode" && names_mode(value, "ONLY_FULL_GROUP_BY")
         });
-        let has_span = assignments.len() > 1 && self.want_span();
-        let mut computed = self.compute(assignments, given).await;
-        if has_span {
-            computed = self.close_span(computed).await;
+        let computed = self.compute(assignments, given).await;
+        let mut set = computed.and_then(|settings| self.apply_all(&settings));
+        // The span ends early, because a change of autocommit commits.
+        if self.programs.within().is_none() {
+            set = self.close_span(set).await;
         }
-        let set = computed.and_then(|settings| self.apply_all(&settings));
         self.user_variables.settle(set.is_ok());
         set?;
         self.enforces_grouping =

@@ -1,5 +1,7 @@
-//! A span is one frame around a statement that runs as several: LOAD DATA, SET, `SELECT … INTO`, or the arguments of a
-//! CALL. Except for a load, it opens only when a function that writes is reached.
+//! A span is one frame around a statement that can still fail after one of its queries has succeeded.
+//!
+//! `Session::answer` asks for one around statements, and the interpreter around its own operations and the arguments of a
+//! CALL. Except for LOAD DATA, it opens only when a function that writes is reached.
 
 use tidegate_mysql_dialect::MysqlError;
 

@@ -147,6 +147,17 @@ impl Session {
                 "selecting an ENUM or a SET into a number (select column + 0)",
             ));
         }
+        // Whether MySQL keeps the zeros depends on the column's expression, which a result lacks too.
+        if kind.flags & flags::ZEROFILL != 0
+            && kind.wire != wire::YEAR
+            && ["text", "blob"]
+                .into_iter()
+                .any(|it| local.column.kind.word.ends_with(it))
+        {
+            return Err(MysqlError::unsupported(
+                "selecting a ZEROFILL number into a TEXT or a BLOB (select CONCAT(column) or column + 0)",
+            ));
+        }
         if value.digits.is_none() && local.keeps(&value.value) {
             machine.values[at] = value.value;
             return Ok(());

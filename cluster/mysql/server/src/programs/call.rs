@@ -28,7 +28,7 @@ impl Session {
         let program = self.find_procedure(call).await?;
         check_arguments(&program, call, self.own_database())?;
         let body = self.body_of(&program, None)?;
-        let has_span = call.arguments.len() > 1 && self.want_span();
+        let has_span = self.want_span();
         let mut values = self.argument_values(caller, call, &program, &body).await;
         if has_span {
             values = self.close_span(values).await;

@@ -8,6 +8,7 @@ mod call;
 mod dynamic;
 mod entering;
 mod operations;
+mod select_into;
 
 use std::pin::Pin;
 use std::sync::Arc;

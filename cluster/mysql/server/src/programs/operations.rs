@@ -8,9 +8,7 @@ use tidegate_engine::memory::Reservation;
 use tidegate_mysql_dialect::{Column, MysqlError};
 use tidegate_mysql_functions::errors::{self, Code};
 use tidegate_mysql_functions::warnings::Warnings;
-use tidegate_mysql_programs::{
-    Condition, Expression, Item, Leaf, Machine, Operation, Signal, Target,
-};
+use tidegate_mysql_programs::{Condition, Expression, Item, Machine, Operation, Signal, Target};
 use tidegate_mysql_schema::declared::Fitting;
 use tidegate_mysql_wire::value::kind_of;
 use tidegate_mysql_wire::variables::text_of;
@@ -19,7 +17,7 @@ use super::Boxed;
 use crate::program_state::cover;
 use crate::session::Session;
 
-const NO_DATA: &str = "No data - zero rows fetched, selected, or processed";
+pub(super) const NO_DATA: &str = "No data - zero rows fetched, selected, or processed";
 
 /// An open cursor has all rows of its query.
 struct Cursor {
@@ -45,7 +43,14 @@ impl Session {
                 self.check_program()?;
                 self.stay_busy().await?;
                 cover(&mut memory, machine.values.iter())?;
-                let error = match self.operate(machine, &mut cursors, operation).await {
+                // These two may commit, and so ask for shorter spans.
+                let has_span = !matches!(operation, Operation::Run(_) | Operation::Call(_))
+                    && self.want_span();
+                let mut done = self.operate(machine, &mut cursors, operation).await;
+                if has_span {
+                    done = self.close_span(done).await;
+                }
+                let error = match done {
                     Ok(Some(result)) => return Ok(Some(result)),
                     done => done.err(),
                 };
@@ -103,12 +108,7 @@ impl Session {
                 }
             }
             Operation::Select(query, targets) => {
-                let has_span = self.want_span();
-                let mut selected = self.select_into(machine, query, targets).await;
-                if has_span {
-                    selected = self.close_span(selected).await;
-                }
-                selected?;
+                self.select_into(machine, query, targets).await?;
             }
             Operation::Jump(to) => machine.jump(*to),
             Operation::Branch { test, ways, end } => {
@@ -177,7 +177,7 @@ impl Session {
         Ok(None)
     }
 
-    async fn assign_cells(
+    pub(super) async fn assign_cells(
         &mut self,
         machine: &mut Machine<'_>,
         targets: &[Target],
@@ -189,36 +189,6 @@ impl Session {
                 .await?;
         }
         Ok(())
-    }
-
-    async fn select_into(
-        &mut self,
-        machine: &mut Machine<'_>,
-        query: &Leaf,
-        targets: &[Target],
-    ) -> Result<(), MysqlError> {
-        let (columns, rows) = self
-            .query_leaf(&query.statement, &machine.given(query))
-            .await?;
-        if columns.len() != targets.len() {
-            return Err(MysqlError::of(
-                errors::WRONG_NUMBER_OF_COLUMNS_IN_SELECT,
-                "The used SELECT statements have a different number of columns",
-            ));
-        }
-        let (count, first) = (rows.len(), rows.into_iter().next());
-        self.row_count = i64::from(count > 0);
-        match first {
-            Some(row) => self.assign_cells(machine, targets, row, &columns).await?,
-            None => self.diagnostics.warn(errors::SP_FETCH_NO_DATA, NO_DATA),
-        }
-        match count > 1 {
-            true => Err(MysqlError::of(
-                errors::TOO_MANY_ROWS,
-                "Result consisted of more than one row",
-            )),
-            false => Ok(()),
-        }
     }
 
     async fn item_value(
