@@ -129,12 +129,40 @@ class Functions(Compared):
             for sql in (
                 "SET @a = note(1), @b = note(1)",
                 "SET @a = @b, @c = note(1), @b = @a",
+                "SET @a = note(1), sql_mode = 'bad'",
+                "SET sql_mode = CONCAT('bad', note(1))",
+                "SET @a = note(1), autocommit = 1",
+                "SELECT note(1) INTO @a, @b",
+                "SELECT note(1), note(2) INTO @a, @b",
                 "CALL narrow(note(1), note(1))",
                 "CALL narrow(note(1), note(2))",
             ):
                 with self.subTest(sql, begin=begin):
                     self.same("SET @a = 7, @b = 8", "TRUNCATE notes", begin, sql, "COMMIT")
                     self.same("SELECT @a, @b, SUM(n) FROM notes")
+
+    def test_into_assigns_one_column_after_another(self) -> None:
+        self.same("CREATE TABLE single (n INT(4) ZEROFILL)", "INSERT single VALUES (7)")
+        function = (
+            "CREATE OR REPLACE FUNCTION selected(a INT, b TEXT, z DECIMAL(6,2) ZEROFILL, v VARCHAR(9)) RETURNS TEXT"
+            " BEGIN SET @u = 3; SELECT {}; RETURN CONCAT_WS(' ', a, b, v); END"
+        )
+        call = "SELECT selected(1, '5', 2, '')"
+        for query in (
+            "a + 1, a INTO a, b",
+            "b, CONCAT('x', a), (SELECT MAX(a + n) FROM single) INTO a, b, v",
+            "@u + 1.5, CONCAT(@u, 'x') INTO @u, b",
+            "a + 1, SUM(a) INTO a, b FROM single WHERE n > a",
+            "CONCAT(z), z INTO b, v",
+            "CONCAT(n), n INTO b, v FROM single",
+        ):
+            with self.subTest(query):
+                self.same(function.format(query), call)
+        self.ours.run(function.format("a + 1, a + n INTO a, b FROM single"))
+        self.assertIn("earlier column", self.refused(call))
+        for query in "z INTO b", "n INTO b FROM single":
+            self.ours.run(function.format(query))
+            self.assertIn("ZEROFILL", self.refused(call))
 
     def test_a_lost_transaction_stays_lost_after_a_call(self) -> None:
         self.ours.script(
