@@ -150,8 +150,8 @@ class Functions(Compared):
         call = "SELECT selected(1, '5', 2, '')"
         for query in (
             "a + 1, a INTO a, b",
-            "b, CONCAT('x', a), (SELECT MAX(a + n) FROM single) INTO a, b, v",
-            "@u + 1.5, CONCAT(@u, 'x') INTO @u, b",
+            "b, a * 2, (SELECT MAX(a + n) FROM single) INTO a, b, v",
+            "@u + 1, @u * 2 INTO @u, b",
             "a + 1, SUM(a) INTO a, b FROM single WHERE n > a",
             "CONCAT(z), z INTO b, v",
             "CONCAT(n), n INTO b, v FROM single",
