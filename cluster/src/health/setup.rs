@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::http::Uri;
 use serde_json::{Value, json};
 use tidegate_databases::{DEFAULT, Databases};
+use tidegate_engine::clock;
 use tidegate_engine::store::Synchronous;
 use tidegate_node::capacity;
 
@@ -41,6 +42,7 @@ impl Health {
             let facts = archive::facts(backup, &config.node.data_dir, cluster).await;
             setup["archive"] = json!(facts);
         }
+        setup["now_ms"] = json!(clock::now_ms());
         status["setup"] = setup;
     }
 }

@@ -23,6 +23,9 @@ class Review:
     def of(self, check: str) -> list[dict[str, Any]]:
         return [it for it in self.body["findings"] if it["check"] == check]
 
+    def problems(self, check: str) -> str:
+        return " ".join(it["problem"] for it in self.of(check))
+
 
 def tidegate(*arguments: str, check: bool = False) -> subprocess.CompletedProcess[str]:
     command = [os.environ["TIDEGATE_BIN"], *arguments]
@@ -41,12 +44,14 @@ def review(*arguments: str) -> Review:
     return found
 
 
+def setup_of(node: Node) -> dict[str, Any]:
+    return dict(json.loads(node.health("/status?setup") or "{}").get("setup", {}))
+
+
 def wait_scrubbed(node: Node) -> None:
     node.wait_ready()
-    wait_for(
-        "the first scrub",
-        lambda: not node.status().get("setup", {}).get("awaits_first_scrub"),
-    )
+    if node.status()["role"] != "witness":
+        wait_for("a scrub", lambda: not setup_of(node).get("awaits_first_scrub"))
 
 
 @contextmanager

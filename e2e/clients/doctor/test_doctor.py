@@ -11,7 +11,7 @@ from harness.ports import HOST
 from harness.servers import Node, pair
 from harness.shards import shards
 from harness.waiting import wait_for
-from reviewing import listed_pair, review, tidegate, wait_scrubbed
+from reviewing import listed_pair, review, setup_of, tidegate, wait_scrubbed
 
 SECRETS = f"""
 tidegate certs init certs --cluster tidegate --node n1 --node n2 --node n3 --client-host {HOST}
@@ -19,7 +19,6 @@ tidegate token create ops --role read --file tokens > ops.token
 tidegate token create admin --role admin --file tokens > admin.token
 tidegate token create tenant --role read --database shop --file tokens > tenant.token
 openssl rand -hex 32 > backup.key
-mkdir archive
 """
 
 
@@ -60,6 +59,12 @@ class DefaultPair(unittest.TestCase):
             (2, ["unknown nodes"], {}),
         )
 
+    def test_a_poll_does_not_gather_the_facts_of_a_review(self) -> None:
+        report = self.primary.call("/ui/api/nodes/n2/report", {}).body
+        self.assertNotIn("setup", report["status"])
+        self.assertNotIn("setup", self.primary.status())
+        self.assertIn("largest_named_bytes", setup_of(self.primary))
+
     def test_nothing_is_written(self) -> None:
         def state(node: Node) -> object:
             status = node.status()
@@ -82,6 +87,8 @@ class Others(unittest.TestCase):
     def secured_trio(self) -> list[Node]:
         home = self.home
         guides.Step(SECRETS, "").run(home)
+        elsewhere = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        (home / "archive").symlink_to(elsewhere)
         nodes = [
             Node(f"n{n}", "--mode=managed", "--ack=1", "--lease=3s") for n in (1, 2, 3)
         ]
@@ -98,6 +105,7 @@ class Others(unittest.TestCase):
                 f"--backup-to={home}/archive",
                 f"--backup-key-file={home}/backup.key",
                 "--backup-every=1s",
+                "--backup-exam-every=5s",
             ]
             self.enterContext(node)
         for node in nodes:
@@ -119,10 +127,11 @@ class Others(unittest.TestCase):
             ]
 
         wait_for("all measurements", lambda: not review(*by("ops")).of("lease"))
+        wait_for("a proven restore", lambda: not review(*by("ops")).of("restore"))
         found = review(*by("ops"))
         self.assertEqual(
             (found.exit_code, found.body["findings"], len(found.body["passed"])),
-            (0, [], 13),
+            (0, [], 14),
         )
         places = {
             "https://db.example:8080": primary.url,
@@ -155,6 +164,7 @@ class Others(unittest.TestCase):
             "--synchronous=normal": ("copies", "sql.synchronous"),
             "--backup-exam-every=0s": ("restore", "backup.exam_every"),
             "--scrub-every=0s": ("scrub", "scrub.every"),
+            "--scrub-indexes-every=0s": ("scrub", "scrub.indexes_every"),
             "--scrub-checksums=false": ("scrub", "scrub.checksums"),
             "--memory=64TiB": ("limits", "node.memory"),
         }

@@ -20,7 +20,7 @@ pub(super) struct Report {
     pub status: Value,
     /// A node of release 0.3.0 or earlier has none, and neither has one that is starting.
     pub setup: Option<Setup>,
-    /// The time of the report, in milliseconds since 1970.
+    /// The time of the report, in milliseconds since 1970, by the node's clock if that is known.
     pub now_ms: i64,
 }
 
@@ -140,8 +140,8 @@ impl Report {
         Self {
             name: word(&status["node"]),
             setup: Setup::deserialize(&status["setup"]).ok(),
+            now_ms: status["setup"]["now_ms"].as_i64().unwrap_or(now_ms),
             status,
-            now_ms,
         }
     }
 

@@ -51,6 +51,12 @@ pub(super) fn restore(cluster: &Cluster, found: &mut Findings) -> Option<String>
             found.add(Warning, name, "Restore verification is turned off.", remedy);
             continue;
         };
+        if is_overdue(oldest, every) {
+            let problem = format!("No restore has been proven for {}.", span(oldest));
+            let remedy = "Run `tidegate backup verify DESTINATION --deep`, and read the log of the uploader.";
+            found.add(Warning, None, &problem, remedy);
+            continue;
+        }
         // A verification that fails raises this alarm, and leaves the time of the last success.
         let Some(archive) = setup.archive.as_ref().filter(|_| !node.has_alarm("backup")) else {
             let problem = "The archive has a problem, so a restore may fail.";
@@ -62,11 +68,7 @@ pub(super) fn restore(cluster: &Cluster, found: &mut Findings) -> Option<String>
             );
             continue;
         };
-        if is_overdue(oldest, every) {
-            let problem = format!("No restore has been proven for {}.", span(oldest));
-            let remedy = "Run `tidegate backup verify DESTINATION --deep`, and read the log of the uploader.";
-            found.add(Warning, None, &problem, remedy);
-        } else if let Some(ms) = archive.verified_ms {
+        if let Some(ms) = archive.verified_ms {
             let age = span(node.seconds_since(ms));
             evidence = Some(format!("`default` was restored and compared {age} ago"));
         } else {
