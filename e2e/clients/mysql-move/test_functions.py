@@ -144,7 +144,7 @@ class Functions(Compared):
     def test_into_assigns_one_column_after_another(self) -> None:
         self.same("CREATE TABLE single (n INT(4) ZEROFILL)", "INSERT single VALUES (7)")
         function = (
-            "CREATE OR REPLACE FUNCTION selected(a INT, b TEXT, z DECIMAL(6,2) ZEROFILL, v VARCHAR(9)) RETURNS TEXT"
+            "CREATE OR REPLACE FUNCTION selected(a INT, b TEXT, z DECIMAL(6,2), v VARCHAR(9)) RETURNS TEXT"
             " BEGIN SET @u = 3; SELECT {}; RETURN CONCAT_WS(' ', a, b, v); END"
         )
         call = "SELECT selected(1, '5', 2, '')"
@@ -160,9 +160,9 @@ class Functions(Compared):
                 self.same(function.format(query), call)
         self.ours.run(function.format("a + 1, a + n INTO a, b FROM single"))
         self.assertIn("earlier column", self.refused(call))
-        for query in "z INTO b", "n INTO b FROM single":
-            self.ours.run(function.format(query))
-            self.assertIn("ZEROFILL", self.refused(call))
+        self.ours.run(function.format("n INTO b FROM single"))
+        self.assertIn("ZEROFILL", self.refused(call))
+        self.assertIn("ZEROFILL", self.refused("CREATE PROCEDURE padded(z INT(4) ZEROFILL) SET @z = z"))
 
     def test_a_lost_transaction_stays_lost_after_a_call(self) -> None:
         self.ours.script(

@@ -68,6 +68,12 @@ impl Reader<'_> {
     }
 
     pub(super) fn add_variable(&mut self, column: ColumnDefinition) -> Read<usize> {
+        // MySQL keeps the zeros in some assignments to text, and drops them in others.
+        if column.kind.zerofill {
+            return Err(MysqlError::unsupported(
+                "a ZEROFILL variable or parameter (declare it UNSIGNED, and use LPAD)",
+            ));
+        }
         let at = self.body.locals.len();
         self.declare(&column.name, Meaning::Variable(at))?;
         self.body.locals.push(Local::variable(column));
