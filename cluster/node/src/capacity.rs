@@ -126,6 +126,12 @@ pub fn databases_max(configured: Option<usize>, is_primary: bool) -> usize {
     }
 }
 
+/// Describes each limit of the process that is too low for the configured maxima.
+pub fn shortages() -> Vec<String> {
+    let warnings = |it: &Budget| it.warnings(HAS_DATABASES.is_completed());
+    BUDGET.get().map_or_else(Vec::new, warnings)
+}
+
 /// Lowers the number of refused clients that one listener answers at once. They borrow from the reserve.
 pub fn refusals_max(wanted: usize) -> usize {
     BUDGET

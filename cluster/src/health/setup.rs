@@ -17,8 +17,7 @@ use crate::auth::Scope;
 use crate::autosize::Limits;
 use crate::scrub::Figures;
 
-// These are read once, because a node sizes itself only at startup.
-static OPEN_FILES: LazyLock<Option<u64>> = LazyLock::new(open_files);
+// This is read once, because a node sizes itself only at startup.
 static SYSTEM_MEMORY: LazyLock<u64> = LazyLock::new(|| Limits::read().memory);
 
 impl Health {
@@ -49,9 +48,6 @@ impl Health {
 
 fn settings(node: &Databases, scrubs: &Figures) -> Value {
     let (config, extra) = (&node.parts().config, &node.parts().extra);
-    let has_mysql = config.mysql.address.is_some() || config.mysql.socket.is_some();
-    let mysql = usize::from(has_mysql) * config.mysql.connections_max;
-    let open_max = extra.databases.configured_open_max();
     let named = node.live_ids();
     // After a start, the scrubber needs a while to look at `default` and at each of these.
     let is_surveyed = scrubs.copies > named.len();
@@ -73,21 +69,12 @@ fn settings(node: &Databases, scrubs: &Figures) -> Value {
         "largest_named_bytes": sizes.max().unwrap_or(0),
         "memory_bytes": config.node.memory,
         "system_memory_bytes": *SYSTEM_MEMORY,
-        "open_files_max": *OPEN_FILES,
-        "connections_max": config.http.connections_max.saturating_add(mysql),
+        "shortages": capacity::shortages(),
         "databases_max": extra.databases.max,
-        "databases_open_wanted": extra.databases.open_max,
-        "databases_open_max": capacity::databases_max(open_max, true),
     })
 }
 
 /// Returns `None` for a schedule that is turned off.
 fn interval(every: Duration) -> Option<f64> {
     (!every.is_zero() && every != Duration::MAX).then_some(every.as_secs_f64())
-}
-
-fn open_files() -> Option<u64> {
-    let limits = std::fs::read_to_string("/proc/self/limits").ok()?;
-    let (_, values) = limits.split_once("Max open files")?;
-    values.split_whitespace().next()?.parse().ok()
 }

@@ -132,7 +132,7 @@ pub static ROUTES: &[Route] = &[
     ]).on(Both),
     row("/status", READ, Database(Status), &[
         get("get_status", "Reports the state of the node and its cluster")
-            .with(&["shards"]).gives(Json("Status")),
+            .with(&["shards", "setup"]).gives(Json("Status")),
     ]).on(Both),
     row("/metrics", READ, Database(Status), &[
         get("get_metrics", "Reports the metrics")

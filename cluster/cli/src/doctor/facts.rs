@@ -58,11 +58,8 @@ pub(super) struct Setup {
     pub disk_free_min_bytes: u64,
     pub memory_bytes: Option<u64>,
     pub system_memory_bytes: u64,
-    pub open_files_max: Option<u64>,
-    pub connections_max: u64,
+    pub shortages: Vec<String>,
     pub databases_max: u64,
-    pub databases_open_wanted: u64,
-    pub databases_open_max: u64,
 }
 
 /// What a node has read from the archive of `default`.

@@ -5,8 +5,6 @@ use super::findings::Level::{Critical, Unknown, Warning};
 use super::findings::{Findings, span};
 use crate::compact::size;
 
-/// A node keeps at least so many open files from its clients.
-const RESERVED_FILES: u64 = 256;
 /// Scheduled work is overdue after two intervals and this time for the work itself.
 const GRACE_SECONDS: f64 = 3_600.0;
 
@@ -164,7 +162,7 @@ pub(super) fn disk(cluster: &Cluster, found: &mut Findings) -> Option<String> {
 
 pub(super) fn limits(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     for (node, setup) in cluster.setups() {
-        let (name, connections) = (Some(node.name.as_str()), setup.connections_max);
+        let name = Some(node.name.as_str());
         if setup.memory_bytes > Some(setup.system_memory_bytes) {
             let given = size(setup.system_memory_bytes);
             let problem = format!(
@@ -172,34 +170,14 @@ pub(super) fn limits(cluster: &Cluster, found: &mut Findings) -> Option<String> 
             );
             found.add(Warning, name, &problem, "Set `node.memory = \"auto\"`.");
         }
-        match setup.open_files_max {
-            Some(files) if files.saturating_sub(RESERVED_FILES) < connections => {
-                let problem = format!(
-                    "The limit of {files} open files is too low for {connections} connections."
-                );
-                let remedy = "Raise `ulimit -Hn` or LimitNOFILE as the node's log says, or lower `http.connections_max`.";
-                found.add(Warning, name, &problem, remedy);
-            }
-            Some(_) => {}
-            None => found.add(
-                Unknown,
-                name,
-                "The limit of open files cannot be read.",
-                "Check `ulimit -Hn`.",
-            ),
+        for shortage in &setup.shortages {
+            let problem = format!("The node warns that {shortage}.");
+            let remedy = "Raise that limit (`ulimit`), or lower `http.connections_max` or `databases.open_max`.";
+            found.add(Warning, name, &problem, remedy);
         }
         let Some(live) = node.status["databases"]["live"].as_u64() else {
             continue;
         };
-        if setup.databases_open_max < setup.databases_open_wanted {
-            let problem = format!(
-                "Open files and threads suffice for only {} open databases.",
-                setup.databases_open_max
-            );
-            let remedy =
-                "Raise the limit that the node's log names, or lower `databases.open_max`.";
-            found.add(Warning, name, &problem, remedy);
-        }
         if live >= setup.databases_max - setup.databases_max / 10 {
             let problem = format!(
                 "{live} of at most {} named databases exist.",
