@@ -47,7 +47,7 @@ def in_binary(machine: str) -> Iterator[Component]:
     libc, libgcc = (Path(output(gcc, f"-print-file-name={name}.a")) for name in ("libc", "libgcc_eh"))
     yield from_system("glibc", "LGPL-2.1-or-later", libc, "LGPL-2.1")
     yield from_system("libgcc", "GPL-3.0-or-later WITH GCC-exception-3.1", libgcc, "GPL-3")
-    texts: list[Text] = [rust_documents() / "COPYRIGHT-library.html", DEBIAN_LICENSES / "Apache-2.0"]
+    texts: list[Text] = [rust_notice(), DEBIAN_LICENSES / "Apache-2.0"]
     version = output(RUSTC, "--version").split()[1]
     yield Component("Rust standard library", version, "MIT OR Apache-2.0", "https://github.com/rust-lang/rust", texts)
     for package in linked_crates(f"{machine}-unknown-linux-gnu"):
@@ -152,5 +152,7 @@ def from_system(name: str, terms: str, file: Path, common_license: str) -> Compo
     return Component(name, version, terms, source, [notice, DEBIAN_LICENSES / common_license])
 
 
-def rust_documents() -> Path:
-    return Path(output(RUSTC, "--print", "sysroot"), "share/doc/rust")
+def rust_notice() -> Path:
+    """Debian's Rust has the notice of its package instead of the one that rustup installs."""
+    documents = Path(output(RUSTC, "--print", "sysroot"), "share/doc")
+    return max(documents.glob("libstd-rust*-dev/copyright"), default=documents / "rust/COPYRIGHT-library.html")
