@@ -143,6 +143,20 @@ class Chart(unittest.TestCase):
         self.assertNotIn(("ConfigMap", "tidegate"), found)
         self.assertNotIn("tidegate-check", render(f"{OPEN},skipConfigCheck=true"))
 
+    def test_the_hook_needs_every_file_that_it_can_mount(self) -> None:
+        values = yaml.safe_load(example("extraVolumes"))
+        values["extraVolumes"].append({"name": "disk", "persistentVolumeClaim": {"claimName": "a"}})
+        values["extraVolumeMounts"].append({"name": "disk", "mountPath": "/disk"})
+        found = resources(render("security.certificates=existing,backup.s3.url=s3://a,backup.keySecret=a", yaml.dump(values)))
+        hook, node = (found[it]["spec"]["template"]["spec"] for it in (("Job", "tidegate-check"), ("StatefulSet", "tidegate")))
+        self.assertEqual(hook["containers"][0]["volumeMounts"], node["containers"][0]["volumeMounts"])
+        self.assertIn({"name": "jwt", "secret": {"secretName": "jwt", "optional": True}}, hook["volumes"])
+        self.assertIn({"name": "disk", "emptyDir": {}}, hook["volumes"])
+        self.assertEqual(
+            {it["name"]: it["value"] for it in hook["containers"][0]["env"]},
+            {"TIDEGATE_CHECK_STRICT": "true", "TIDEGATE_CHECK_PENDING": "/var/lib/tidegate,/secrets/tokens/tokens,/disk"},
+        )
+
     def test_a_rendered_job_that_adds_members_does_not_expire(self) -> None:
         (job,) = (it for (_, name), it in resources(render(OPEN)).items() if "-grow-" in name)
         self.assertNotIn("ttlSecondsAfterFinished", job["spec"])
@@ -165,7 +179,7 @@ class Chart(unittest.TestCase):
         self.assertEqual(before, after)
 
     def test_a_subchart_shares_no_name_or_selector_with_the_application(self) -> None:
-        parent, values = self.application(CHART), example("nameSuffix")
+        parent, values = self.application(CHART), "tidegate: {enabled: true, nameSuffix: db}"
         alone = resources(render("tidegate.enabled=false", values, parent, "shop"))
         both = resources(render(f"tidegate.{OPEN}", values, parent, "shop"))
         self.assertEqual({name[:7] for _, name in both.keys() - alone.keys()}, {"shop-db"})
@@ -173,6 +187,7 @@ class Chart(unittest.TestCase):
             self.assertEqual(both[kind, "shop-db"]["spec"][key]["matchLabels"], {"app.kubernetes.io/name": "shop-db"})
         with self.assertRaisesRegex(ValueError, "set nameSuffix = db, or name = shop"):
             render("tidegate.enabled=true", "", parent, "shop")
+        self.assertIn(("StatefulSet", "live"), resources(render(f"tidegate.enabled=true,tidegate.{OPEN}", "", parent, "live")))
 
     def test_a_platform_sets_contexts_rules_volumes_and_variables(self) -> None:
         values = yaml.safe_load(example("podSecurityContext")) | yaml.safe_load(example("extraVolumes"))

@@ -2,7 +2,7 @@
 
 # Name of the StatefulSet and the Service, and the beginning of all others. Empty: the name of the release.
 name: ""
-# A subchart sets this instead: `db` gives the name RELEASE-db. An installation must keep its name to find its volumes.
+# A subchart can set this instead: `db` gives the name RELEASE-db. An installation must keep its name to find its volumes.
 nameSuffix: ""
 
 image:

@@ -21,6 +21,7 @@ from kube_namespace import CHART, REPOSITORY, Chart, Namespace, Overlay, refused
 from kube_writes import Client, Outcome, Writes
 
 STORE = "10.200.0.1:9000"
+MISSING_FILE = "config.auth.jwt_key_file=/missing"
 RELEASED = "9c83ae1"
 
 
@@ -269,8 +270,8 @@ def chart_shards(space: Namespace, writes: Writes) -> None:
 
 
 def stall_rollout(space: Namespace) -> None:
-    """Only a starting node notices a missing file. Another node restarts meanwhile, and must restore the quorum."""
-    space.run(f"helm upgrade tidegate '{CHART}' --reuse-values --set config.auth.jwt_key_file=/missing")
+    """Without the hook, a missing file stops a node. Another node restarts meanwhile, and must restore the quorum."""
+    space.run(f"helm upgrade tidegate '{CHART}' --reuse-values --set skipConfigCheck=true,{MISSING_FILE}")
     until("the first new pod to fail", lambda: container_of(space, "tidegate-2").get("restartCount", 0) >= 2)
     pod = min({"tidegate-0", "tidegate-1"} - {space.primary()})
     refused("disruption budget", lambda: evict(space, pod))
@@ -278,6 +279,14 @@ def stall_rollout(space: Namespace) -> None:
     os.kill(daemon_of(space, pod), signal.SIGKILL)
     until(f"{pod} to return", lambda: (it := container_of(space, pod))["restartCount"] and it["ready"])
     until("a write with two pods", lambda: Client(space).execute("REPLACE INTO t VALUES (0)"))
+
+
+def name_as_subchart(space: Namespace, release: str) -> str:
+    """Renders the chart against the cluster, as a dependency of an application named `tide`."""
+    space.run(f"[[ -d tide ]] || {{ helm create tide && cp -rL '{CHART}' tide/charts; }}")
+    only = "--show-only charts/tidegate/templates/statefulset.yaml --set tidegate.security.enabled=false"
+    manifests = space.run(f"helm template {release} tide --dry-run=server {only}")
+    return manifests.partition("serviceName: ")[2].partition("-peers")[0]
 
 
 def chart_upgrade(space: Namespace, writes: Writes) -> None:
@@ -296,6 +305,7 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
     chart = Chart(space, "config.cluster.lease=10s", path=space.directory / "deploy/helm/tidegate")
     writes.begin()
     first = kept()
+    assert [name_as_subchart(space, it) for it in ("tidegate", "tide", "live")] == ["tidegate", "tide-db", "live"]
     with writes.during("From 0.3.0: missing file, a node killed, rollback", may_fail=True):
         stall_rollout(space)
         chart.helm("rollback tidegate 1")
@@ -310,8 +320,9 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
         refused("would leave the data", lambda: upgrade("nameSuffix=db"))
         refused("cannot change between a pair", lambda: upgrade("replicas=2"))
     with writes.during("Bad value refused, a pod deleted, rollback"):
-        refused("pre-upgrade hooks failed", lambda: upgrade("config.cluster.lease=soon"))
-        assert "cluster.lease" in space.run("kubectl logs job/tidegate-check")
+        refused("pre-upgrade hooks failed", lambda: upgrade(f"{MISSING_FILE},config.log.level=tidegate=loud"))
+        said = space.run("kubectl logs job/tidegate-check")
+        assert "log.level:" in said and "\nauth.jwt_key_file: cannot open" in said, said
         assert space.get("statefulset tidegate")["metadata"]["generation"] == generation
         space.run("kubectl delete pod tidegate-1")
         space.settle()

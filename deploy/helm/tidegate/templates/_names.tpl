@@ -1,6 +1,35 @@
-{{/* The claims are found by this name, so the same values must give the same name in every version of the chart. */}}
-{{- define "tidegate.name" -}}
-{{ .Values.name | default (list .Release.Name .Values.nameSuffix | compact | join "-") }}
+{{/* The claims are found by this name, so an installation must get the same name from every version of the chart. */}}
+{{- define "tidegate.name" }}
+{{- if .Values.name }}{{ .Values.name }}
+{{- else if .Values.nameSuffix }}{{ .Release.Name }}-{{ .Values.nameSuffix }}
+{{- else if contains "/charts/" .Template.BasePath }}{{ include "tidegate.subchartName" . }}
+{{- else }}{{ .Release.Name }}
+{{- end }}
+{{- end }}
+
+{{/*
+By Helm's convention, an application takes the name of a release that contains its chart's name. A new subchart then
+adds `-db`. Only a cluster can tell that it is new: without one, `lookup` does not even give an empty list.
+*/}}
+{{- define "tidegate.subchartName" }}
+{{- $name := .Release.Name }}
+{{- $service := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "serviceName" "" }}
+{{- if ne $service (print $name "-peers") }}
+  {{- $claims := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+  {{- $owners := list }}
+  {{- range $claims.items }}
+    {{- $owner := dig "metadata" "labels" "app.kubernetes.io/name" "" . }}
+    {{- if hasPrefix (printf "data-%s-" $owner) .metadata.name }}{{ $owners = append $owners $owner }}{{ end }}
+  {{- end }}
+  {{- $isTaken := contains (splitList "/" .Template.BasePath | first) $name }}
+  {{- if or (has (print $name "-db") $owners) (and $isTaken $claims (not (has $name $owners))) }}
+    {{- $name = print $name "-db" }}
+  {{- else if and $isTaken (not $claims) (hasKey .Values "enabled") }}
+    {{- /* Chart 0.3.0 rejects `enabled`, so this refuses none of its installations. */}}
+    {{- fail (printf "without a cluster, this subchart cannot choose its name: set nameSuffix = db, or name = %s if its StatefulSet has that name" $name) }}
+  {{- end }}
+{{- end }}
+{{- $name }}
 {{- end }}
 
 {{/* Takes the root and maps of labels, of which the first wins. Selectors and claim templates must not use it. */}}

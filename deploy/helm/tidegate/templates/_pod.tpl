@@ -39,6 +39,20 @@ securityContext:
 {{- end }}
 {{- end }}
 
+{{/* The Secrets of a node, by their directories in /secrets. */}}
+{{- define "tidegate.secrets" }}
+{{- $name := include "tidegate.name" . }}
+{{- $secrets := dict }}
+{{- if .Values.security.enabled }}
+  {{- range list "peer" "client" "tokens" }}{{ $_ := set $secrets . (printf "%s-%s" $name .) }}{{ end }}
+{{- end }}
+{{- if .Values.backup.enabled }}
+  {{- with .Values.backup.s3.credentialsSecret }}{{ $_ := set $secrets "store" . }}{{ end }}
+  {{- with .Values.backup.keySecret }}{{ $_ := set $secrets "backup" . }}{{ end }}
+{{- end }}
+{{- toYaml $secrets }}
+{{- end }}
+
 {{/* The pod of a Job that administers the cluster. */}}
 {{- define "tidegate.adminPod" -}}
 {{ include "tidegate.pod" . }}

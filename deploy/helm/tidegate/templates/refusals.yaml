@@ -9,14 +9,8 @@
 {{- if and .Values.name .Values.nameSuffix }}
   {{- fail "set only one of name and nameSuffix" }}
 {{- end }}
-{{- /* Chart 0.3.0 rejects `enabled`, so this refuses none of its installations. */}}
-{{- if hasKey .Values "enabled" }}
-  {{- if not .Values.enabled }}
-    {{- fail (printf "enabled = false needs `condition: %s.enabled` in the dependencies of a parent chart" .Chart.Name) }}
-  {{- end }}
-  {{- if and (contains "/charts/" .Template.BasePath) (not .Values.name) (not .Values.nameSuffix) }}
-    {{- fail (printf "a subchart needs names of its own: set nameSuffix = db, or name = %s if it is already installed" $name) }}
-  {{- end }}
+{{- if and (hasKey .Values "enabled") (not .Values.enabled) }}
+  {{- fail (printf "enabled = false needs `condition: %s.enabled` in the dependencies of a parent chart" .Chart.Name) }}
 {{- end }}
 {{- if and .Values.nameSuffix (not $running) }}
   {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "serviceName" "" | eq (print .Release.Name "-peers") }}

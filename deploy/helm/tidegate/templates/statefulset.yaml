@@ -1,16 +1,9 @@
 {{- /* deploy/k8s/base gives the reasons for these settings, and deploy/test/test_chart.py keeps both equal. */}}
 {{- $name := include "tidegate.name" . }}
-{{- $secrets := dict }}
-{{- if .Values.security.enabled }}
-  {{- range list "peer" "client" "tokens" }}{{ $_ := set $secrets . (printf "%s-%s" $name .) }}{{ end }}
-{{- end }}
+{{- $secrets := include "tidegate.secrets" . | fromYaml }}
 {{- $archive := "" }}
-{{- if .Values.backup.enabled }}
-  {{- with .Values.backup.s3.credentialsSecret }}{{ $_ := set $secrets "store" . }}{{ end }}
-  {{- with .Values.backup.keySecret }}{{ $_ := set $secrets "backup" . }}{{ end }}
-  {{- if not .Values.backup.s3.url }}
-    {{- $archive = .Values.backup.volume.existingClaim | default (printf "%s-backups" $name) }}
-  {{- end }}
+{{- if and .Values.backup.enabled (not .Values.backup.s3.url) }}
+  {{- $archive = .Values.backup.volume.existingClaim | default (printf "%s-backups" $name) }}
 {{- end }}
 {{- range include "tidegate.shards" . | fromYamlArray }}
 {{- $pods := dict "app.kubernetes.io/name" .name | toJson }}
