@@ -45,10 +45,10 @@ PARTS = {
     "postgres": Part(
         "Replication, bulk changes and sysbench",
         "Each commit is synced on a primary and on one synchronous replica (`--ack 1`). The figures are medians of "
-        "alternating rounds of 2 s. [PEERS.md](PEERS.md#postgresql) describes the loads.",
+        "alternating rounds. [PEERS.md](PEERS.md#postgresql) describes the loads.",
         "bench/speed/speed.py $DAEMON --only postgres --plot $OUT/plots/postgres.svg {}",
-        "--rounds 5",
-        "--rounds 1 --seconds 1",
+        "--rounds 3 --seconds 3",
+        "--rounds 1 --seconds 3",
         needs="tidegate-bench pgbench",
         image="![Synchronous INSERTs per second beside PostgreSQL](plots/postgres.svg)",
     ),
@@ -97,7 +97,7 @@ PARTS = {
         "1",
         needs="wrk",
     ),
-    "changes": suite("changes", ["The change feed"], "Subscribers follow the [change feed](../docs/changes.md)."),
+    "changes": suite("changes", ["The change feed"], ""),
     "mysql": Part(
         "MySQL statements",
         "PHP and `mariadb-slap` use one node and MariaDB in turns. Both sync each commit. The figures are medians.",
@@ -192,7 +192,7 @@ PARTS = {
         "Shards",
         "A database [moves between two shards](README.md#shards) under transfers, none of which may be lost or repeated.",
         "bench/shards/moves.py $DAEMON --moves 0 --megabytes 100 --undisturbed {}",
-        "20",
+        "15",
         "1",
         take=partial(
             records,
