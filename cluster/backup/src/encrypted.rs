@@ -93,7 +93,7 @@ impl Encrypted {
                 "wrong_key: no key decrypts {at}. Keep old keys in the key file, after the new one"
             ),
             false => format!(
-                "wrong_key: {at} is not encrypted. An encrypted archive needs a backup destination of its own"
+                "wrong_key: {at} is not encrypted: read it without --backup-key-file. An encrypted archive needs a backup destination of its own"
             ),
         }))
     }

@@ -242,7 +242,7 @@ impl Lifecycle {
         } else {
             let row = resolve(self.host.view().rows.values(), name, at.as_ref()).cloned();
             let message = format!(
-                "no database was named `{name}` at that time or position. If a failover has lost it, use `tidegate restore DESTINATION --database {name} --at TIME --file FILE`, then `tidegate db import`"
+                "no database was named `{name}` at that time or position: choose one after its creation. If a failover has lost it, use `tidegate restore DESTINATION --database {name} --at TIME --file FILE`, then `tidegate db import`"
             );
             let row = row.ok_or_else(|| WireError::new(unknown(name).code, message))?;
             if self.host.view().is_erased(row.id) {
