@@ -26,8 +26,8 @@ SHRINKING_SECONDS = 30
 COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE")
 # MariaDB has its own number for a failed CHECK.
 SYNONYMS = {"error 4025": "error 3819"}
-# The engine checks foreign keys when a statement ends, so another fault of a later row is reported first.
-OVERTAKEN = [(["error 1062"], ["error 1452"]), (["error 3819"], ["error 1452"])]
+# The engine checks foreign keys when a statement ends, so another fault of that statement is reported first.
+OVERTAKEN = [([f"error {ours}"], [f"error {theirs}"]) for ours in (1062, 3819) for theirs in (1451, 1452)]
 
 
 class Difference(NamedTuple):
