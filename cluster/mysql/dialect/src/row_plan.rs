@@ -21,6 +21,8 @@ pub struct RowPlan {
     pub used: Vec<String>,
     /// The queries for the new rows of an INSERT, or for the ids of the rows that another write finds.
     pub sources: Vec<Step>,
+    /// The statement is a DELETE with a LIMIT of its own.
+    pub is_limited_delete: bool,
     /// What is done with each of those rows.
     pub work: Work,
     /// These run after the last row, and must return nothing.

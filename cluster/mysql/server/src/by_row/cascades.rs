@@ -56,7 +56,7 @@ impl Feedback {
             let (list, name) = (columns.join(", "), names::quote(&table.name));
             format!("SELECT {list} FROM {name} WHERE {id} = ?1")
         });
-        let refills = cascades && has_limit(source);
+        let refills = cascades && job.plan.is_limited_delete;
         (nulled.is_some() || refills).then_some(Self { nulled, refills })
     }
 }
@@ -175,13 +175,6 @@ impl Session {
         }
         Ok(())
     }
-}
-
-/// Only the statement's own LIMIT is translated to a subquery for the row ids that the source selects.
-fn has_limit(source: &Step) -> bool {
-    let list = source.sql.strip_prefix("SELECT ");
-    list.and_then(|it| it.split_once(" FROM "))
-        .is_some_and(|(id, rest)| rest.contains(&format!(" WHERE {id} IN (SELECT {id} FROM ")))
 }
 
 fn refusal() -> MysqlError {

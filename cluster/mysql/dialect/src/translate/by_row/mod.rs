@@ -54,6 +54,7 @@ impl Writer<'_> {
             triggers,
             used,
             sources,
+            is_limited_delete: matches!(statement, Statement::Delete(it) if it.limit.is_some()),
             work,
             checks,
         }))
