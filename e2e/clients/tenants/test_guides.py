@@ -62,7 +62,7 @@ class Guides(unittest.TestCase):
         replacements = {
             "http://127.0.0.1:8080": primary.url,
             "127.0.0.1:7071": f"{HOST}:{primary.health_port}",
-            "$(pidof -s tidegate)": str(primary.process.pid),
+            "$(pidof tidegate)": f"{primary.process.pid} {replica.process.pid}",
         }
         steps = guides.steps("sizing.md", replacements)
         self.assertEqual(len(steps), 3)
