@@ -157,6 +157,9 @@ class Edges(Compared):
         self.refused("INSERT t (id) SELECT n + 20 FROM v2", 1442)
         self.same(*STATE)
 
+    def test_a_trigger_cannot_update_its_table_even_without_a_change(self) -> None:
+        self.same(trigger("AFTER DELETE", "UPDATE t SET v = v WHERE id = 3"), "DELETE FROM t WHERE id = 1", *STATE)
+
     def test_a_write_never_uses_the_former_value_of_a_variable(self) -> None:
         self.same(trigger("BEFORE UPDATE", "SET @n = @n + 1"), "SET @n = 5, @m = 7")
         self.same("UPDATE t SET v = @m", "UPDATE t SET v = @n WHERE id = 1", "SELECT @n")

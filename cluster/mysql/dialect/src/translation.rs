@@ -46,6 +46,8 @@ pub struct Outline {
     pub offset: Option<Parameter>,
     /// The stored name of the table that an ALTER TABLE copies.
     pub copied: Option<String>,
+    /// The table of an UPDATE without joins, in a database with stored programs. The plan of `SET v = v` writes nothing.
+    pub updated: Option<String>,
     /// It is CREATE TEMPORARY TABLE, which commits nothing.
     pub is_temporary: bool,
     /// The columns of its result that are named by their text.

@@ -1,7 +1,7 @@
 //! UPDATE, of one table or of one among several joined ones.
 
 use sqlparser::ast::{
-    Assignment, AssignmentTarget, Expr, OrderByExpr, TableFactor, TableWithJoins, Update,
+    Assignment, AssignmentTarget, Expr, OrderByExpr, Statement, TableFactor, TableWithJoins, Update,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::aggregates::is_descending;
@@ -53,6 +53,19 @@ impl Writer<'_> {
                 "Incorrect usage of UPDATE and LIMIT",
             )),
             _ => self.update_joined(update),
+        }
+    }
+
+    /// Returns the stored name of the table if the statement is an UPDATE without joins.
+    pub(super) fn updated_table(&self, statement: &Statement) -> Option<String> {
+        let Statement::Update(Update { table, .. }) = statement else {
+            return None;
+        };
+        match &table.relation {
+            TableFactor::Table { name, .. } if table.joins.is_empty() => {
+                self.table(name).ok().map(|it| it.name.clone())
+            }
+            _ => None,
         }
     }
 

@@ -64,6 +64,7 @@ pub fn translate(
             writer.statement.fit = Some(declared::fit);
         }
         outline.by_row = writer.plan_by_row(statement, calls)?.map(Box::new);
+        outline.updated = writer.updated_table(statement);
         match outline.by_row.is_some() {
             true => Ok(Plan::Refuse(MysqlError::unsupported(
                 "a write with triggers or stored functions in this place",

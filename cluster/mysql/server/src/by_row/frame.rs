@@ -187,6 +187,7 @@ impl Session {
                 .as_ref()
                 .map(|plan| plan.table.name.clone()),
         );
+        written.extend(made.outline.updated.clone());
         if let Plan::Run(steps) = &made.plan {
             let rows = self.rows()?;
             written.extend(
