@@ -236,12 +236,15 @@ class Grammar:
             forms.append(f"CALL p0({number}, {local}, {typed})")
         return self.pick(*forms)
 
-    def write(self, table: str, names: Sequence[str] = ()) -> str:
+    def new_keys(self, table: str, size: int) -> list[tuple[int, int]]:
         # The engine checks foreign keys when a statement ends, so no row of c replaces an orphan of the same statement.
-        some, size = self.draw.sample if table == "c" else self.draw.choices, self.draw.choice([1, 1, 3])
+        some = self.draw.sample if table == "c" else self.draw.choices
+        return list(zip(some(range(1, 9), k=size), some(range(1, 9), k=size), strict=True))
+
+    def write(self, table: str, names: Sequence[str] = ()) -> str:
         rows = ", ".join(
             f"({key}, {u}, {self.maybe('DEFAULT', 0.2) or self.number(names)}, {self.value()})"
-            for key, u in zip(some(range(1, 9), k=size), some(range(1, 9), k=size), strict=True)
+            for key, u in self.new_keys(table, self.draw.choice([1, 1, 3]))
         )
         into, columns = f"INTO {table} (id, u, v, x)", ["id", "u", "v", *names]
         where = self.pick(f"id = {self.key()}", self.condition(columns))
@@ -267,7 +270,8 @@ class Grammar:
         write, key, rows = self.write(table), self.key(), rows_of(table)
         if self.draw.random() < 0.06:
             load = f"LOAD DATA LOCAL INFILE '{{file}}' {self.pick('IGNORE', 'REPLACE')} INTO TABLE {table} (id, u, v)"
-            return [Step(load, "".join(f"{self.key()}\t{self.key()}\t{n}\n" for n in range(3))), Step(rows)]
+            lines = (f"{row}\t{u}\t{n}\n" for n, (row, u) in enumerate(self.new_keys(table, 3)))
+            return [Step(load, "".join(lines)), Step(rows)]
         source = f"(SELECT {key} AS k UNION ALL SELECT 9) s"
         joined = f"UPDATE {table} JOIN {source} ON id = k SET v = {self.key()} WHERE id < 9"
         quoted = write.replace("'", "''")
