@@ -24,16 +24,33 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// Begins the reason of a request if the objects are whole, but may hold other rows than the database.
 const IN_DOUBT: &str = "rows_in_doubt";
 
+pub(super) fn is_doubt(why: &str) -> bool {
+    why.starts_with(IN_DOUBT)
+}
+
 /// Why this base backup, or the log after it, may hold wrong rows.
 pub(super) fn doubt(folder: &Folder, base: &Base) -> Option<String> {
-    read(folder, &name(folder, base)).filter(|why| why.starts_with(IN_DOUBT))
+    let name = name(folder, base);
+    match read(folder, &name)? {
+        why if is_doubt(&why) => Some(why),
+        _ => read(folder, &late_doubt(&name)),
+    }
 }
 
 /// Records such a doubt as far as the destination allows, and returns its text.
 pub(super) fn cast_doubt(folder: &Folder, base: &Base, why: &str) -> String {
     let why = format!("{IN_DOUBT}: {why}");
-    request(folder, &name(folder, base), &why).ok();
+    let name = name(folder, base);
+    request(folder, &name, &why).ok();
+    if doubt(folder, base).is_none() {
+        request(folder, &late_doubt(&name), &why).ok();
+    }
     why
+}
+
+/// A doubt has this name if another request has taken the first, because no object is overwritten.
+fn late_doubt(name: &str) -> String {
+    format!("{name}.doubt")
 }
 
 /// The name of the request that concerns this base backup.
@@ -156,7 +173,7 @@ fn is_whole(found: &Found) -> Result<bool, Error> {
     }
 }
 
-fn newest(folder: &Folder) -> Result<Option<Found>, Error> {
+pub(super) fn newest(folder: &Folder) -> Result<Option<Found>, Error> {
     let mut marks = Vec::from_iter(folder.marks(BASES)?);
     marks.sort_unstable_by_key(|mark| (mark.epoch, mark.at));
     for mark in marks.into_iter().rev() {

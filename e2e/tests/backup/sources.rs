@@ -342,7 +342,9 @@ async fn a_base_backup_is_renewed_when_its_uploader_is_found_diverged() -> Resul
     flip_in(&data, TABLE, "DE700a")?;
     damage::write_sums(&data)?;
     nodes[1].spawn()?;
-    wait_alarm(&mut nodes[0], "rows_in_doubt: n2").await?;
+    let at = made["position"].to_string();
+    let doubt = format!("rows_in_doubt: n2 uploaded the base backup of position {at} ");
+    wait_alarm(&mut nodes[0], &doubt).await?;
     let (code, said) = converge(&nodes[0], &["--repair"]).await?;
     ensure!(code == 0, "{said}");
     wait_count(&mut nodes[1], 0).await?;
@@ -352,7 +354,7 @@ async fn a_base_backup_is_renewed_when_its_uploader_is_found_diverged() -> Resul
         iban == "DE700a" && !said.contains("rows_in_doubt"),
         "{said}"
     );
-    let (_, said) = restored_iban(&folder, &["--at", &made["position"].to_string()]).await?;
+    let (_, said) = restored_iban(&folder, &["--at", &at]).await?;
     ensure!(said.contains("rows_in_doubt"), "{said}");
     Ok(())
 }

@@ -99,6 +99,24 @@ impl Archive {
     }
 
     fn review_uploaders(&mut self) {
+        if self.distrusted.is_empty() || matches!(self.course, Course::Look) {
+            return;
+        }
+        self.review_tip();
+        // The audit may not have found the newest base backup yet. After an error the next turn looks again.
+        let Ok(found) = renewal::newest(&self.folder) else {
+            return;
+        };
+        if let (Some(found), Course::GoOn(work)) = (found, &mut self.course)
+            && found.base.seal != work.tip.base.seal
+            && work.tip.adopt(found.base)
+        {
+            self.review_tip();
+        }
+        self.distrusted.clear();
+    }
+
+    fn review_tip(&mut self) {
         if let Some(tip) = self.tip()
             && let Some(node) = self.distrusted.iter().find(|node| tip.relies_on(node))
         {
@@ -107,9 +125,6 @@ impl Archive {
                 "{node} uploaded the base backup of position {at} or log segments after it, and was then found diverged"
             );
             self.doubt(&tip, &why);
-        }
-        if !matches!(self.course, Course::Look) {
-            self.distrusted.clear();
         }
     }
 

@@ -73,8 +73,20 @@ impl Repair {
             .is_some_and(|renewing| renewing == seal)
         {
             self.verified = Some(seal.to_owned());
+            self.proved_whole(now);
+        }
+    }
+
+    /// Whole objects may still hold wrong rows, so only another base backup ends a doubt.
+    fn proved_whole(&mut self, now: Instant) {
+        if !self.is_in_doubt() {
             self.end(now);
         }
+    }
+
+    fn is_in_doubt(&self) -> bool {
+        let damage = self.damage.as_ref();
+        damage.is_some_and(|damage| renewal::is_doubt(&damage.why))
     }
 
     fn is_passed_on(&self) -> bool {
@@ -176,12 +188,9 @@ impl Archive {
     }
 
     fn note(&mut self, why: String, base: Option<String>) {
-        if self
-            .repair
-            .damage
-            .as_ref()
-            .is_none_or(|known| known.base != base)
-        {
+        let is_new_doubt = renewal::is_doubt(&why) && !self.repair.is_in_doubt();
+        let known = self.repair.damage.as_ref();
+        if is_new_doubt || known.is_none_or(|known| known.base != base) {
             tracing::error!(why, "the archive is damaged: a new base backup is needed");
             self.repair.damage = Some(Damage {
                 why,
@@ -212,7 +221,7 @@ impl Archive {
             // The object was put back. No other base backup can come before the next commit, and the node that
             // writes has read all of this one.
             Some(Finding::Whole) if is_at_base(&work.tip) && self.repair.is_passed_on() => {
-                self.repair.end(now)
+                self.repair.proved_whole(now)
             }
             Some(Finding::Whole) | None => {}
         }
