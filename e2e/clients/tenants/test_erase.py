@@ -62,6 +62,44 @@ def usage(cluster: tenancy.Cluster) -> Any:
 
 
 class Erase(unittest.TestCase):
+    def test_a_replaced_shard_tells_how_to_erase_what_it_inherited(self) -> None:
+        cluster = self.enterContext(tenancy.two_shards(archive=True))
+        moved = {"name": "moved"}
+        fill(cluster, "moved", MARKER, "s1")
+        cluster.move("moved", "s2")
+        fill(cluster, "blog", "kept", "s2")
+        fill(cluster, "shop", MARKER, "s2")
+        cluster.admin("databases/drop", SHOP)
+        ids = cluster.admin(ERASE, SHOP)["ids"]
+        former = cluster.admin("shards")["shards"][1]["cluster_id"]
+        restored = cluster.primary("s2")
+        for node in sorted(cluster.nodes["s2"], key=lambda it: it is not restored):
+            node.stop()
+            shutil.rmtree(node.data)
+        cluster.restore(restored.data, f"--cluster={former}")
+        for node in cluster.nodes["s2"]:
+            node.start()
+        replace = {"name": "s2", "url": restored.peer_url, "replace": True}
+        wait_for("the replacement", lambda: cluster.call("/admin/v1/shards/add", replace).status == 200)
+        wait_for("the drop", lambda: cluster.call("/admin/v1/databases/drop", moved).status == 200)
+
+        listed = cluster.admin(ERASE, SHOP)
+        self.assertEqual((listed["ids"], listed["inherited"]), ([], ids))
+        self.assertIn("--inherited", listed["message"])
+        for confirm in (listed["ids"], ids):
+            self.assertIn("--inherited", str(cluster.admin(ERASE, SHOP | {"confirm": confirm}, status=400)))
+        self.assertTrue(objects(cluster, ids))
+
+        partial = cluster.admin(ERASE, moved | {"confirm": cluster.admin(ERASE, moved)["ids"]})
+        self.assertTrue(has_marker(cluster.primary()))
+        self.assertFalse(partial["complete"])
+        self.assertIn("--inherited", str(partial["pending"]))
+
+        erased = erase(cluster, inherited=True) + erase(cluster, name="moved", inherited=True)
+        self.assertEqual((len(erased), objects(cluster, erased)), (3, []))
+        self.assertFalse(any(has_marker(node) for nodes in cluster.nodes.values() for node in nodes))
+        self.assertEqual(cluster.sql("blog", "SELECT v FROM t"), [("kept",)])
+
     def test_the_next_owner_keeps_only_its_own_usage(self) -> None:
         with tenancy.node() as cluster:
             fill(cluster, "shop", MARKER)

@@ -51,6 +51,29 @@ pub(crate) struct Selection {
     pub spared: BTreeSet<Id>,
 }
 
+impl Selection {
+    /// Describes the inherited ids whose files a shard has kept since a move. No erasure is complete without them.
+    pub(crate) fn kept_files(&self, rows: &[Row]) -> Option<String> {
+        let kept = rows
+            .iter()
+            .filter(|row| row.state.has_files() && self.inherited.contains(&row.id));
+        let ids: BTreeSet<Id> = kept.map(|row| row.id).collect();
+        (!ids.is_empty()).then(|| {
+            format!(
+                "a shard keeps files from before a move, and {}",
+                inherited_advice(&ids)
+            )
+        })
+    }
+}
+
+pub(crate) fn inherited_advice(ids: &BTreeSet<Id>) -> String {
+    format!(
+        "a former cluster or shard owns {}: if that no longer runs, list and confirm the ids with --inherited",
+        joined(ids)
+    )
+}
+
 fn is_in_use(row: &Row) -> bool {
     matches!(row.state, State::Creating | State::Live | State::Incoming)
 }
@@ -90,11 +113,14 @@ impl Request {
                 found.inherited.insert(id);
             }
         }
-        if self
-            .confirm
-            .as_ref()
-            .is_some_and(|ids| ids.is_empty() || *ids != found.ids)
-        {
+        let Some(confirmed) = &self.confirm else {
+            return Ok(found);
+        };
+        if found.ids.is_empty() || !confirmed.is_disjoint(&found.inherited) {
+            let advice = inherited_advice(&found.inherited);
+            return Err(refused(format!("{advice}. Nothing was changed")));
+        }
+        if *confirmed != found.ids {
             return Err(refused(
                 "the confirmation must name exactly the listed ids: list them again. Nothing was changed",
             ));

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::Orders;
-use crate::model::erasure::{Erasure, Request, joined};
+use crate::model::erasure::{Erasure, Request, inherited_advice, joined};
 use crate::model::error::Result;
 use crate::model::name::{Id, Name};
 use crate::model::records::{Row, State};
@@ -42,6 +42,7 @@ impl Orders {
             pending = self
                 .erase_everywhere(term, name, &others, &keepers, &ids)
                 .await?;
+            pending.extend(found.kept_files(&rows));
             let state = if pending.is_empty() {
                 "was"
             } else {
@@ -49,6 +50,11 @@ impl Orders {
             };
             tracing::warn!(database = %name, ids = %joined(&found.ids), "an erasure was confirmed");
             format!("database `{name}` {state} erased")
+        } else if found.ids.is_empty() {
+            format!(
+                "nothing was changed, and {}",
+                inherited_advice(&found.inherited)
+            )
         } else {
             format!("nothing was changed: confirm the ids to erase database `{name}`")
         };

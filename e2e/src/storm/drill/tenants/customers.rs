@@ -246,7 +246,13 @@ impl Customer {
             Stage::Erase => {
                 // An earlier attempt may have dropped it. The erasure fails if none has.
                 self.manage(url, "drop", json!({})).await.ok();
-                self.erase(url).await
+                match self.erase(url, false).await {
+                    // No cluster that the drill has replaced still runs.
+                    Err(error) if error.to_string().contains("--inherited") => {
+                        self.erase(url, true).await
+                    }
+                    outcome => outcome,
+                }
             }
         }
     }
@@ -267,17 +273,19 @@ impl Customer {
         Ok(())
     }
 
-    async fn erase(&self, url: &str) -> Result<()> {
-        let listed = match self.post(url, ERASE, json!({"name": self.name()})).await {
+    async fn erase(&self, url: &str, inherited: bool) -> Result<()> {
+        let mut body = json!({"name": self.name(), "inherited": inherited});
+        let listed = match self.post(url, ERASE, body.clone()).await {
             // A restored cluster may not know a dropped database. The disks are searched all the same.
             Err(error) if error.to_string().contains("no such database") => return Ok(()),
             listed => listed?,
         };
-        let body = json!({"name": self.name(), "confirm": listed["ids"]});
+        body["confirm"] = listed["ids"].clone();
         let done = self.post(url, ERASE, body).await?;
         ensure!(
             done["complete"] == true,
-            "the erasure is incomplete: {done}"
+            "the erasure is incomplete: {}",
+            done["pending"]
         );
         Ok(())
     }
