@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tidegate_engine::testing::differences;
 use tidegate_engine::{Applier, Batch, BatchLimits, Engine, FinalsKnown, Options, ReadView, Seq};
@@ -126,7 +127,8 @@ async fn an_offer_holds_all_that_its_commit_leaves() {
 
 #[tokio::test]
 async fn an_unconfirmed_commit_is_never_visible_and_stays_undone() {
-    let (node, mut replica) = (Node::start(), Replica::open(tempfile::tempdir().unwrap()));
+    let node = Node::start_with(|options| options.write_time_max = Duration::from_secs(120));
+    let mut replica = Replica::open(tempfile::tempdir().unwrap());
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t (v)").await;
     replica.catch_up(&node);

@@ -28,7 +28,9 @@ async fn node_with_rows(rows: usize) -> Node {
 async fn a_short_read_sees_each_commit_that_was_answered_before_it() {
     let node = node_with_rows(10).await;
     let (mut writer, mut reader) = (node.session(), node.session());
-    for n in 0..200_i64 {
+    // On a busy machine, a read that was interrupted leaves its next runs to the readers.
+    let has_enough = || node.engine.stats().short_reads >= 200;
+    for n in (0..20_000_i64).take_while(|_| !has_enough()) {
         let params = Params::positional([Value::from(n)]);
         let update = "UPDATE t SET a = ? WHERE id = 7";
         let written = writer.execute(update, params, false).await.unwrap();
@@ -39,7 +41,7 @@ async fn a_short_read_sees_each_commit_that_was_answered_before_it() {
             ok(&mut writer, "ALTER TABLE t ADD COLUMN b").await;
         }
     }
-    assert!(node.engine.stats().short_reads > 100);
+    assert!(has_enough());
 }
 
 #[tokio::test]
