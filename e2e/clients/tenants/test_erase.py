@@ -223,3 +223,5 @@ class Erase(unittest.TestCase):
                 self.assertTrue(objects(cluster, former))
                 erase(cluster, name="blog", inherited=True)
                 self.assertEqual(objects(cluster, former), [])
+                restored.stop()
+                cluster.run("backup", "verify", str(cluster.archive))

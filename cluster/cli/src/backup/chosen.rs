@@ -55,9 +55,7 @@ impl Chosen {
                 .problems
                 .extend(catalogs.unreadable.values().map(Error::to_string));
             for (cluster, archived) in &catalogs.all {
-                // The catalog of a lost shard never learns that it was replaced.
-                let is_replaced = archived.map.own.is_some() && catalogs.serving(cluster).is_none();
-                let added = chosen.add(archived, (cluster, is_replaced), one, takes_all);
+                let added = chosen.add(&catalogs, (cluster, archived), one, takes_all);
                 chosen.problems.extend(added.err().map(String::from));
             }
         }
@@ -80,8 +78,8 @@ impl Chosen {
 
     fn add(
         &mut self,
-        archived: &Archived,
-        (cluster, is_replaced): (&str, bool),
+        catalogs: &Catalogs,
+        (cluster, archived): (&str, &Archived),
         one: Option<&Name>,
         takes_all: bool,
     ) -> Result<(), Error> {
@@ -97,6 +95,9 @@ impl Chosen {
             );
             return Ok(());
         }
+        // The catalog of a lost shard never learns that it was replaced.
+        let is_replaced = archived.map.own.is_some() && catalogs.serving(cluster).is_none();
+        let mut missing = Vec::new();
         for row in archived
             .rows
             .iter()
@@ -106,11 +107,15 @@ impl Chosen {
             if !folder.is_unfinished()? {
                 self.push(folder, row.name.as_str());
             } else if row.state == State::Live && !is_replaced && archived.map.includes(cluster) {
-                self.problems.push(format!(
-                    "database `{}` of cluster {cluster} has no backup",
-                    row.name
-                ));
+                missing.push(row);
             }
+        }
+        catalogs.retain_unerased(&mut missing)?;
+        for row in missing {
+            self.problems.push(format!(
+                "database `{}` of cluster {cluster} has no backup",
+                row.name
+            ));
         }
         if one.is_none() {
             self.push(archived.catalog.clone(), "(catalog)");

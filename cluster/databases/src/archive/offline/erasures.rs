@@ -2,9 +2,21 @@
 
 use tidegate_backup::Error;
 
-use super::{Archived, listed, past};
+use super::{Archived, Catalogs, listed, past};
 use crate::model::name::Name;
 use crate::model::records::Row;
+
+impl Catalogs {
+    /// Leaves the rows that no cluster has erased. A former cluster's catalog lacks the erasures of its successors.
+    pub fn retain_unerased(&self, rows: &mut Vec<&Row>) -> Result<(), Error> {
+        for archived in self.all.values() {
+            if !rows.is_empty() {
+                archived.omit_erased(rows, &mut Vec::new())?;
+            }
+        }
+        Ok(())
+    }
+}
 
 impl Archived {
     pub(super) fn omit_erased(
