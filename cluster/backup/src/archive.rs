@@ -42,6 +42,7 @@ use super::base::Maker;
 use super::destination::Destination;
 use super::folder::{BASES, Folder};
 use super::heads::Heads;
+use super::renewal::Doubts;
 use super::retention::Retention;
 use super::turn::{OVERLAP, Part, Turn};
 use super::verification::Verifier;
@@ -90,6 +91,7 @@ pub struct Archive {
     copy_damage: Option<String>,
     /// The nodes that were seen diverged since the last look.
     distrusted: BTreeSet<String>,
+    doubts: Doubts,
     /// How many of this node's convergence passes are known to have found a difference.
     diverged_passes: u64,
     /// This primary has moved past archived commits that it lacked.
@@ -141,6 +143,7 @@ impl Archive {
             is_renewing: false,
             copy_damage: None,
             distrusted: BTreeSet::new(),
+            doubts: Doubts::default(),
             diverged_passes: 0,
             has_overtaken: false,
         }
@@ -333,7 +336,8 @@ impl Archive {
         if let Some(last) = work.written(&segment).filter(Capture::can_be_written) {
             work.tip.since_base = 0;
             let way = &work.tip.way;
-            self.making.begin(&self.folder, &self.maker, last, way);
+            self.making
+                .begin(&self.folder, &self.maker, last, way, self.doubts.clone());
         }
         Ok(())
     }

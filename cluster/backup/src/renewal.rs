@@ -4,6 +4,8 @@
 //! archive, named after the base backup that is to be superseded: the writer looks for that one name, and nothing has
 //! to be removed afterwards. It holds the damage that was found, or nothing.
 
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::base::Base;
@@ -30,22 +32,46 @@ pub(super) fn is_doubt(why: &str) -> bool {
 
 /// Why this base backup, or the log after it, may hold wrong rows.
 pub(super) fn doubt(folder: &Folder, base: &Base) -> Option<String> {
-    let name = name(folder, base);
-    match read(folder, &name)? {
+    doubt_under(folder, &name(folder, base))
+}
+
+fn doubt_under(folder: &Folder, name: &str) -> Option<String> {
+    match read(folder, name)? {
         why if is_doubt(&why) => Some(why),
-        _ => read(folder, &late_doubt(&name)),
+        _ => read(folder, &late_doubt(name)),
     }
 }
 
-/// Records such a doubt as far as the destination allows, and returns its text.
-pub(super) fn cast_doubt(folder: &Folder, base: &Base, why: &str) -> String {
-    let why = format!("{IN_DOUBT}: {why}");
-    let name = name(folder, base);
-    request(folder, &name, &why).ok();
-    if doubt(folder, base).is_none() {
-        request(folder, &late_doubt(&name), &why).ok();
+/// These doubts are not yet in the archive. Each is kept under the name of its request.
+#[derive(Clone, Default)]
+pub(super) struct Doubts(Arc<Mutex<BTreeMap<String, String>>>);
+
+impl Doubts {
+    /// Records a doubt, or keeps it if the destination fails. Returns its text.
+    pub(super) fn cast(&self, folder: &Folder, base: &Base, why: &str) -> String {
+        let why = format!("{IN_DOUBT}: {why}");
+        self.unrecorded().insert(name(folder, base), why.clone());
+        self.record(folder);
+        why
     }
-    why
+
+    /// Tries again to record those that were kept.
+    pub(super) fn record(&self, folder: &Folder) {
+        self.unrecorded()
+            .retain(|name, why| record_doubt(folder, name, why).is_err());
+    }
+
+    fn unrecorded(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn record_doubt(folder: &Folder, name: &str, why: &str) -> Result<(), Error> {
+    request(folder, name, why)?;
+    match doubt_under(folder, name) {
+        Some(_) => Ok(()),
+        None => request(folder, &late_doubt(name), why),
+    }
 }
 
 /// A doubt has this name if another request has taken the first, because no object is overwritten.
@@ -184,4 +210,32 @@ pub(super) fn newest(folder: &Folder) -> Result<Option<Found>, Error> {
         }
     }
     Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_doubt_outlasts_a_failed_write_and_a_request_that_took_its_name() {
+        for earlier in [None, Some(""), Some("an object is missing")] {
+            let dir = tempfile::tempdir().unwrap();
+            let site = destination::connect(dir.path().to_str().unwrap(), &Access::default());
+            let folder = Folder::new(&site.unwrap(), "cluster");
+            let (name, obstacle) = ("renew/base", dir.path().join("renew"));
+            std::fs::write(&obstacle, "").unwrap();
+            let doubts = Doubts::default();
+            doubts.unrecorded().insert(name.into(), IN_DOUBT.into());
+            doubts.record(&folder);
+
+            std::fs::remove_file(obstacle).unwrap();
+            if let Some(why) = earlier {
+                request(&folder, name, why).unwrap();
+            }
+            assert_eq!(doubt_under(&folder, name), None);
+            doubts.record(&folder);
+            assert_eq!(doubt_under(&folder, name).as_deref(), Some(IN_DOUBT));
+            assert!(doubts.unrecorded().is_empty());
+        }
+    }
 }

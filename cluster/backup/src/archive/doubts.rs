@@ -71,6 +71,7 @@ impl Archive {
         writes: bool,
         serves: bool,
     ) -> Result<(), Error> {
+        self.doubts.record(&self.folder);
         self.review_uploaders();
         let is_sound_primary =
             |it: &Arc<Engine>| serves && it.role() == Role::Primary && it.damage().is_none();
@@ -171,7 +172,7 @@ impl Archive {
 
     /// Raises the alarm. The request also outlasts a restart, and makes restores warn.
     fn doubt(&mut self, tip: &Tip, why: &str) {
-        let why = renewal::cast_doubt(&self.folder, &tip.base, why);
+        let why = self.doubts.cast(&self.folder, &tip.base, why);
         self.note_at(why, Some(tip));
     }
 }

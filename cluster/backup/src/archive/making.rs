@@ -6,9 +6,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use super::capture::Capture;
+use crate::Error;
 use crate::base::{Base, Maker};
 use crate::folder::Folder;
-use crate::{Error, renewal};
+use crate::renewal::Doubts;
 
 /// After one that failed none is made for so long, and for twice as long after each further one: it costs a copy of
 /// everything.
@@ -40,7 +41,14 @@ impl Making {
     }
 
     /// Begins to write one.
-    pub(super) fn begin(&mut self, folder: &Folder, maker: &Maker, mut last: Capture, way: &str) {
+    pub(super) fn begin(
+        &mut self,
+        folder: &Folder,
+        maker: &Maker,
+        mut last: Capture,
+        way: &str,
+        doubts: Doubts,
+    ) {
         let (folder, maker, way) = (folder.clone(), maker.clone(), way.to_owned());
         self.is_distrusted = Arc::default();
         let is_distrusted = self.is_distrusted.clone();
@@ -51,7 +59,7 @@ impl Making {
                     "{} was found diverged while it uploaded a base backup",
                     maker.node
                 );
-                renewal::cast_doubt(&folder, &base, &why);
+                doubts.cast(&folder, &base, &why);
             }
             Ok(base)
         });
