@@ -218,8 +218,11 @@ class Erase(unittest.TestCase):
                 cluster.admin("databases/restore", {"name": "blog", "at": before})
                 self.assertEqual(cluster.sql("blog", "SELECT v FROM t"), [("kept",)])
                 cluster.admin("databases/drop", {"name": "blog"})
-                former = cluster.admin(ERASE, {"name": "blog"})["inherited"]
-                erase(cluster, name="blog")
+                listed = cluster.admin(ERASE, {"name": "blog"})
+                former = listed["inherited"]
+                partial = cluster.admin(ERASE, {"name": "blog", "confirm": listed["ids"]})
+                self.assertFalse(partial["complete"])
+                self.assertIn("--inherited", str(partial["pending"]))
                 self.assertTrue(objects(cluster, former))
                 erase(cluster, name="blog", inherited=True)
                 self.assertEqual(objects(cluster, former), [])

@@ -51,22 +51,6 @@ pub(crate) struct Selection {
     pub spared: BTreeSet<Id>,
 }
 
-impl Selection {
-    /// Describes the inherited ids whose files a shard has kept since a move. No erasure is complete without them.
-    pub(crate) fn kept_files(&self, rows: &[Row]) -> Option<String> {
-        let kept = rows
-            .iter()
-            .filter(|row| row.state.has_files() && self.inherited.contains(&row.id));
-        let ids: BTreeSet<Id> = kept.map(|row| row.id).collect();
-        (!ids.is_empty()).then(|| {
-            format!(
-                "a shard keeps files from before a move, and {}",
-                inherited_advice(&ids)
-            )
-        })
-    }
-}
-
 pub(crate) fn inherited_advice(ids: &BTreeSet<Id>) -> String {
     format!(
         "a former cluster or shard owns {}: if that no longer runs, list and confirm the ids with --inherited",

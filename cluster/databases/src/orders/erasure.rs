@@ -42,7 +42,10 @@ impl Orders {
             pending = self
                 .erase_everywhere(term, name, &others, &keepers, &ids)
                 .await?;
-            pending.extend(found.kept_files(&rows));
+            // Inherited ids have archives, and a shard may keep their files from before a move.
+            if !found.inherited.is_empty() {
+                pending.push(inherited_advice(&found.inherited));
+            }
             let state = if pending.is_empty() {
                 "was"
             } else {
