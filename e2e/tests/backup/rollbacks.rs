@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use serde_json::json;
 use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, run};
@@ -51,6 +52,12 @@ async fn the_archive_keeps_the_commits_of_a_damaged_log_as_its_latest_until_the_
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let node = &mut nodes[0];
     restart(node, |_| Ok(())).await?;
+    // An open snapshot keeps the commits in the log, which is otherwise checkpointed after one idle second.
+    let reads = ["BEGIN READONLY", "SELECT count(*) FROM account"]
+        .map(|sql| json!({"type": "execute", "stmt": {"sql": sql}}));
+    let body = json!({"requests": reads});
+    let (_, held) = node.client().post("/v2/pipeline", &body).await?;
+    ensure!(held["results"][1]["type"] == "ok", "{held}");
     let lost = archive_more(node).await?;
     node.kill()?;
     let log = node.options().data_dir.join("tidegate.db-wal");
