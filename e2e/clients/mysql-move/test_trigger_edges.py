@@ -141,6 +141,30 @@ class Edges(Compared):
         self.assertIn("VALUES(id)", self.refused(upsert.format("NULL, 1")))
         self.same(*STATE)
 
+    def test_without_triggers_an_upsert_reads_the_id_that_it_omits(self) -> None:
+        fresh = (*TABLES, "ALTER TABLE t MODIFY id int AUTO_INCREMENT")
+        for row, update in (
+            ("(u) VALUES (1)", "v = VALUES(id)"),
+            ("(u) VALUES (7), (1)", "v = COALESCE(VALUES(t.ID), 0)"),
+            ("(u) SELECT 1", "v = VALUES(id)"),
+            ("SET u = 1", "id = VALUES(id)"),
+            ("(u) VALUES (1)", "id = LAST_INSERT_ID(id), v = VALUES(id)"),
+            ("(id, v) VALUES (2, 8), (9, 9)", "id = VALUES(id), v = VALUES(v)"),
+        ):
+            self.same(*fresh, f"INSERT t {row} ON DUPLICATE KEY UPDATE {update}", STATE[1])
+        # MariaDB has no row alias.
+        self.ours.script(*fresh, "INSERT t (u) VALUES (1) AS n ON DUPLICATE KEY UPDATE v = n.id")
+        self.assertEqual(self.ours.run("SELECT v FROM t WHERE u = 1"), [(4,)])
+
+    def test_without_triggers_a_delete_chooses_its_rows_before_set_null(self) -> None:
+        self.same("ALTER TABLE t ADD FOREIGN KEY (u) REFERENCES t (id) ON DELETE SET NULL")
+        for where, left in ("u = 1 OR id = 1", [3]), ("u IS NULL", [2, 3]), ("u IS NOT NULL", [1]):
+            self.ours.script("BEGIN", f"DELETE FROM t WHERE {where}")
+            self.assertEqual([row[0] for row in self.ours.run(STATE[1])], left)
+            self.ours.run("ROLLBACK")
+            # MariaDB too chooses all rows first if it has to sort them.
+            self.same("BEGIN", f"DELETE FROM t WHERE {where} ORDER BY v", STATE[1], "ROLLBACK")
+
     def test_safe_updates_and_load_data(self) -> None:
         self.same(trigger("BEFORE INSERT"), trigger("AFTER UPDATE"), trigger("AFTER DELETE"))
         self.same("SET sql_safe_updates = 1", "UPDATE t SET v = 9 WHERE v = 1", "DELETE FROM t WHERE v = 1")

@@ -30,7 +30,7 @@ pub use surroundings::Surroundings;
 #[doc(hidden)]
 pub use survey::Survey;
 #[doc(hidden)]
-pub use tidegate_mysql_query::{Gathered, estimated_rows};
+pub use tidegate_mysql_query::{Gathered, estimated_rows, scope::row_id};
 use tidegate_mysql_query::{Input, filtered, with_current_views};
 pub use tidegate_mysql_query::{Lookups, Variant};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;

@@ -85,6 +85,7 @@ mod work_tables;
 pub use tidegate_mysql_values::{derivation, precision, sql, typed, value_type};
 
 pub use expectations::Variant;
+pub use finding::any_expression;
 pub use listed::filtered;
 pub use lookups::{Gathered, Lookups, conjuncts, listed_name};
 pub use site::{Scoped, Site, Within};

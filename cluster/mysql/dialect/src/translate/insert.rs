@@ -2,6 +2,7 @@
 
 use sqlparser::ast::{Expr, Insert, OnInsert, Query, SetExpr, TableObject};
 use tidegate_mysql_functions::{errors, report};
+use tidegate_mysql_query::any_expression;
 use tidegate_mysql_query::scope::{Scope, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_query::typed::{Bond, Shape, Typed};
@@ -28,6 +29,7 @@ impl Writer<'_> {
         check_form(insert)?;
         let table = self.table(name)?.clone();
         self.watch_keys(&table);
+        self.upsert.reads_new_id = reads_new_id(&table, insert);
         let columns = self.insert_columns(&table, insert)?;
         let carried = self.with_carried_sums(insert, &bare(name), &columns);
         let insert = carried.as_ref().unwrap_or(insert);
@@ -191,7 +193,10 @@ impl Writer<'_> {
             if !is_named {
                 warn_without_default(column);
             }
-            if !is_named && (!column.has_plain_default() || (strict && column.needs_value())) {
+            let is_read = column.auto_increment && self.upsert.reads_new_id;
+            if !is_named
+                && (is_read || !column.has_plain_default() || (strict && column.needs_value()))
+            {
                 more.push((names::quote(&column.name), self.default_of(column, strict)?));
             }
         }
@@ -423,6 +428,34 @@ impl Writer<'_> {
             ids,
         ))
     }
+}
+
+/// True if ON DUPLICATE KEY UPDATE reads the AUTO_INCREMENT column through `VALUES()` or the row alias.
+fn reads_new_id(table: &Table, insert: &Insert) -> bool {
+    let Some(OnInsert::DuplicateKeyUpdate(sets)) = &insert.on else {
+        return false;
+    };
+    let Some(id) = table.auto_increment() else {
+        return false;
+    };
+    let is_id = |expr: &Expr| match expr {
+        Expr::Identifier(name) => names::same(&name.value, &id.name),
+        Expr::CompoundIdentifier(parts) => parts
+            .last()
+            .is_some_and(|name| names::same(&name.value, &id.name)),
+        _ => false,
+    };
+    let is_new_id = |expr: &Expr, _: usize| match (expr, &insert.insert_alias) {
+        (Expr::Function(call), _) => {
+            names::same(&bare(&call.name), "values") && any_expression(expr, &|it, _| is_id(it))
+        }
+        (Expr::CompoundIdentifier(parts), Some(alias)) => {
+            is_id(expr) && names::same(&parts[0].value, &bare(&alias.row_alias))
+        }
+        _ => false,
+    };
+    sets.iter()
+        .any(|set| any_expression(&set.value, &is_new_id))
 }
 
 /// Refuses the clauses of other dialects.

@@ -59,6 +59,8 @@ pub(super) struct Upsert {
     pub selected: Option<Scope>,
     /// The column, in quotes, that is assigned a call of `LAST_INSERT_ID(x)`.
     pub id_column: Option<String>,
+    /// The update reads the new row's id, which the engine gives it only if the INSERT names that column.
+    pub reads_new_id: bool,
     /// The statement has IGNORE.
     pub ignores: bool,
     /// NULL for a NOT NULL column is an error in every mode.

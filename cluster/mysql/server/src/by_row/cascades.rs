@@ -5,7 +5,7 @@
 
 use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::row_plan::Work;
-use tidegate_mysql_dialect::{MysqlError, Step};
+use tidegate_mysql_dialect::{MysqlError, Step, row_id};
 use tidegate_mysql_functions::errors;
 
 use super::state::{Job, Row, Tally};
@@ -49,9 +49,7 @@ impl Feedback {
             }
         }
         columns.retain(|it: &String| source.sql.contains(it.as_str()));
-        let id = ["_rowid_", "rowid", "oid"]
-            .into_iter()
-            .find(|name| table.find(name).is_none())?;
+        let id = row_id(table);
         let nulled = (!columns.is_empty()).then(|| {
             let (list, name) = (columns.join(", "), names::quote(&table.name));
             format!("SELECT {list} FROM {name} WHERE {id} = ?1")
