@@ -1,4 +1,4 @@
-//! Failures during a move: the table in `docs/shards.md`.
+//! Nodes fail during a move. `docs/shards-reference.md` says what must follow.
 
 use std::path::PathBuf;
 
