@@ -107,8 +107,13 @@ impl Archive {
         let reading = &mut capture.reading;
         if reading.mark == tip.mark && reading.opening == tip.opening {
             reading.committed_ms = tip.committed_ms;
-            self.making
-                .begin(&self.folder, &self.maker, capture, &tip.way);
+            self.making.begin(
+                &self.folder,
+                &self.maker,
+                capture,
+                &tip.way,
+                self.doubts.clone(),
+            );
         }
         Ok(())
     }
