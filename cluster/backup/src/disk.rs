@@ -104,7 +104,13 @@ fn read(path: &Path, from: u64, most: usize) -> std::io::Result<Part> {
 
 fn create(path: &Path, new: &Path, content: &[u8]) -> std::io::Result<()> {
     let dir = path.parent().unwrap_or(path);
-    fs::create_dir_all(dir)?;
+    // The caller takes `AlreadyExists` to mean that the object is there.
+    fs::create_dir_all(dir).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists => std::io::Error::other(
+            "a file or a dangling link is in the place of a folder on this path: remove it, or mount its target",
+        ),
+        _ => error,
+    })?;
     // Rows are nobody else's business.
     let mut options = OpenOptions::new();
     let mut file = options.write(true).create_new(true).mode(0o600).open(new)?;
@@ -130,4 +136,23 @@ fn failed(path: &Path, error: &std::io::Error) -> String {
         _ => "",
     };
     format!("{}: {error}{advice}", path.display())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_obstacle_in_the_path_is_not_taken_for_the_object() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("file"), "").unwrap();
+        std::os::unix::fs::symlink("unmounted", dir.path().join("link")).unwrap();
+        let disk = Disk::new(dir.path());
+        for name in ["file/object", "link/object", "link/deeper/object"] {
+            let error = disk.create(name, vec![1]).unwrap_err();
+            assert!(error.contains("in the place of a folder"), "{error}");
+        }
+        assert_eq!(disk.create("folder/object", vec![1]), Ok(true));
+        assert_eq!(disk.create("folder/object", vec![2]), Ok(false));
+    }
 }
