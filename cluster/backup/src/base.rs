@@ -207,7 +207,10 @@ impl Holds {
 
     /// Rows of all tables.
     pub fn rows(&self) -> u64 {
-        self.tables.iter().map(|table| table.rows).sum()
+        self.tables
+            .iter()
+            .map(|table| table.rows)
+            .fold(0, u64::saturating_add)
     }
 
     /// As the engine compares it.

@@ -125,7 +125,10 @@ impl LogSegment {
 
     /// Bytes of its batches.
     pub fn bytes(&self) -> u64 {
-        self.states.iter().map(|state| state.bytes).sum()
+        self.states
+            .iter()
+            .map(|state| state.bytes)
+            .fold(0, u64::saturating_add)
     }
 
     /// Complete, with its batches in these pieces: nothing in it may change any more.

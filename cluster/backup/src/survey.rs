@@ -150,7 +150,7 @@ pub fn inspect_all(
             match segment {
                 Ok(segment) => {
                     survey.parts.1 += 1;
-                    survey.bytes += segment.bytes();
+                    survey.bytes = survey.bytes.saturating_add(segment.bytes());
                     survey.proofs += segment.states.iter().filter(|s| s.holds.is_some()).count();
                     lines.take_segment(folder, &bases, &segment);
                 }
@@ -197,7 +197,7 @@ impl Survey {
         let is_whole = problem.is_none();
         self.problems.extend(problem.map(String::from));
         self.name.clone_from(&found.base.cluster_name);
-        self.bytes += found.base.bytes;
+        self.bytes = self.bytes.saturating_add(found.base.bytes);
         self.proofs += 1;
         let at = Point::of(&found);
         Some((found.base, at, is_whole))

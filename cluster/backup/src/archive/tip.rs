@@ -82,7 +82,7 @@ impl Tip {
         self.node.clone_from(&segment.node);
         // A caller that opened a log segment has read this.
         self.opening = nonce(&segment.opening).unwrap_or(self.opening);
-        self.since_base += segment.bytes();
+        self.since_base = self.since_base.saturating_add(segment.bytes());
         self.segments.push(Arc::new(Segment {
             mark: segment.mark(),
             seal: segment.seal.clone(),
@@ -105,7 +105,11 @@ impl Tip {
             None => return false,
         };
         self.segments.drain(..passed);
-        self.since_base = self.segments.iter().map(|segment| segment.bytes).sum();
+        self.since_base = self
+            .segments
+            .iter()
+            .map(|segment| segment.bytes)
+            .fold(0, u64::saturating_add);
         self.base = base;
         true
     }

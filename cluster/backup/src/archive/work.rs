@@ -100,7 +100,10 @@ impl Work {
     pub(super) fn wants_base(&self, pace: Pace) -> bool {
         let (base, gathered) = (&self.tip.base, self.gathered());
         let age_ms = u128::try_from(gathered.last_ms - base.committed_ms).unwrap_or(0);
-        let segments = self.tip.since_base + self.ready.bytes() + gathered.read.bytes();
+        let segments = self
+            .tip
+            .since_base
+            .saturating_add(self.ready.bytes() + gathered.read.bytes());
         age_ms >= pace.base_every.as_millis() || segments > base.bytes.max(SEGMENTS_BYTES_MIN)
     }
 

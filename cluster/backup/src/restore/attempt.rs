@@ -124,7 +124,11 @@ impl<'a> Attempt<'a> {
         if self.is_hurried {
             restoring = restoring.hurried();
         }
-        let log_bytes = plan.stages.iter().map(|it| it.link.bytes()).sum();
+        let log_bytes = plan
+            .stages
+            .iter()
+            .map(|it| it.link.bytes())
+            .fold(0, u64::saturating_add);
         self.progress.begin(Step::Copying, log_bytes);
         let proven = self.follow_segments(plan, &restoring)?;
         Ok((self.judge(finish(restoring))?, proven))
