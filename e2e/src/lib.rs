@@ -41,3 +41,4 @@ pub use client::{Client, Outcome};
 pub use data::test_data;
 pub use node::{Node, NodeOptions};
 pub use pair::Pair;
+pub use tidegate_testing::{scratch, waiting};

@@ -1,5 +1,7 @@
 //! Sizes and seeds that the tiers of `e2e/test` set (`e2e/tiers`).
 
+pub use tidegate_testing::sizes::*;
+
 /// The number in an environment variable, or `default` without one.
 ///
 /// # Panics

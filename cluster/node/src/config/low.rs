@@ -178,7 +178,10 @@ fn is_foreign(name: &str) -> bool {
         "TIDEGATE_KEY_FILE",
         "TIDEGATE_TOKEN_FILE",
     ];
+    /// The tests set these variables, and the nodes that they start inherit them.
+    const OF_TESTS: [&str; 3] = ["TIDEGATE_BIN", "TIDEGATE_SEED", "TIDEGATE_SIZE"];
     OURS.contains(&name)
+        || OF_TESTS.contains(&name)
         || ["TIDEGATE_TEST_", "TIDEGATE_SERVICE_", "TIDEGATE_PORT"]
             .iter()
             .any(|prefix| name.starts_with(prefix))
