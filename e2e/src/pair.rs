@@ -34,7 +34,7 @@ impl Pair {
         extra: &[&str],
         address: impl AsyncFnOnce(&NodeOptions) -> Result<String>,
     ) -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = crate::scratch()?;
         let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
         first.extra = extra.iter().map(|&word| word.to_owned()).collect();
         let mut primary = Node::start(first.clone())?;

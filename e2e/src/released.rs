@@ -109,7 +109,7 @@ impl Stored {
 
     /// Unpacks the archive into a directory of its own.
     pub fn unpack(&self) -> Result<TempDir> {
-        let dir = TempDir::new()?;
+        let dir = crate::scratch()?;
         self.unpack_into(dir.path())?;
         Ok(dir)
     }

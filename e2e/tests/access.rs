@@ -57,7 +57,7 @@ async fn tokens(dir: &Path) -> Result<(String, BTreeMap<String, String>)> {
 
 /// A pair that asks for tokens, with its folder.
 async fn pair() -> Result<(TempDir, Node, Node, String, BTreeMap<String, String>)> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (file, tokens) = tokens(dir.path()).await?;
     let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
@@ -115,7 +115,7 @@ async fn routes(node: &Node) -> Result<BTreeMap<String, bool>> {
 
 #[tokio::test]
 async fn the_openapi_file_is_what_a_node_serves() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = Node::start(NodeOptions::primary("n1", &dir.path().join("n1"))?)?;
     node.wait_ready(READY_LIMIT).await?;
     let (status, served) = node.client().get("/openapi.json").await?;
@@ -357,7 +357,7 @@ async fn a_node_that_is_asked_takes_new_tokens_at_once() -> Result<()> {
 /// A closed terminal says the same word, and its node would go on where nobody sees it.
 #[tokio::test]
 async fn a_node_stops_in_order_when_its_terminal_is_closed() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let in_terminal = dir.path().join("in-terminal");
     let binary = binary()?.display().to_string();
     std::fs::write(
@@ -383,7 +383,7 @@ async fn a_node_stops_in_order_when_its_terminal_is_closed() -> Result<()> {
 
 #[tokio::test]
 async fn no_secret_is_ever_told() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (file, tokens) = tokens(dir.path()).await?;
     let certs = certificates(dir.path(), &["n1"]).await?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;

@@ -207,7 +207,7 @@ fn names(dir: &Path) -> Result<BTreeSet<String>> {
 
 #[tokio::test]
 async fn statements_meant_to_do_harm_do_none() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = start(dir.path()).await?;
     let client = node.client();
     for (sql, expected) in attacks() {
@@ -244,7 +244,7 @@ async fn statements_meant_to_do_harm_do_none() -> Result<()> {
 
 #[tokio::test]
 async fn bodies_meant_to_do_harm_do_none() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = start(dir.path()).await?;
     let client = node.client();
     let text = format!("SELECT {}1", "1,".repeat(50_000_000));
@@ -271,7 +271,7 @@ async fn bodies_meant_to_do_harm_do_none() -> Result<()> {
 /// Browsers send a page's requests to any address, and ask nobody when the body is plain text.
 #[tokio::test]
 async fn a_page_from_elsewhere_gives_no_orders() -> Result<()> {
-    let dir = tempfile::TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = Node::start(NodeOptions::primary("n1", &dir.path().join("n1"))?)?;
     node.wait_ready(READY_LIMIT).await?;
     let order = |origin: &'static str| {
@@ -289,7 +289,7 @@ async fn a_page_from_elsewhere_gives_no_orders() -> Result<()> {
 #[tokio::test]
 async fn one_address_cannot_take_every_connection() -> Result<()> {
     const SHARE: usize = 8;
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let limits = [
         "--connections-max",
@@ -355,7 +355,7 @@ async fn one_address_cannot_take_every_connection() -> Result<()> {
 /// for it, which shows that this would have found the other.
 #[tokio::test]
 async fn a_node_that_crashes_leaves_no_core_file() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let started = dir.path().join("started");
     let program = format!(
         "#!/bin/sh\nulimit -S -c unlimited && cd '{}' && exec '{}' \"$@\"\n",

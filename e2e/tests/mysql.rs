@@ -64,7 +64,7 @@ impl DerefMut for Wire {
 
 impl Server {
     async fn start(more: &[&str]) -> Result<Self> {
-        let (dir, port) = (TempDir::new()?, free_port()?);
+        let (dir, port) = (tidegate_e2e::scratch()?, free_port()?);
         let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
         let address = format!("127.0.0.1:{port}");
         let words = ["--mysql-addr", &address]
@@ -82,7 +82,7 @@ impl Server {
 
     /// With its primary.
     async fn replica() -> Result<(Node, Self)> {
-        let (dir, port) = (TempDir::new()?, free_port()?);
+        let (dir, port) = (tidegate_e2e::scratch()?, free_port()?);
         let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
         let mut primary = Node::start(first.clone())?;
         primary.wait_ready(READY_LIMIT).await?;

@@ -7,7 +7,6 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::as_integer;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
@@ -44,7 +43,7 @@ async fn run(node: &Node, statements: &[&str]) -> Result<()> {
 #[tokio::test]
 async fn directories_of_the_released_version_serve_and_feed_a_replica() -> Result<()> {
     for (name, rows) in [("used", 3), ("rebuilt", 2)] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let data = dir.path().join("n1");
         std::fs::create_dir(&data)?;
         let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("../engine/tests/released");
@@ -177,7 +176,7 @@ async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
         return Ok(());
     };
     for replica_first in [true, false] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let [mut primary, mut replica] = pair_of(&release.program, dir.path()).await?;
         is_equal(&primary, 0).await?;
         if replica_first {

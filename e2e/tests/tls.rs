@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::certs::{self, certificates};
 use tidegate_e2e::client::Client;
 use tidegate_e2e::listed::{count, run, run_soon, wait_count};
@@ -59,7 +58,7 @@ async fn counted(client: &Client, what: &str, outcome: &str) -> Result<u64> {
 
 #[tokio::test]
 async fn a_pair_speaks_tls_and_lets_nobody_else_follow() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = certificates(dir.path(), &["n1", "n2"]).await?;
     let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
@@ -113,7 +112,7 @@ fn primary_says(log: &Path, reason: &str) -> bool {
 
 #[tokio::test]
 async fn new_certificates_are_taken_while_the_nodes_run() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = certificates(dir.path(), &["n1"]).await?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     options.extra.extend(flags(&certs, "n1", "require"));
@@ -269,7 +268,7 @@ async fn goes_to_tls_and_back(commit: &'static str) -> Result<()> {
     let Some(release) = Release::find(commit)? else {
         return Ok(());
     };
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let names = ["n1", "n2", "n3"];
     let certs = certificates(dir.path(), &names).await?;
     let list = certs.join("tokens").display().to_string();
@@ -380,7 +379,7 @@ async fn exchange(
 #[tokio::test]
 async fn an_authority_is_exchanged_under_load_and_a_thief_is_cut_off_without_a_restart()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let names = ["n1", "n2", "n3"];
     let used = certificates(dir.path(), &names).await?;
     let new = certificates(&dir.path().join("new"), &names).await?;

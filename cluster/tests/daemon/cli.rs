@@ -105,7 +105,7 @@ impl Drop for Node {
 
 #[test]
 fn a_node_is_served_asked_stopped_and_started_again() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_testing::scratch().expect("a directory");
     let data = dir.path().join("data");
     let node = Node::start(&data);
     let made =
@@ -156,7 +156,7 @@ fn a_node_is_served_asked_stopped_and_started_again() {
 
 #[test]
 fn a_script_is_read_from_standard_input_and_stops_at_the_first_error() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_testing::scratch().expect("a directory");
     let node = Node::start(&dir.path().join("data"));
     let mut shell = Command::new(env!("CARGO_BIN_EXE_tidegate"))
         .args(["sql", &node.client, "--output", "json"])
@@ -178,7 +178,7 @@ fn a_script_is_read_from_standard_input_and_stops_at_the_first_error() {
 
 #[test]
 fn the_configuration_is_checked_and_printed() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_testing::scratch().expect("a directory");
     let file = dir.path().join("tidegate.toml");
     let path = file.to_str().expect("UTF-8");
     std::fs::write(&file, out(&tidegate(&["config", "default"]))).expect("writes");
@@ -211,7 +211,7 @@ fn nobody_at_the_address_is_told_apart_from_an_unhealthy_node() {
 
 #[test]
 fn a_script_is_judged_without_running_it() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_testing::scratch().expect("a directory");
     let file = dir.path().join("schema.sql");
     let path = file.to_str().expect("UTF-8");
     std::fs::write(&file, "CREATE TABLE t (x);\nINSERT INTO t VALUES (1);\n").expect("writes");

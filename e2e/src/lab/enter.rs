@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 
 use super::tool::tool;
 
@@ -74,7 +73,7 @@ pub fn enter_with(arguments: &[&str], test: impl FnOnce(&Path) -> Result<()>) ->
         }
         Ok(_) => {}
     }
-    let dir = TempDir::new()?;
+    let dir = crate::scratch()?;
     let name = arguments.join(" ");
     let status = unshare()?
         .arg(std::env::current_exe()?)

@@ -109,7 +109,7 @@ pub async fn run(options: Options) -> Result<Report> {
 impl Storm {
     /// Starts the nodes, makes the tables, and waits for everybody to be ready.
     async fn rise(options: Options) -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = crate::scratch()?;
         let base = options.keep_in.clone().unwrap_or(dir.path().to_owned());
         std::fs::create_dir_all(&base)?;
         let mut nodes = start_nodes(&options, &base)?;

@@ -29,7 +29,7 @@ async fn started(dir: &TempDir, flags: &[&str]) -> Result<Node> {
 
 #[tokio::test]
 async fn tokens_are_created_and_revoked_in_the_file_behind_a_link() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let [real, link] = ["etc/tokens", "link"].map(|name| dir.path().join(name));
     fs::create_dir(dir.path().join("etc"))?;
     symlink("tokens", dir.path().join("etc/current"))?;
@@ -52,7 +52,7 @@ async fn tokens_are_created_and_revoked_in_the_file_behind_a_link() -> Result<()
 
 #[tokio::test]
 async fn one_of_a_hundred_thousand_tokens_is_revoked_beside_a_broken_key_file() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let [file, keys] = ["tokens", "keys"].map(|name| dir.path().join(name).display().to_string());
     let token = tokens::create(&file, "app", "write").await?;
     let mut text = fs::read_to_string(&file)?;
@@ -73,7 +73,7 @@ async fn one_of_a_hundred_thousand_tokens_is_revoked_beside_a_broken_key_file() 
 
 #[tokio::test]
 async fn no_command_reports_success_for_a_tokens_file_that_nodes_refuse() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     tokens::create(&file, "app", "write").await?;
     let text = fs::read_to_string(&file)? + &"#".repeat(32 << 20);
@@ -90,7 +90,7 @@ async fn no_command_reports_success_for_a_tokens_file_that_nodes_refuse() -> Res
 #[tokio::test]
 async fn a_certificate_is_renewed_in_the_file_behind_a_link_and_files_keep_their_mode() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = certificates(dir.path(), &["n1"]).await?;
     let (real, link) = (dir.path().join("served.crt"), certs.join("n1/tls.crt"));
     fs::rename(&link, &real)?;
@@ -110,7 +110,7 @@ async fn a_certificate_is_renewed_in_the_file_behind_a_link_and_files_keep_their
 
 #[test]
 fn a_new_token_file_heeds_the_umask_and_an_existing_one_keeps_its_mode() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     for (umask, file, mode) in [
         ("077", "private", 0o600),
         ("022", "private", 0o600),
@@ -131,7 +131,7 @@ fn a_new_token_file_heeds_the_umask_and_an_existing_one_keeps_its_mode() -> Resu
 #[tokio::test]
 async fn a_mysql_listener_without_tls_warns_that_the_token_file_is_a_secret() -> Result<()> {
     const WARNING: &str = "accepts logins without TLS";
-    let (dir, other) = (TempDir::new()?, TempDir::new()?);
+    let (dir, other) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     let certs = certificates(dir.path(), &[]).await?;
     let [list, cert, key] = ["tokens", "client/tls.crt", "client/tls.key"]
         .map(|name| certs.join(name).display().to_string());
@@ -149,7 +149,7 @@ async fn a_mysql_listener_without_tls_warns_that_the_token_file_is_a_secret() ->
 #[tokio::test]
 async fn a_jwt_whose_audience_is_not_checked_is_accepted_with_a_warning() -> Result<()> {
     for (audience, warnings) in [("", 1), ("shop", 0)] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let keys = dir.path().join("keys").display().to_string();
         fs::write(&keys, KEY)?;
         let node = started(&dir, &["--jwt-key-file", &keys, "--jwt-audience", audience]).await?;
@@ -167,7 +167,7 @@ async fn a_jwt_whose_audience_is_not_checked_is_accepted_with_a_warning() -> Res
 
 #[tokio::test]
 async fn a_token_that_expires_soon_is_a_warning_that_fails_no_check() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = certificates(dir.path(), &["n1"]).await?;
     let [list, own] = ["tokens", "token"].map(|name| certs.join(name).display().to_string());
     for (name, period) in [("payroll", "48h"), ("later", "1y"), ("sooner", "1w")] {
@@ -228,7 +228,7 @@ async fn a_token_that_expires_soon_is_a_warning_that_fails_no_check() -> Result<
 
 #[tokio::test]
 async fn config_check_warns_of_files_that_it_cannot_open() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tidegate.toml").display().to_string();
     let text = format!(
         "[node]\nmemory = '1Gi'\ndata_dir = '{file}.new'\n[auth]\ntokens_file = '{file}.missing'\n\
@@ -243,7 +243,7 @@ async fn config_check_warns_of_files_that_it_cannot_open() -> Result<()> {
 
 #[tokio::test]
 async fn the_mysql_socket_gets_the_configured_mode() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let socket = dir.path().join("mysql.sock").display().to_string();
     let _node = started(
         &dir,
@@ -258,7 +258,7 @@ async fn the_mysql_socket_gets_the_configured_mode() -> Result<()> {
 #[tokio::test]
 async fn what_root_creates_in_the_directory_of_another_user_belongs_to_that_user() -> Result<()> {
     const OWNER: (u32, u32) = (4_242, 4_343);
-    let (dir, home) = (TempDir::new()?, TempDir::new()?);
+    let (dir, home) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     if let Err(error) = chown(&home, Some(OWNER.0), Some(OWNER.1)) {
         tidegate_e2e::skipped::skip(&format!("chown needs root: {error}"));
         return Ok(());

@@ -2,7 +2,6 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use tempfile::TempDir;
 use tidegate_e2e::certs::certificates;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
@@ -13,7 +12,7 @@ use super::{COMMAND_LIMIT, command};
 
 #[tokio::test]
 async fn clients_speak_tls_and_plaintext_clients_are_told() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = dir.path().join("certs");
     let at = certs.to_str().context("UTF-8")?;
     command(&[
@@ -82,7 +81,7 @@ async fn clients_speak_tls_and_plaintext_clients_are_told() -> Result<()> {
 
 #[tokio::test]
 async fn a_node_that_wants_certificates_of_clients_lets_commands_in_that_show_one() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = certificates(dir.path(), &[]).await?;
     let other = certificates(&dir.path().join("other"), &[]).await?;
     for folder in [&certs, &other] {

@@ -89,7 +89,7 @@ impl Server {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn many_large_results_at_once_are_served_or_refused_within_the_memory_limit() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let server = Server::with_rows(dir.path()).await?;
     server.serve_or_refuse(&WAYS, LARGE, 64).await?;
     let returning = "UPDATE big SET id = id WHERE id <= 240 \
@@ -102,7 +102,7 @@ async fn many_large_results_at_once_are_served_or_refused_within_the_memory_limi
 
 #[tokio::test(flavor = "multi_thread")]
 async fn results_forwarded_by_a_replica_stay_within_the_memory_limit_of_both_nodes() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let primary = Server::with_rows(dir.path()).await?;
     let options = NodeOptions::replica_of(primary.node.options(), "n2", &dir.path().join("n2"))?;
     let replica = Server::start(options).await?;
@@ -126,7 +126,7 @@ async fn results_forwarded_by_a_replica_stay_within_the_memory_limit_of_both_nod
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_that_stop_reading_keep_neither_small_nor_large_results_from_others() -> Result<()>
 {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let server = Server::with_rows(dir.path()).await?;
     let mut unread = Vec::new();
     for way in WAYS.into_iter().cycle().take(18) {
@@ -201,7 +201,7 @@ fn huge_statements() -> Vec<String> {
 
 #[tokio::test]
 async fn a_statement_that_builds_huge_values_is_stopped_within_the_memory_limit() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let server = Server::with_rows(dir.path()).await?;
     let client = server.node.client().with_patience(READY_LIMIT);
     let view = "CREATE VIEW huge AS SELECT length(repeat(body, 40000)) FROM big LIMIT 1";
@@ -247,7 +247,7 @@ async fn a_statement_that_builds_huge_values_is_stopped_within_the_memory_limit(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_statement_that_copies_large_rows_or_parameters_is_stopped_within_the_memory_limit()
 -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let server = Server::start(NodeOptions::primary("n1", &dir.path().join("n1"))?).await?;
     let client = server.node.client().with_patience(READY_LIMIT);
     for sql in [
@@ -295,7 +295,7 @@ async fn a_statement_that_copies_large_rows_or_parameters_is_stopped_within_the_
 #[tokio::test(flavor = "multi_thread")]
 async fn a_statement_that_copies_a_row_from_a_large_cache_is_stopped_within_the_memory_limit()
 -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     options.extra = vec!["--cache".into(), "32MiB".into()];
     let server = Server::start(options).await?;
@@ -322,7 +322,7 @@ async fn a_statement_that_copies_a_row_from_a_large_cache_is_stopped_within_the_
 
 #[tokio::test(flavor = "multi_thread")]
 async fn short_reads_and_health_checks_pass_any_number_of_long_reads() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let server = Server::start(NodeOptions::primary("n1", &dir.path().join("n1"))?).await?;
     let mut long = JoinSet::new();
     for n in 0..100 {

@@ -5,7 +5,7 @@ use tidegate_e2e::listed::{run, started};
 
 #[tokio::test]
 async fn a_node_stops_with_exit_0_after_statements_that_keep_state_in_their_thread() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = started(dir.path(), &["n1"]).await?.remove(0);
     for sql in [
         "SELECT json_pretty('[1]')",

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::listed::{
     LIMIT, count, listed, refused, run, started, status, wait_count, wait_state,
 };
@@ -16,7 +15,7 @@ use crate::{COMMAND_LIMIT, answer, text};
 #[tokio::test]
 async fn a_restored_copy_in_the_place_of_a_peer_neither_stops_its_original_nor_feeds_it()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (1)").await?;
     wait_count(&mut nodes[1], 1).await?;
@@ -97,7 +96,7 @@ async fn restored(dir: &Path, ids: &[&str]) -> Result<Vec<PathBuf>> {
 #[tokio::test]
 async fn of_copies_restored_on_all_nodes_one_leads_and_the_others_follow_once_they_are_empty()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let ids = ["n1", "n2", "n3"];
     let data = restored(dir.path(), &ids).await?;
     let mut nodes = Vec::new();
@@ -126,7 +125,7 @@ async fn of_copies_restored_on_all_nodes_one_leads_and_the_others_follow_once_th
 
 #[tokio::test]
 async fn two_copies_of_one_backup_are_two_clusters() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let ids = ["n1", "n2"];
     restored(dir.path(), &ids).await?;
     let mut nodes = Vec::new();

@@ -148,7 +148,7 @@ const USER_TABLES: &str =
 
 /// What the next start makes of the directory if the process is killed now, opened by C SQLite.
 fn after_a_kill(data: &Path) -> Result<(Connection, TempDir)> {
-    let left = TempDir::new()?;
+    let left = tidegate_e2e::scratch()?;
     for file in files(data)? {
         let copy = left.path().join(file.strip_prefix(data)?);
         std::fs::create_dir_all(copy.parent().context("a directory")?)?;
@@ -167,7 +167,7 @@ fn after_a_kill(data: &Path) -> Result<(Connection, TempDir)> {
 
 #[test]
 fn a_kill_at_any_step_of_a_compaction_leaves_every_commit() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let data = dir.path().join("data");
     let bed = Bed::fragmented(&data, 512)?;
     let (steps, round) = (RefCell::new(Vec::new()), Cell::new(0));
@@ -211,7 +211,7 @@ fn a_kill_at_any_step_of_a_compaction_leaves_every_commit() -> Result<()> {
 
 #[test]
 fn the_log_of_a_long_pass_is_checkpointed_in_steps_between_which_writes_continue() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let data = dir.path().join("data");
     let bed = Bed::fragmented(&data, 4096)?;
     let between = Cell::new(0);
@@ -244,7 +244,7 @@ fn the_log_of_a_long_pass_is_checkpointed_in_steps_between_which_writes_continue
 
 #[test]
 fn a_compaction_gives_up_when_the_log_outgrows_its_limit() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let data = dir.path().join("data");
     let bed = Bed::fragmented(&data, 4096)?;
     let limits = Limits {
@@ -268,7 +268,7 @@ fn a_compaction_gives_up_when_the_log_outgrows_its_limit() -> Result<()> {
 
 #[test]
 fn a_replica_that_is_promoted_at_any_step_of_a_compaction_keeps_its_writes() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let data = dir.path().join("data");
     let bed = Bed::fragmented(&data, 4096)?;
     bed.engine.shutdown();
@@ -335,7 +335,7 @@ fn a_replica_that_is_promoted_at_any_step_of_a_compaction_keeps_its_writes() -> 
 #[test]
 fn a_compaction_keeps_every_table_and_packs_as_well_as_sqlite() -> Result<()> {
     for page_bytes in [512, 4096, 65_536] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let data = dir.path().join("data");
         let bed = Bed::fragmented(&data, page_bytes)?;
         let everything = || {
@@ -371,7 +371,7 @@ fn a_compaction_keeps_every_table_and_packs_as_well_as_sqlite() -> Result<()> {
 
 #[test]
 fn a_compaction_waits_for_a_read_transaction_and_passes_an_idle_writing_one() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let data = dir.path().join("data");
     let bed = Bed::fragmented(&data, 4096)?;
     let (mut reading, mut writing) = (bed.engine.session(), bed.engine.session());
@@ -485,7 +485,7 @@ async fn both_nodes_are_compacted_under_writes_and_stay_equal() -> Result<()> {
 #[tokio::test]
 async fn deleted_values_are_in_no_later_backup_and_the_archive_continues_across_a_compaction()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     for sql in [
         "CREATE INDEX t_a ON t (a)",

@@ -1,7 +1,6 @@
 //! What an archive holds, and what it does not.
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate::backup::base::Base;
 use tidegate_e2e::Pair;
 use tidegate_e2e::certs::{self, certificates};
@@ -14,7 +13,7 @@ use super::{
 
 #[tokio::test]
 async fn changes_of_more_pages_than_a_cache_holds_come_back() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     for sql in [
         "CREATE TABLE large (id INTEGER PRIMARY KEY AUTOINCREMENT, k INTEGER, v)",
@@ -41,7 +40,7 @@ async fn changes_of_more_pages_than_a_cache_holds_come_back() -> Result<()> {
 
 #[tokio::test]
 async fn a_plain_file_holds_nothing_but_live_data() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     for sql in [
         "CREATE TABLE dropped_secret (a)",
@@ -75,7 +74,7 @@ async fn a_plain_file_holds_nothing_but_live_data() -> Result<()> {
 
 #[tokio::test]
 async fn a_whole_backup_that_differs_from_what_was_live_is_not_restored() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let pair = Pair::start(&setup(), &[]).await?;
     let (folder, back) = (dir.path().join("backups"), dir.path().join("back"));
     answer(&[
@@ -104,7 +103,7 @@ async fn a_whole_backup_that_differs_from_what_was_live_is_not_restored() -> Res
 
 #[tokio::test]
 async fn no_token_and_no_key_is_in_an_archive_or_in_what_comes_back() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (list, back) = (dir.path().join("tokens"), dir.path().join("back"));
     let token = &tidegate_e2e::tokens::create(text(&list)?, "app", "admin").await?;
     let own = certificates(dir.path(), &["n1"]).await?.join("n1");

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{binary, signal, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -54,7 +53,7 @@ async fn changed(node: &Node, bound: &[Value]) -> Result<Value> {
 
 #[tokio::test]
 async fn every_real_keeps_its_bits_in_a_restored_table_and_in_a_dump() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = started(dir.path(), &["CREATE TABLE r (id INTEGER PRIMARY KEY, v)"]).await?;
     let (url, folder, reals) = (node.client().url(), dir.path().join("backups"), reals());
     let bound: Vec<Value> = reals
@@ -112,7 +111,7 @@ async fn every_real_keeps_its_bits_in_a_restored_table_and_in_a_dump() -> Result
 
 #[tokio::test]
 async fn a_restored_table_fits_the_tables_around_it_or_warns() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let setup = [
         "CREATE TABLE doc (id INTEGER PRIMARY KEY, body)",
         "INSERT INTO doc VALUES (1, 'early')",
@@ -212,7 +211,7 @@ async fn interrupt(
 
 #[tokio::test]
 async fn an_interrupted_command_leaves_no_copy_and_no_transaction() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let setup = [
         "CREATE TABLE t (v)",
         "INSERT INTO t SELECT randomblob(100) FROM generate_series(1, 40000)",
@@ -236,7 +235,7 @@ async fn an_interrupted_command_leaves_no_copy_and_no_transaction() -> Result<()
         &["backup", &url, "--file", "x.db"],
         &["backup", "verify", backups, "--deep"],
     ] {
-        let place = TempDir::new()?;
+        let place = tidegate_e2e::scratch()?;
         let place = place.path();
         if interrupt(spawn(words, place)?, "TERM", async || has_copy(place)).await? {
             let left: Vec<_> = std::fs::read_dir(place)?.collect();
@@ -244,7 +243,7 @@ async fn an_interrupted_command_leaves_no_copy_and_no_transaction() -> Result<()
         }
     }
 
-    let place = TempDir::new()?;
+    let place = tidegate_e2e::scratch()?;
     let place = place.path();
     let first = ["restore", backups, "--file", "first.db"];
     interrupt(spawn(&first, place)?, "KILL", async || has_copy(place)).await?;

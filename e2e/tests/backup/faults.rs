@@ -271,7 +271,7 @@ impl Life<'_> {
 }
 
 fn live(states: &States, case: Case) -> Result<Outcome> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let store = Store::start(dir.path(), move |request| {
         case.fault
             .filter(|(at, _)| *at == request.number)
@@ -320,7 +320,7 @@ fn live(states: &States, case: Case) -> Result<Outcome> {
 }
 
 fn cases() -> Result<Vec<Case>> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let (states, mut cases) = (States::new(dir.path())?, Vec::new());
     for is_encrypted in [false, true] {
         let requests = live(
@@ -351,7 +351,7 @@ fn cases() -> Result<Vec<Case>> {
 fn whichever_request_goes_wrong_everything_is_restored_or_the_alarm_is_on() -> Result<()> {
     let (cases, next) = (cases()?, AtomicUsize::new(0));
     let work = || -> Result<Vec<(Case, Result<Outcome>)>> {
-        let dir = tempfile::tempdir()?;
+        let dir = tidegate_e2e::scratch()?;
         let states = States::new(dir.path())?;
         let mine = std::iter::from_fn(|| cases.get(next.fetch_add(1, Ordering::Relaxed)));
         Ok(mine.map(|case| (*case, live(&states, *case))).collect())
@@ -391,7 +391,7 @@ fn add_base(folder: &Folder, states: &States, index: usize) -> Result<Base> {
 
 #[test]
 fn retention_keeps_what_precedes_a_base_backup_with_a_changed_byte() -> Result<()> {
-    let (dir, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let (dir, place) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     let states = States::new(dir.path())?;
     let destination =
         destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
@@ -420,10 +420,10 @@ fn retention_keeps_what_precedes_a_base_backup_with_a_changed_byte() -> Result<(
 #[test]
 fn expired_backups_are_removed_after_a_grace_period_that_follows_the_retention() -> Result<()> {
     const MINUTE_MS: i64 = 60_000;
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let states = States::new(dir.path())?;
     for (keep_minutes, grace_minutes) in [(1, 5), (60, 60), (30 * 24 * 60, 24 * 60)] {
-        let place = tempfile::tempdir()?;
+        let place = tidegate_e2e::scratch()?;
         let destination =
             destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
         let folder = Folder::new(&destination, &states.maker.cluster);
@@ -444,7 +444,7 @@ fn expired_backups_are_removed_after_a_grace_period_that_follows_the_retention()
 
 #[test]
 fn a_base_backup_that_another_node_has_repaired_meanwhile_stays() -> Result<()> {
-    let (dir, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    let (dir, place) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     let states = States::new(dir.path())?;
     let destination =
         destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::lab::{self, Disk, Family, Lab};
 use tidegate_e2e::listed::{LIMIT, count, order, run, status};
 use tidegate_e2e::node::tidegate;
@@ -56,7 +55,7 @@ fn log_segments_and_base_backups_go_on_without_room_for_a_copy() -> Result<()> {
 #[tokio::test]
 async fn a_primary_whose_replica_is_away_archives_while_it_is_drained_and_when_it_stops()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     wait_archived(&mut nodes[1]).await?;
     nodes[1].stop_in_order()?;
@@ -77,7 +76,7 @@ async fn a_primary_whose_replica_is_away_archives_while_it_is_drained_and_when_i
 
 #[tokio::test]
 async fn overlapping_starts_are_reported_and_earlier_clusters_expire_on_request() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[RESTORES]).await?;
     let old = &mut nodes[0];
     wait_archived(old).await?;

@@ -20,7 +20,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, count, listed, run, status, wait_count};
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -52,7 +51,7 @@ fn setup() -> Vec<String> {
 
 #[tokio::test]
 async fn a_backup_comes_back_as_it_was_with_a_history_of_its_own() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let pair = Pair::start(&setup(), &[]).await?;
     let folder = dir.path().join("backups");
     let replica = pair.replica.client().url();
@@ -102,7 +101,7 @@ async fn a_backup_comes_back_as_it_was_with_a_history_of_its_own() -> Result<()>
 
 #[tokio::test]
 async fn a_node_puts_a_backup_where_it_archives_itself_on_request() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (1), (2)").await?;
     wait_count(&mut nodes[1], 2).await?;
@@ -129,7 +128,7 @@ async fn a_node_puts_a_backup_where_it_archives_itself_on_request() -> Result<()
 
 #[tokio::test]
 async fn a_backup_becomes_a_plain_file_that_sqlite_reads_and_writes() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let pair = Pair::start(&setup(), &[]).await?;
     let (folder, file) = (dir.path().join("backups"), dir.path().join("plain.db"));
     let replica = pair.replica.client().url();
@@ -179,7 +178,7 @@ async fn archiving(dir: &Path, ids: &[&str], more: &[&str]) -> Result<(Vec<Node>
 
 #[tokio::test]
 async fn restore_verifications_are_repeated_also_at_an_interval_under_an_hour() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (nodes, _) = archiving(dir.path(), &["n1"], &["--backup-exam-every", "1s"]).await?;
     let repeated = async {
         while nodes[0]
@@ -233,7 +232,7 @@ async fn wait_archived(node: &mut Node) -> Result<()> {
 
 #[tokio::test]
 async fn the_archive_goes_on_without_a_gap_whichever_node_dies() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (1)").await?;
     wait_archived(&mut nodes[0]).await?;
@@ -303,7 +302,7 @@ fn commands(heading: &str) -> Result<Vec<String>> {
 #[tokio::test]
 async fn a_running_pair_comes_back_at_a_chosen_second_by_the_three_commands_of_the_manual()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     run(&nodes[0], "INSERT INTO t VALUES ('kept')").await?;
     wait_archived(&mut nodes[0]).await?;
@@ -360,7 +359,7 @@ async fn a_running_pair_comes_back_at_a_chosen_second_by_the_three_commands_of_t
 /// Every file below a folder.
 #[tokio::test]
 async fn a_damaged_backup_is_named_and_nothing_is_restored() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let pair = Pair::start(&setup(), &[]).await?;
     let folder = dir.path().join("backups");
     answer(&[
@@ -419,7 +418,7 @@ async fn add_base(node: &mut Node, folder: &Path) -> Result<()> {
 
 #[tokio::test]
 async fn a_replica_from_an_encrypted_archive_follows_the_running_primary() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let key = dir.path().join("key");
     std::fs::write(&key, "0f".repeat(32))?;
     let words = [
@@ -466,7 +465,7 @@ async fn a_replica_from_an_encrypted_archive_follows_the_running_primary() -> Re
 
 #[tokio::test]
 async fn an_archive_that_an_earlier_version_wrote_comes_back() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/archives/format-1");
     answer(&["backup", "verify", "--deep", folder]).await?;
     let file = dir.path().join("plain.db");

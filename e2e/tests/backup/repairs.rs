@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate::backup::segment::LogSegment;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, listed, run, wait_count};
@@ -29,7 +28,7 @@ pub async fn wait_alarm(node: &mut Node, words: &str) -> Result<()> {
 
 /// Rows of table `t` in what a restore gives.
 pub async fn restored_rows(from: &str, more: &[&str]) -> Result<i64> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("plain.db");
     restore(&[&["restore", from, "--file", text(&file)?], more].concat()).await?;
     let sqlite = rusqlite::Connection::open(file)?;
@@ -78,7 +77,7 @@ fn middle_link(folder: &Path) -> Result<PathBuf> {
 }
 
 async fn a_lost_piece_raises_the_alarm_until_there_is_a_new_base_backup() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     insert(&mut nodes[0], 1).await?;
     let lost = piece(&folder, "/base/")?;
@@ -108,7 +107,7 @@ async fn a_lost_piece_raises_the_alarm_until_there_is_a_new_base_backup() -> Res
 }
 
 async fn a_changed_piece_of_an_idle_database_is_replaced_without_a_commit() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     insert(&mut nodes[0], 1).await?;
     // A new archive, whose only base backup holds the newest state.
@@ -126,7 +125,7 @@ async fn a_changed_piece_of_an_idle_database_is_replaced_without_a_commit() -> R
 }
 
 async fn a_lost_log_segment_is_named_and_the_advice_can_be_followed() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     insert(&mut nodes[0], 3).await?;
     let (lost, place) = (middle_link(&folder)?, text(&folder)?);
@@ -161,7 +160,7 @@ async fn a_lost_log_segment_is_named_and_the_advice_can_be_followed() -> Result<
 
 async fn a_log_segment_that_was_lost_while_the_node_was_down_leaves_a_clean_archive() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     insert(&mut nodes[0], 3).await?;
     nodes[0].stop_in_order()?;
@@ -179,7 +178,7 @@ async fn a_log_segment_that_was_lost_while_the_node_was_down_leaves_a_clean_arch
 }
 
 async fn damage_in_an_encrypted_archive_is_not_taken_for_a_wrong_key() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let key = dir.path().join("key");
     std::fs::write(&key, "0f".repeat(32))?;
     let words = ["--backup-key-file", text(&key)?];
@@ -207,7 +206,7 @@ async fn damage_in_an_encrypted_archive_is_not_taken_for_a_wrong_key() -> Result
 }
 
 async fn a_command_forces_a_base_backup_whichever_node_is_asked() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     wait_writes(&mut nodes[0], false).await?;
     insert(&mut nodes[0], 1).await?;
@@ -233,7 +232,7 @@ async fn a_command_forces_a_base_backup_whichever_node_is_asked() -> Result<()> 
 }
 
 async fn a_copy_that_lies_there_damaged_is_taken_again() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (nodes, _) = archiving(dir.path(), &["n1"], &[]).await?;
     let (url, folder) = (nodes[0].client().url(), dir.path().join("copies"));
     let words = ["backup", &url, "--to", text(&folder)?];
@@ -245,7 +244,7 @@ async fn a_copy_that_lies_there_damaged_is_taken_again() -> Result<()> {
 }
 
 async fn a_commit_dated_a_year_ahead_does_not_hide_later_ones() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     insert(&mut nodes[0], 1).await?;
     nodes[0].kill()?;
@@ -277,7 +276,7 @@ async fn a_commit_dated_a_year_ahead_does_not_hide_later_ones() -> Result<()> {
 }
 
 async fn a_folder_that_the_nodes_do_not_share_raises_the_alarm() -> Result<()> {
-    let (dir, mut nodes) = (TempDir::new()?, Vec::new());
+    let (dir, mut nodes) = (tidegate_e2e::scratch()?, Vec::new());
     for mut options in listed(dir.path(), &["n1", "n2"])? {
         let folder = options.data_dir.with_extension("archive");
         let flags = ["--backup-to", text(&folder)?, "--backup-every", "1s"];
@@ -296,7 +295,7 @@ async fn a_folder_that_the_nodes_do_not_share_raises_the_alarm() -> Result<()> {
 
 /// Like one of an earlier release, it names no base backup.
 async fn a_replica_that_does_not_archive_in_its_turn_raises_the_alarm() -> Result<()> {
-    let (dir, mut nodes) = (TempDir::new()?, Vec::new());
+    let (dir, mut nodes) = (tidegate_e2e::scratch()?, Vec::new());
     let folder = dir.path().join("archive");
     for mut options in listed(dir.path(), &["n1", "n2"])? {
         if nodes.is_empty() {

@@ -4,7 +4,6 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, run};
 
@@ -48,7 +47,7 @@ fn copy_database(from: &Path, to: &Path) -> Result<()> {
 #[tokio::test]
 async fn the_archive_keeps_the_commits_of_a_damaged_log_as_its_latest_until_the_loss_is_accepted()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let node = &mut nodes[0];
     restart(node, |_| Ok(())).await?;
@@ -87,7 +86,7 @@ async fn the_archive_keeps_the_commits_of_a_damaged_log_as_its_latest_until_the_
 #[tokio::test]
 async fn a_primary_below_its_high_water_mark_leaves_the_archive_alone_until_it_is_accepted()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let (node, earlier) = (&mut nodes[0], dir.path().join("earlier"));
     restart(node, |dir| copy_database(dir, &earlier)).await?;
@@ -104,7 +103,7 @@ async fn a_primary_below_its_high_water_mark_leaves_the_archive_alone_until_it_i
 
 #[tokio::test]
 async fn the_archive_follows_a_volume_that_was_rolled_back_and_says_so() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let (node, earlier) = (&mut nodes[0], dir.path().join("earlier"));
     restart(node, |dir| copy_database(dir, &earlier)).await?;

@@ -4,7 +4,6 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate::backup::destination::{Access, connect};
 use tidegate::backup::folder::{BASES, Folder};
 use tidegate::backup::found::Writer;
@@ -129,7 +128,7 @@ fn forge_base(folder: &Path, change: impl FnOnce(&mut [u8])) -> Result<()> {
 
 /// Restores, has SQLite check the result, and returns the IBAN of row 700 with what the command said.
 pub async fn restored_iban(folder: &Path, more: &[&str]) -> Result<(String, String)> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("plain.db");
     let words = [&["restore", text(folder)?, "--file", text(&file)?], more].concat();
     let (code, said) = tidegate(&words, LIMIT).await?;
@@ -160,7 +159,7 @@ async fn base(node: &Node) -> Result<(i32, String)> {
 
 #[tokio::test]
 async fn a_bad_base_backup_fails_verification_and_a_restore_rebuilds_or_avoids_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     ensure!(base(&nodes[0]).await?.0 == 0);
     run(&nodes[0], "DELETE FROM account WHERE id = 300").await?;
@@ -193,7 +192,7 @@ async fn a_bad_base_backup_fails_verification_and_a_restore_rebuilds_or_avoids_i
 
 #[tokio::test]
 async fn a_copy_with_a_bad_index_gives_no_base_backup_until_it_is_repaired() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let (node, before) = (&mut nodes[0], objects(&folder, "base.json")?);
     restart(node, |dir| {
@@ -225,7 +224,7 @@ async fn a_copy_with_a_bad_index_gives_no_base_backup_until_it_is_repaired() -> 
 
 #[tokio::test]
 async fn a_base_backup_whose_rows_break_a_rule_restores_and_they_hide_no_bad_index() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let edit = "UPDATE account SET iban = NULL WHERE id < 200; INSERT INTO t VALUES (1); PRAGMA writable_schema = ON; \
                 UPDATE sqlite_schema SET sql = replace(sql, 'iban', 'iban NOT NULL') WHERE name = 'account'";
@@ -247,7 +246,7 @@ async fn a_base_backup_whose_rows_break_a_rule_restores_and_they_hide_no_bad_ind
 #[tokio::test]
 async fn a_damaged_lone_node_archives_its_log_and_takes_a_base_backup_once_it_is_accepted()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let (node, from) = (&mut nodes[0], text(&folder)?);
     add_shop(node, &folder).await?;
@@ -291,7 +290,7 @@ async fn a_damaged_lone_node_archives_its_log_and_takes_a_base_backup_once_it_is
 
 #[tokio::test]
 async fn a_base_backup_that_meets_a_damaged_page_is_taken_from_a_sound_copy() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1", "n2"], &[]).await?;
     insert(&mut nodes[0], 1).await?;
     wait_count(&mut nodes[1], 1).await?;
@@ -311,7 +310,7 @@ async fn a_base_backup_that_meets_a_damaged_page_is_taken_from_a_sound_copy() ->
 
 #[tokio::test]
 async fn the_archive_follows_a_repair_from_a_replica() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1", "n2"], &[]).await?;
     add_shop(&mut nodes[0], &folder).await?;
     ensure!(converge(&nodes[0], &[]).await?.0 == 0);
@@ -332,7 +331,7 @@ async fn the_archive_follows_a_repair_from_a_replica() -> Result<()> {
 
 #[tokio::test]
 async fn a_base_backup_is_renewed_when_its_uploader_is_found_diverged() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) =
         with_accounts(dir.path(), &["n1", "n2"], &["--backup-uploader=n2"]).await?;
     wait_writes(&mut nodes[1], true).await?;
@@ -361,7 +360,7 @@ async fn a_base_backup_is_renewed_when_its_uploader_is_found_diverged() -> Resul
 
 #[tokio::test]
 async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     let node = &mut nodes[0];
     add_shop(node, &folder).await?;
@@ -392,7 +391,7 @@ async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores
 
 #[tokio::test]
 async fn a_listed_period_ends_before_a_log_segment_that_lacks_a_piece() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (zeroblob(17000000))").await?;
     wait_archived(&mut nodes[0]).await?;

@@ -6,7 +6,6 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, count, order, run, status};
 use tidegate_e2e::node::tidegate;
@@ -25,7 +24,7 @@ async fn lose_data(node: &mut Node) -> Result<()> {
 
 #[tokio::test]
 async fn a_node_that_lost_its_data_restores_it_or_warns() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[OPTION]).await?;
     let node = &mut nodes[0];
     // The second time, the destination holds two clusters.
@@ -79,7 +78,7 @@ async fn a_node_that_lost_its_data_restores_it_or_warns() -> Result<()> {
 
 #[tokio::test]
 async fn a_first_base_backup_that_broke_off_does_not_hide_the_archive_before_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[OPTION]).await?;
     let node = &mut nodes[0];
     run(node, "INSERT INTO t VALUES (1)").await?;
@@ -166,7 +165,7 @@ async fn short_life(
 
 #[tokio::test]
 async fn a_single_node_that_stops_archives_every_write_or_says_so() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, _) = archiving(dir.path(), &["n1"], &[OPTION]).await?;
     let (node, mut least) = (&mut nodes[0], 0);
     lose_data(node).await?;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -33,7 +32,7 @@ async fn round_trip(
     more: &[&str],
     rule: impl FnMut(&Request) -> Option<Fault> + Send + 'static,
 ) -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let store = Store::start(dir.path(), rule)?;
     let mut node = start(dir.path(), &store, more).await?;
     wait_archived(&mut node).await?;
@@ -103,7 +102,7 @@ async fn a_piece_that_meets_a_conflict_is_uploaded_again() -> Result<()> {
 #[tokio::test]
 async fn a_store_without_conditional_writes_serves_one_uploader_only() -> Result<()> {
     let rule = |request: &Request| request.is_conditional.then_some(Fault::Refused(501));
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let store = Store::start(dir.path(), rule)?;
     wait_alarm(
         &mut start(dir.path(), &store, &[]).await?,
@@ -129,7 +128,7 @@ async fn a_store_that_answers_a_range_with_the_whole_object_can_be_restored_from
 
 #[tokio::test]
 async fn the_host_name_of_a_store_is_resolved_without_the_c_library() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let store = Store::start(dir.path(), |_| None)?;
     let (trace, mut flags) = (dir.path().join("trace"), store.flags()?);
     flags[1] = flags[1].replace("127.0.0.1", "localhost");
@@ -157,7 +156,7 @@ async fn the_host_name_of_a_store_is_resolved_without_the_c_library() -> Result<
 
 #[tokio::test]
 async fn an_endpoint_beside_a_folder_raises_the_alarm_and_the_folder_is_written() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let store = Store::start(dir.path(), |_| None)?;
     let (folder, flags) = (dir.path().join("bkt/shop"), store.flags()?);
     let flags: Vec<&str> = flags.iter().map(String::as_str).collect();

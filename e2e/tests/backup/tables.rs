@@ -3,7 +3,6 @@
 use std::cell::Cell;
 
 use anyhow::{Context, Result, bail, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::{Node, Pair};
@@ -20,7 +19,7 @@ async fn dump(node: &Node, table: &str) -> Result<String> {
 #[tokio::test]
 async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_cluster() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     let more = [
         "INSERT INTO Item (v) VALUES (x'00ff'), ('COMMIT;' || char(10, 0, 27)), ('last')",
@@ -113,7 +112,7 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
 
 #[tokio::test]
 async fn a_restore_in_steps_never_replaces_a_row_that_a_client_wrote_between_them() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let setup = [
         "CREATE TABLE t (k UNIQUE ON CONFLICT REPLACE, v)",
         "INSERT INTO t SELECT value, zeroblob(600000) FROM generate_series(1, 4)",
@@ -164,12 +163,12 @@ async fn a_restore_in_steps_never_replaces_a_row_that_a_client_wrote_between_the
 
 #[tokio::test]
 async fn writing_a_file_removes_nothing_beside_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let pair = Pair::start(&setup(), &[]).await?;
     let (url, folder) = (pair.primary.client().url(), dir.path().join("backups"));
     answer(&["backup", &url, "--to", text(&folder)?]).await?;
     for (command, source) in [("restore", text(&folder)?), ("backup", &url)] {
-        let place = TempDir::new()?;
+        let place = tidegate_e2e::scratch()?;
         let (file, other) = (
             place.path().join("x.db"),
             place.path().join("x.db.restoring"),
@@ -185,7 +184,7 @@ async fn writing_a_file_removes_nothing_beside_it() -> Result<()> {
 
 #[tokio::test]
 async fn a_running_node_gives_a_plain_file_that_import_takes_back() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut pair = Pair::start(&setup(), &[]).await?;
     pair.wait_same("SELECT * FROM log", COMMAND_LIMIT).await?;
     let (file, url) = (dir.path().join("plain.db"), pair.replica.client().url());

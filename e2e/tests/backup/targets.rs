@@ -20,7 +20,7 @@ use super::{COMMAND_LIMIT, add_base, answer, archiving, now, text};
 
 /// An archive with one row that nothing writes any more, and a copy of its last state.
 async fn archive() -> Result<(TempDir, PathBuf, String)> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
     insert(&mut nodes[0], 1).await?;
     let copy = answer(&["backup", &nodes[0].client().url()]).await?;
@@ -123,7 +123,7 @@ async fn one_backup_that_is_later_than_asked_or_of_another_cluster_is_refused() 
 
 #[tokio::test]
 async fn several_clusters_are_listed_by_time_and_a_time_chooses_among_them() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let folder = dir.path().join("backups");
     let (place, mut made) = (text(&folder)?, Vec::<Value>::new());
     for name in ["a", "b", "c"] {
@@ -174,7 +174,7 @@ async fn a_file_is_not_restored_beside_the_journal_of_another_database() -> Resu
 
 #[tokio::test]
 async fn a_restore_goes_round_a_damaged_backup_if_another_leads_to_the_same_state() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) =
         archiving(dir.path(), &["n1"], &["--backup-base-every", "1s"]).await?;
     insert(&mut nodes[0], 0).await?;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{listed, run};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -22,7 +21,7 @@ async fn write(node: &Node) -> Result<String> {
 
 #[tokio::test]
 async fn states_before_a_switchover_and_before_a_stop_come_back_one_by_one() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (folder, mut nodes) = (dir.path().join("archive"), Vec::new());
     for mut options in listed(dir.path(), &["n1", "n2"])? {
         // No link is due while this test runs.

@@ -28,7 +28,7 @@ pub(crate) struct Place {
 
 impl Place {
     pub fn new() -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         Ok(Self {
             to: dir.path().join("archive").display().to_string(),
             dir,

@@ -39,7 +39,7 @@ async fn hear(socket: &mut (impl AsyncReadExt + Unpin)) -> Result<String> {
 
 #[test]
 fn a_node_without_enough_threads_names_the_limit_and_does_not_panic() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let ran = std::process::Command::new("prlimit")
         .arg("--nproc=2")
         .arg(binary()?)
@@ -61,7 +61,7 @@ fn a_node_without_enough_threads_names_the_limit_and_does_not_panic() -> Result<
 
 #[tokio::test]
 async fn clients_beyond_the_limit_of_open_files_are_refused_and_the_node_works_on() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = limited(&dir).await?;
     let (client, address) = (node.client(), ("127.0.0.1", node.options().ports[0]));
     order(&client, "enable", json!({})).await?;

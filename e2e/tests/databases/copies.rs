@@ -72,7 +72,7 @@ async fn wait_released(source: &Node) -> Result<()> {
 
 #[tokio::test]
 async fn a_snapshot_goes_on_where_its_connection_broke() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let primary = imported(&dir).await?;
     let (mut node, proxy) = replica(&primary, &dir, Conditions::default()).await?;
     crate::backup::insert(&primary.client()).await?;
@@ -86,7 +86,7 @@ async fn a_snapshot_goes_on_where_its_connection_broke() -> Result<()> {
 #[tokio::test]
 async fn a_snapshot_begins_again_after_a_restart_of_either_side() -> Result<()> {
     for restarts_source in [true, false] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let mut primary = imported(&dir).await?;
         let (mut node, proxy) = cut_off(&primary, &dir).await?;
         crate::backup::insert(&primary.client()).await?;
@@ -107,7 +107,7 @@ async fn a_snapshot_begins_again_after_a_restart_of_either_side() -> Result<()> 
 
 #[tokio::test]
 async fn a_kept_snapshot_gives_way_to_another_replica() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let primary = imported(&dir).await?;
     let (mut first, proxy) = cut_off(&primary, &dir).await?;
     let options = NodeOptions::replica_of(primary.options(), "n3", &dir.path().join("n3"))?;

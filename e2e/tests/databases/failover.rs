@@ -202,7 +202,7 @@ async fn a_primary_whose_disk_was_restored_is_not_elected_again() -> Result<()> 
 
 #[tokio::test]
 async fn a_pair_that_goes_on_alone_takes_its_replica_back() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(
         dir.path(),
         &["n1", "n2", "w"],

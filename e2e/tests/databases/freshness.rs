@@ -30,7 +30,7 @@ pub(crate) struct Distant {
 
 impl Distant {
     pub async fn start(extra: &[&str]) -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let path = dir.path().display();
         let command = [
             "token",
@@ -313,7 +313,7 @@ pub(crate) async fn with_witness(dir: &TempDir, extra: &[&str]) -> Result<(Manag
 
 #[tokio::test]
 async fn a_linearizable_read_needs_a_quorum_although_the_lease_lasts() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, primary) = with_witness(&dir, &[]).await?;
     let client = cluster.nodes[primary]
         .client()
@@ -326,7 +326,7 @@ async fn a_linearizable_read_needs_a_quorum_although_the_lease_lasts() -> Result
 
 #[tokio::test]
 async fn a_linearizable_read_shows_no_commit_that_only_the_primary_holds() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (cluster, primary) = with_witness(&dir, &[]).await?;
     let client = cluster.nodes[primary].client();
     let strict = client.with_freshness("linearizable");

@@ -4,7 +4,6 @@
 use anyhow::{Context, Result, ensure};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, NodeOptions, tidegate};
 use tidegate_e2e::pair::Pair;
@@ -206,7 +205,7 @@ async fn a_baton_belongs_to_its_database() -> Result<()> {
 
 #[tokio::test]
 async fn a_token_learns_nothing_of_other_databases() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     options.extra = vec!["--tokens-file".to_owned(), file.clone()];
@@ -454,7 +453,7 @@ async fn commands_manage_and_select_databases_through_a_replica() -> Result<()> 
 
 #[tokio::test]
 async fn a_replica_that_missed_the_enabling_does_not_ignore_the_header() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
     first.know(&[&second]);

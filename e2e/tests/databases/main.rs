@@ -40,7 +40,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 /// A node with named databases.
 async fn lone(extra: &[&str]) -> Result<(Node, TempDir)> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     options.extra = extra.iter().map(|&word| word.to_owned()).collect();
     let mut node = Node::start(options)?;
@@ -59,7 +59,7 @@ async fn pair(extra: &[&str]) -> Result<Pair> {
 
 /// A managed cluster of three with named databases, all in sync.
 async fn trio(extra: &[&str]) -> Result<(Managed, TempDir)> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     // The tests choose their failovers, also on a busy machine.
     let extra = [&["--lease=3s"], extra].concat();
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &extra).await?;

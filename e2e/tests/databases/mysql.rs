@@ -24,7 +24,7 @@ struct Cluster {
 
 impl Cluster {
     async fn start(has_replica: bool, extra: &[&str], admin: &str) -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let mut all = vec![NodeOptions::primary("n1", &dir.path().join("n1"))?];
         if has_replica {
             all = tidegate_e2e::listed::listed(dir.path(), &["n1", "n2"])?;
@@ -277,7 +277,7 @@ async fn a_session_outlasts_the_closing_and_the_replacement_of_its_database() ->
 
 #[tokio::test]
 async fn a_token_reaches_only_its_databases() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let admin = tokens::create(&file, "root", "admin").await?;
     let plain = tokens::create(&file, "plain", "write").await?;

@@ -4,7 +4,6 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tempfile::TempDir;
 use tidegate_e2e::listed;
 use tidegate_e2e::node::binary;
 use tidegate_e2e::proxy::{Conditions, Proxy};
@@ -13,7 +12,7 @@ use super::{LIMIT, create, eventually, lone, number, pair, run, wait_closed, wai
 
 #[tokio::test]
 async fn a_rejoining_replica_answers_in_the_epoch_of_its_primary() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = listed::started(dir.path(), &["n1", "n2"]).await?;
     let (old, new) = (nodes[0].client(), nodes[1].client());
     nodes[1].stop_in_order()?;

@@ -302,7 +302,7 @@ async fn a_diverged_copy_that_is_rebuilt_for_damage_is_kept() -> Result<()> {
 
 #[tokio::test]
 async fn the_rows_of_one_replica_reach_all_nodes_and_the_archive() -> Result<()> {
-    let (archive, both) = (TempDir::new()?, ["default", "shop"]);
+    let (archive, both) = (tidegate_e2e::scratch()?, ["default", "shop"]);
     let folder = archive.path().display().to_string();
     let (mut cluster, dir) = filled_trio(&["--backup-to", &folder]).await?;
     let (url, source) = (

@@ -32,7 +32,7 @@ impl Shards {
     async fn of(names: &[&str], extra: &[&str]) -> Result<Self> {
         let mut shards = Self {
             all: Vec::new(),
-            dir: TempDir::new()?,
+            dir: tidegate_e2e::scratch()?,
         };
         let each = names
             .iter()

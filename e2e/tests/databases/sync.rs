@@ -4,7 +4,6 @@ use std::os::unix::fs::FileExt;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::embedded::Embedded;
 use tidegate_e2e::rng::Rng;
@@ -201,7 +200,7 @@ async fn a_local_file_has_no_byte_of_what_clients_cannot_read() -> Result<()> {
 
 #[tokio::test]
 async fn a_sync_shows_no_commit_that_only_the_primary_holds() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (cluster, primary) = with_witness(&dir, &[ON]).await?;
     let (client, mut replicas, rows) = (
         cluster.nodes[primary].client(),
@@ -315,7 +314,7 @@ async fn a_mirror_that_differs_is_reported_and_replaced() -> Result<()> {
 
 #[tokio::test]
 async fn tables_of_mysql_clients_are_mirrored_with_their_generated_values() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let socket = dir.path().join("sock");
     let (node, _dir) = lone(&[ON, &format!("--mysql-socket={}", socket.display())]).await?;
     let (mut wire, mut replicas) = (

@@ -5,7 +5,6 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use reqwest::{RequestBuilder, Response};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::embedded::long_poll_behind;
 use tidegate_e2e::managed::Managed;
@@ -68,7 +67,7 @@ async fn long_poll(client: &Client, token: &str) -> Result<JoinHandle<reqwest::R
 
 #[tokio::test]
 async fn sync_is_off_until_it_is_turned_on_and_the_setting_outlasts_a_restore() -> Result<()> {
-    let archive = TempDir::new()?;
+    let archive = tidegate_e2e::scratch()?;
     let pair = pair(&[&format!("--backup-to={}", archive.path().display())]).await?;
     let (entry, primary) = (pair.replica.client(), pair.primary.client());
     let shop = create(&entry, "shop").await?;
@@ -141,7 +140,7 @@ async fn a_replica_passes_on_lengths_and_breaks_and_no_client_holds_up_a_stop() 
 
 #[tokio::test]
 async fn a_long_poll_outlasts_a_switchover_and_a_failover() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &["--lease=3s", ON]).await?;
     cluster.wait_ready().await?;
     let first = cluster.primary().await?;
@@ -160,7 +159,7 @@ async fn a_long_poll_outlasts_a_switchover_and_a_failover() -> Result<()> {
 
 #[tokio::test]
 async fn a_token_counts_for_its_databases_and_until_it_is_revoked() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let admin = tokens::create(&file, "admin", "admin").await?;
     let said = command(&format!(
@@ -204,7 +203,7 @@ async fn a_token_counts_for_its_databases_and_until_it_is_revoked() -> Result<()
 
 #[tokio::test]
 async fn the_role_write_may_create_the_table_of_a_push_and_no_other() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let writer = tokens::create(&file, "writer", "write").await?;
     let reader = tokens::create(&file, "reader", "read").await?;

@@ -7,7 +7,7 @@ use super::*;
 #[tokio::test]
 async fn enabling_waits_for_the_rolling_update_and_then_shuts_earlier_releases_out() -> Result<()> {
     for release in Release::of(&[FIRST, SECOND, THIRD])? {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let first = NodeOptions {
             program: Some(release.program.clone()),
             ..NodeOptions::primary("n1", &dir.path().join("n1"))?

@@ -4,7 +4,6 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, converge, tidegate};
 use tidegate_e2e::pair::Pair;
@@ -220,7 +219,7 @@ async fn an_absent_replica_lags_and_is_not_proven() -> Result<()> {
 
 #[tokio::test]
 async fn names_and_rows_are_shown_only_within_a_scope() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let token = async |name, scope| {
         let (_, said) = tidegate(

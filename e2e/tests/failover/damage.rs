@@ -4,7 +4,6 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::as_integer;
 use tidegate_e2e::lab::Tracer;
 use tidegate_e2e::listed::{
@@ -136,7 +135,7 @@ async fn check_whole(nodes: &mut [Node]) -> Result<()> {
 
 #[tokio::test]
 async fn a_primary_with_a_changed_bit_hands_over_and_is_rebuilt() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, primary) = trio(dir.path()).await?;
     strike_running(&mut cluster.nodes[primary], Harm::Bit).await?;
     let update = "UPDATE t SET a = a || '!' WHERE rowid = 150";
@@ -153,7 +152,7 @@ async fn a_primary_with_a_changed_bit_hands_over_and_is_rebuilt() -> Result<()> 
 
 #[tokio::test]
 async fn a_replica_with_a_zeroed_page_is_rebuilt() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     fill(&mut nodes).await?;
     strike_running(&mut nodes[1], Harm::ZeroedPage).await?;
@@ -164,7 +163,7 @@ async fn a_replica_with_a_zeroed_page_is_rebuilt() -> Result<()> {
 
 #[tokio::test]
 async fn a_member_whose_database_does_not_open_is_rebuilt() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, primary) = trio(dir.path()).await?;
     let node = &mut cluster.nodes[primary];
     node.stop()?;
@@ -176,7 +175,7 @@ async fn a_member_whose_database_does_not_open_is_rebuilt() -> Result<()> {
 
 #[tokio::test]
 async fn a_write_that_only_a_damaged_member_has_survives_the_election() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, primary) = trio(dir.path()).await?;
     cluster.nodes.swap(0, primary);
     let nodes = &mut cluster.nodes;
@@ -195,7 +194,7 @@ async fn a_write_that_only_a_damaged_member_has_survives_the_election() -> Resul
 
 #[tokio::test]
 async fn a_static_primary_serves_what_is_intact_until_it_is_switched_over() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     fill(&mut nodes).await?;
     strike_running(&mut nodes[0], Harm::ZeroedPage).await?;
@@ -213,7 +212,7 @@ async fn a_static_primary_serves_what_is_intact_until_it_is_switched_over() -> R
 
 #[tokio::test]
 async fn a_static_primary_that_starts_damaged_waits_for_a_promotion() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     fill(&mut nodes).await?;
     for (primary, harm) in [(0, Harm::Bit), (1, Harm::Header)] {
@@ -234,7 +233,7 @@ async fn a_static_primary_that_starts_damaged_waits_for_a_promotion() -> Result<
 #[tokio::test]
 async fn an_unreadable_replica_is_not_rebuilt_from_another_cluster_or_an_older_copy() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let older = dir.path().join("older");
     nodes[0].stop()?;
@@ -262,7 +261,7 @@ async fn an_unreadable_replica_is_not_rebuilt_from_another_cluster_or_an_older_c
 
 #[tokio::test]
 async fn a_replica_goes_on_following_a_primary_that_is_damaged_too() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     fill(&mut nodes).await?;
     for node in &mut nodes {
@@ -285,7 +284,7 @@ async fn a_replica_goes_on_following_a_primary_that_is_damaged_too() -> Result<(
 #[tokio::test]
 async fn a_lone_node_tells_of_a_damaged_log_and_refuses_writes_until_that_is_accepted() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = started(dir.path(), &["n1"])
         .await?
         .pop()
@@ -315,7 +314,7 @@ async fn a_lone_node_tells_of_a_damaged_log_and_refuses_writes_until_that_is_acc
 #[tokio::test]
 async fn a_lone_node_tells_of_an_older_file_and_names_the_way_out_of_an_unreadable_one()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = Node::start(NodeOptions::primary("n1", &dir.path().join("n1"))?)?;
     let mut versions = Vec::new();
     for sql in ["CREATE TABLE t AS SELECT 'row0150' AS a", FILL] {
@@ -345,7 +344,7 @@ async fn a_lone_node_tells_of_an_older_file_and_names_the_way_out_of_an_unreadab
 
 #[tokio::test]
 async fn a_checkpoint_that_cannot_read_does_not_end_the_node() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = started(dir.path(), &["n1"])
         .await?
         .pop()

@@ -183,7 +183,7 @@ async fn roll(mut cluster: Managed, prefix: &'static str, reader: Client) -> Res
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rolling_restart_fails_no_write() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let cluster = trio(&dir, &[]).await?;
     let reader = cluster.nodes[0].client();
     roll(cluster, "", reader).await
@@ -191,7 +191,7 @@ async fn a_rolling_restart_fails_no_write() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rolling_restart_fails_no_write_to_a_named_database() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let cluster = trio(&dir, &[]).await?;
     add_shop(&cluster.nodes).await?;
     let reader = cluster.nodes[0].client().in_database("shop");
@@ -200,7 +200,7 @@ async fn a_rolling_restart_fails_no_write_to_a_named_database() -> Result<()> {
 
 #[tokio::test]
 async fn a_stopping_primary_hands_over_and_learns_the_next_one_by_asking() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = trio(&dir, &["--priority=n1=2", "--priority=n3=1"]).await?;
     command(&cluster.nodes[2], &["drain"]).await?;
     let mut socket = connect(cluster.nodes[2].options().ports[0]).await?;
@@ -232,7 +232,7 @@ async fn a_stopping_primary_hands_over_and_learns_the_next_one_by_asking() -> Re
 
 #[tokio::test]
 async fn a_cluster_whose_primary_stops_first_archives_every_write() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let path = |name: &str| dir.path().join(name).display().to_string();
     let archive = path("archive");
     let mut cluster = trio(&dir, &["--backup-to", &archive, "--backup-every=60s"]).await?;
@@ -264,7 +264,7 @@ async fn a_cluster_whose_primary_stops_first_archives_every_write() -> Result<()
 
 #[tokio::test]
 async fn forwarding_gives_up_on_a_silent_primary_when_it_is_replaced() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let cluster = trio(&dir, &["--lease=1500ms"]).await?;
     cluster.freeze(0, true)?;
     // A script is not tried again, so its error tells what ended the wait.
@@ -279,7 +279,7 @@ async fn forwarding_gives_up_on_a_silent_primary_when_it_is_replaced() -> Result
 
 #[tokio::test]
 async fn a_pairs_replica_stays_in_service_without_its_primary() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &NAMES[..2]).await?;
     add_shop(&nodes).await?;
     until("a switchover", async || {
@@ -307,7 +307,7 @@ async fn a_pairs_replica_stays_in_service_without_its_primary() -> Result<()> {
 
 #[tokio::test]
 async fn a_priority_never_wins_over_an_acknowledged_write() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = trio(&dir, &["--priority=n2=9", "--priority=n3=5"]).await?;
     ensure!(cluster.primary().await? == 1);
     cluster.nodes[2].kill()?;
@@ -321,7 +321,7 @@ async fn a_priority_never_wins_over_an_acknowledged_write() -> Result<()> {
 #[tokio::test]
 async fn the_preferred_member_leads_again_unless_it_is_drained_or_failover_is_paused() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = trio(
         &dir,
         &[
@@ -365,7 +365,7 @@ async fn the_preferred_member_leads_again_unless_it_is_drained_or_failover_is_pa
 
 #[tokio::test]
 async fn a_switchover_waits_for_a_target_that_is_far_away() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut all, mut links, mut nodes) = (Vec::new(), Vec::new(), Vec::new());
     for name in NAMES {
         let options = NodeOptions::primary(name, &dir.path().join(name))?;
@@ -407,7 +407,7 @@ async fn a_switchover_waits_for_a_target_that_is_far_away() -> Result<()> {
 #[tokio::test]
 async fn a_primary_hands_over_to_each_release() -> Result<()> {
     for release in Release::all()? {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let all = NAMES
             .iter()
             .map(|name| NodeOptions::primary(name, &dir.path().join(name)));
@@ -477,13 +477,13 @@ async fn compact_in_turns(nodes: &[Node]) -> Result<()> {
 
 #[tokio::test]
 async fn members_compact_one_at_a_time() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     compact_in_turns(&trio(&dir, &COMPACTS).await?.nodes).await
 }
 
 #[tokio::test]
 async fn the_nodes_of_a_pair_compact_one_at_a_time() -> Result<()> {
-    let (dir, mut nodes) = (TempDir::new()?, Vec::new());
+    let (dir, mut nodes) = (tidegate_e2e::scratch()?, Vec::new());
     for mut options in listed(dir.path(), &NAMES[..2])? {
         options.extra.extend(COMPACTS.map(str::to_owned));
         let mut node = Node::start(options)?;

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, count, run, run_soon, started, status, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::managed::drill::{Drill, Fault};
@@ -39,7 +38,7 @@ async fn order(node: &Node, arguments: &[&str]) -> Result<(i32, String)> {
 
 #[tokio::test]
 async fn members_and_status_say_who_is_down_and_that_the_quorum_is_lost() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM).await?;
     cluster.wait_ready().await?;
     cluster.nodes[1].kill()?;
@@ -60,7 +59,7 @@ async fn members_and_status_say_who_is_down_and_that_the_quorum_is_lost() -> Res
 
 #[tokio::test]
 async fn members_replace_a_dead_primary_and_hand_over_without_loss() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM_ACK_1).await?;
     cluster.wait_ready().await?;
     let first = cluster.primary().await?;
@@ -109,7 +108,7 @@ async fn members_replace_a_dead_primary_and_hand_over_without_loss() -> Result<(
 
 #[tokio::test]
 async fn a_member_whose_disk_was_lost_is_let_in_again_and_has_a_vote() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "w"], &CALM).await?;
     cluster.wait_ready().await?;
     let leader = cluster.primary().await?;
@@ -139,7 +138,7 @@ async fn a_member_whose_disk_was_lost_is_let_in_again_and_has_a_vote() -> Result
 
 #[tokio::test]
 async fn a_new_member_takes_the_vote_of_one_that_left() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM_ACK_1).await?;
     cluster.wait_ready().await?;
     run(&cluster.nodes[0], "CREATE TABLE t (a)").await?;
@@ -184,7 +183,7 @@ async fn a_new_member_takes_the_vote_of_one_that_left() -> Result<()> {
 
 #[tokio::test]
 async fn a_replica_whose_promise_came_to_nothing_follows_again() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "w"], &CALM_ACK_1).await?;
     cluster.wait_ready().await?;
     let leader = cluster.primary().await?;
@@ -213,7 +212,7 @@ async fn a_replica_whose_promise_came_to_nothing_follows_again() -> Result<()> {
 #[tokio::test]
 async fn a_leader_of_the_consensus_whose_disk_hangs_does_not_keep_others_from_choosing()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM).await?;
     cluster.wait_ready().await?;
     let primary = cluster.primary().await?;
@@ -249,7 +248,7 @@ async fn a_leader_of_the_consensus_whose_disk_hangs_does_not_keep_others_from_ch
 
 #[tokio::test]
 async fn a_cluster_that_lost_its_majority_begins_anew_with_what_is_left() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(
         dir.path(),
         &["n1", "n2", "n3"],
@@ -277,7 +276,7 @@ async fn a_cluster_that_lost_its_majority_begins_anew_with_what_is_left() -> Res
 
 #[tokio::test]
 async fn a_static_pair_and_a_witness_become_a_managed_cluster_that_keeps_its_rows() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (1), (2)").await?;
     wait_count(&mut nodes[1], 2).await?;
@@ -324,7 +323,7 @@ async fn a_static_pair_and_a_witness_become_a_managed_cluster_that_keeps_its_row
 
 #[tokio::test]
 async fn an_imported_database_begins_the_cluster_whatever_its_node_is_called() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("old.db");
     let old = rusqlite::Connection::open(&file)?;
     old.execute_batch("CREATE TABLE t (a); INSERT INTO t VALUES (1), (2)")?;
@@ -351,7 +350,7 @@ async fn three_nodes_lose_nothing_answered_whatever_becomes_of_their_primary() -
         faults: Fault::OF_PROCESSES,
         seed: 1,
     };
-    drill.on_loopback(TempDir::new()?.path()).await
+    drill.on_loopback(tidegate_e2e::scratch()?.path()).await
 }
 
 #[tokio::test]
@@ -364,7 +363,7 @@ async fn two_nodes_and_a_witness_lose_nothing_answered_either() -> Result<()> {
         faults: Fault::OF_PROCESSES,
         seed: 2,
     };
-    drill.on_loopback(TempDir::new()?.path()).await
+    drill.on_loopback(tidegate_e2e::scratch()?.path()).await
 }
 
 #[tokio::test]
@@ -377,12 +376,12 @@ async fn two_nodes_and_a_witness_that_go_on_alone_lose_nothing_answered_either()
         faults: Fault::OF_PROCESSES,
         seed: 4,
     };
-    drill.on_loopback(TempDir::new()?.path()).await
+    drill.on_loopback(tidegate_e2e::scratch()?.path()).await
 }
 
 #[tokio::test]
 async fn what_one_copy_answered_alone_no_other_leads_without() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "w"], &GOES_ON).await?;
     cluster.wait_ready().await?;
     let first = cluster.primary().await?;
@@ -455,5 +454,5 @@ async fn primaries_that_hand_over_under_load_lose_nothing() -> Result<()> {
         faults: &[Fault::HandedOver; 3],
         seed: 3,
     };
-    drill.on_loopback(TempDir::new()?.path()).await
+    drill.on_loopback(tidegate_e2e::scratch()?.path()).await
 }

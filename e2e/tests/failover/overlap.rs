@@ -31,7 +31,7 @@ struct Cluster {
 
 impl Cluster {
     async fn start() -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let mut all = Managed::start(
             dir.path(),
             &["n1", "n2", "w"],
@@ -259,7 +259,7 @@ async fn nothing_is_offered_while_failover_is_paused() -> Result<()> {
 
 #[tokio::test]
 async fn the_flag_is_refused_in_static_mode() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     options.extra.push("--overlap-syncs".to_owned());
     let mut node = Node::start(options)?;
@@ -271,7 +271,7 @@ async fn the_flag_is_refused_in_static_mode() -> Result<()> {
 
 #[tokio::test]
 async fn reads_are_answered_while_a_checkpoint_syncs() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     options.extra.push("--checkpoint-bytes=160KiB".to_owned());
     let mut node = Node::start(options)?;

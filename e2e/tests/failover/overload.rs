@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::client::{Client, Outcome, as_integer};
 use tidegate_e2e::listed::{LIMIT, run, run_soon};
@@ -45,7 +44,7 @@ struct Seen {
 
 #[tokio::test]
 async fn overload_by_clients_causes_no_election_and_loses_nothing() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &[]).await?;
     cluster.wait_ready().await?;
     let primary = cluster.primary().await?;

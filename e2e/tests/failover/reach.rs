@@ -67,7 +67,7 @@ fn move_peer_port(node: &mut Node) -> Result<()> {
 
 #[tokio::test]
 async fn a_member_that_no_majority_can_dial_neither_coordinates_nor_leads() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster =
         Managed::start(dir.path(), &["n1", "n2", "n3", "n4", "n5"], &["--ack=1"]).await?;
     cluster.wait_ready().await?;
@@ -100,7 +100,7 @@ async fn a_member_that_no_majority_can_dial_neither_coordinates_nor_leads() -> R
 
 #[tokio::test]
 async fn a_moved_member_gets_its_new_address_although_the_others_list_the_old_one() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = trio(&dir).await?;
     move_peer_port(&mut cluster.nodes[2])?;
     let (client, url) = (
@@ -143,7 +143,7 @@ async fn a_moved_member_gets_its_new_address_although_the_others_list_the_old_on
 
 #[tokio::test]
 async fn a_member_with_an_empty_disk_rejoins_through_peers_that_do_not_coordinate() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let cluster = trio(&dir).await?;
     let mut others = Vec::new();
     for node in &cluster.nodes {
@@ -178,7 +178,7 @@ async fn a_member_with_an_empty_disk_rejoins_through_peers_that_do_not_coordinat
 #[tokio::test]
 async fn a_member_that_was_removed_while_it_was_down_holds_no_log_and_does_not_campaign()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = trio(&dir).await?;
     let mut n4 = add(&dir, "n4", &[&cluster.nodes[0], &cluster.nodes[1]]).await?;
     n4.stop_in_order()?;
@@ -218,7 +218,7 @@ async fn a_member_that_was_removed_while_it_was_down_holds_no_log_and_does_not_c
 
 #[tokio::test]
 async fn a_node_with_the_data_of_another_cluster_is_not_added() -> Result<()> {
-    let (dir, other) = (TempDir::new()?, TempDir::new()?);
+    let (dir, other) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     let cluster = trio(&dir).await?;
     let mut n5 = started(other.path(), &["n5"]).await?.remove(0);
     n5.stop_in_order()?;

@@ -23,7 +23,7 @@ struct Disaster {
 
 impl Disaster {
     async fn strike() -> Result<Self> {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let archive = dir.path().join("archive");
         let settings = [
             "--ack=1",
@@ -291,7 +291,7 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
 
 #[tokio::test]
 async fn two_orders_at_once_to_two_survivors_of_five_are_one_recovery() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster =
         Managed::start(dir.path(), &["n1", "n2", "n3", "n4", "n5"], &["--ack=1"]).await?;
     cluster.wait_ready().await?;

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::client::as_integer;
 use tidegate_e2e::listed::{
@@ -32,7 +31,7 @@ async fn fired(node: &Node) -> Result<i64> {
 
 #[tokio::test]
 async fn a_replica_is_promoted_when_its_primary_is_dead_and_everybody_follows_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     let [first, second, third] = &mut nodes[..] else {
         unreachable!("three were started");
@@ -106,7 +105,7 @@ async fn a_replica_is_promoted_when_its_primary_is_dead_and_everybody_follows_it
 
 #[tokio::test]
 async fn a_promotion_that_may_lose_something_is_refused_until_it_is_accepted() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     let [first, second, third] = &mut nodes[..] else {
         unreachable!("three were started");
@@ -161,7 +160,7 @@ async fn a_promotion_that_may_lose_something_is_refused_until_it_is_accepted() -
 
 #[tokio::test]
 async fn a_primary_steps_down_and_another_is_promoted_without_loss() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -217,7 +216,7 @@ async fn a_primary_steps_down_and_another_is_promoted_without_loss() -> Result<(
 
 #[tokio::test]
 async fn a_primary_hands_over_to_a_replica_under_load_and_nothing_is_lost() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let client = nodes[0].client();
     let writing = tokio::spawn(async move {
@@ -260,7 +259,7 @@ async fn a_primary_hands_over_to_a_replica_under_load_and_nothing_is_lost() -> R
 
 #[tokio::test]
 async fn a_replica_takes_over_from_nobody_but_its_primary() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     let seq = nodes[1].client().health_json("/status").await?["applied_seq"].clone();
     let question = json!({"TakeOver": {"from": "n3", "seq": seq}});
@@ -282,7 +281,7 @@ async fn a_replica_takes_over_from_nobody_but_its_primary() -> Result<()> {
 
 #[tokio::test]
 async fn a_drained_node_is_not_ready_and_serves_on() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -331,7 +330,7 @@ async fn set_aside(node: &mut Node) -> Result<(u64, String)> {
 
 #[tokio::test]
 async fn the_tail_of_a_former_primary_is_quarantined_and_it_rejoins() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -405,7 +404,7 @@ async fn in_conflict(dir: &Path) -> Result<Vec<Node>> {
 
 #[tokio::test]
 async fn a_node_that_steps_down_names_the_primary_that_was_promoted_a_moment_ago() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let nodes = in_conflict(dir.path()).await?;
     promote(&nodes[1], &["--accept-loss", "1"]).await?;
     let (code, said) = order(&nodes[0], "demote", &[]).await?;
@@ -415,7 +414,7 @@ async fn a_node_that_steps_down_names_the_primary_that_was_promoted_a_moment_ago
 
 #[tokio::test]
 async fn two_primaries_in_conflict_heal_when_an_operator_decides() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = in_conflict(dir.path()).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -470,7 +469,7 @@ const KILLS: u64 = 16;
 
 #[tokio::test]
 async fn a_node_killed_while_it_is_promoted_is_a_replica_or_the_primary() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     for statement in TRIGGER {
         run(&nodes[0], statement).await?;

@@ -38,7 +38,7 @@ struct Trio {
 
 impl Trio {
     async fn start(prepare: impl Fn(&mut NodeOptions) -> Result<()>) -> Result<Self> {
-        let (dir, round_trip) = (TempDir::new()?, watch::Sender::new(Duration::ZERO));
+        let (dir, round_trip) = (tidegate_e2e::scratch()?, watch::Sender::new(Duration::ZERO));
         let keys = certs::certificates(dir.path(), &NAMES).await?;
         let (mut all, mut flags) = (
             Vec::new(),

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{
     LIMIT, count, listed, promote_offline, refused, run, status, wait_count, wait_state,
@@ -13,7 +12,7 @@ use tidegate_e2e::{Node, NodeOptions};
 
 #[tokio::test]
 async fn a_replica_finds_the_primary_among_its_peers() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let options = listed(dir.path(), &["n1", "n2", "n3"])?;
     // The replicas come first: nobody leads, and nobody minds.
     let mut third = Node::start(options[2].clone())?;
@@ -45,7 +44,7 @@ async fn a_replica_finds_the_primary_among_its_peers() -> Result<()> {
 
 #[tokio::test]
 async fn an_empty_node_told_to_lead_follows_where_the_data_is() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = listed(dir.path(), &["n1", "n2"])?;
     options[1].role = "primary".to_owned();
     let mut first = Node::start(options[0].clone())?;
@@ -66,7 +65,7 @@ async fn an_empty_node_told_to_lead_follows_where_the_data_is() -> Result<()> {
 
 #[tokio::test]
 async fn of_two_empty_nodes_told_to_lead_one_follows() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = listed(dir.path(), &["n1", "n2"])?;
     options[1].role = "primary".to_owned();
     let mut second = Node::start(options[1].clone())?;
@@ -80,7 +79,7 @@ async fn of_two_empty_nodes_told_to_lead_one_follows() -> Result<()> {
 
 #[tokio::test]
 async fn two_primaries_that_meet_both_refuse_writes_and_go_on_reading() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let options = listed(dir.path(), &["n1", "n2", "n3"])?;
     let mut nodes = Vec::new();
     for options in &options {
@@ -142,7 +141,7 @@ async fn two_primaries_that_meet_both_refuse_writes_and_go_on_reading() -> Resul
 
 #[tokio::test]
 async fn two_nodes_that_each_began_a_cluster_stop_when_they_meet() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut options = listed(dir.path(), &["n1", "n2"])?;
     options[1].role = "primary".to_owned();
     let mut first = Node::start(options[0].clone())?;
@@ -182,7 +181,7 @@ async fn two_nodes_that_each_began_a_cluster_stop_when_they_meet() -> Result<()>
 #[tokio::test]
 async fn a_primary_that_was_replaced_refuses_writes_and_follows_when_it_starts_again() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let options = listed(dir.path(), &["n1", "n2", "n3"])?;
     let mut nodes = Vec::new();
     for options in &options {
@@ -222,7 +221,7 @@ async fn a_primary_that_was_replaced_refuses_writes_and_follows_when_it_starts_a
 
 #[tokio::test]
 async fn a_restored_backup_is_not_written_over_what_others_hold() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let options = listed(dir.path(), &["n1", "n2"])?;
     let mut first = Node::start(options[0].clone())?;
     first.wait_ready(READY_LIMIT).await?;
@@ -247,7 +246,7 @@ async fn a_restored_backup_is_not_written_over_what_others_hold() -> Result<()> 
 
 #[tokio::test]
 async fn a_list_of_peers_that_is_wrong_is_told() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut alone = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     // Its own address under another name, and a name that nobody can resolve.
     let itself = format!("n2={}", alone.peer_url());

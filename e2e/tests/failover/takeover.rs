@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::client::{Client, Outcome, as_integer, integer};
 use tidegate_e2e::listed::{listed, promote, run, started, stop_and_compare};
@@ -96,7 +95,7 @@ async fn primaries_that_rotate_with_partial_tails_converge_without_a_snapshot() 
     let seconds = std::env::var("TIDEGATE_ROTATE_SECONDS").ok();
     let seconds = seconds.map(|text| text.parse()).transpose()?;
     let (begun, mut rng) = (Instant::now(), Rng::new(seconds.unwrap_or(1)));
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     for statement in SETUP {
         run(&nodes[0], statement).await?;
@@ -160,7 +159,7 @@ fn key(number: i64) -> String {
 
 #[tokio::test]
 async fn writes_in_doubt_are_sent_again_to_the_new_primary_and_happen_once() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = Vec::new();
     for mut options in listed(dir.path(), &["n1", "n2"])? {
         let ack = ["--ack", "1", "--ack-timeout", "5s"];

@@ -87,7 +87,7 @@ fn corpus() -> Vec<Vec<u8>> {
 
 #[tokio::test]
 async fn no_first_message_gets_past_authentication() -> Result<()> {
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut node = start(dir.path()).await?;
     let address = node.client().url().replace("http://", "");
     let (corpus, dictionary) = (corpus(), DICTIONARY.map(|word| word.as_bytes().to_vec()));

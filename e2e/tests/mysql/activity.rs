@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::client::{Client, Outcome, as_integer};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{free_port, tidegate};
@@ -59,7 +58,7 @@ async fn pair() -> Result<(Node, Server)> {
 
 /// The same of other programs than the built one.
 async fn pair_of(programs: [Option<PathBuf>; 2]) -> Result<(Node, Server)> {
-    let (dir, port) = (TempDir::new()?, free_port()?);
+    let (dir, port) = (tidegate_e2e::scratch()?, free_port()?);
     let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
     [first.program, second.program] = programs;
@@ -441,7 +440,7 @@ async fn long_query_time_is_the_threshold_of_its_session() -> Result<()> {
 
 #[tokio::test]
 async fn a_token_sees_and_kills_only_its_own() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let mut secrets = Vec::new();
     for (name, role) in [("app", "read"), ("other", "schema"), ("root", "admin")] {

@@ -2,7 +2,6 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tempfile::TempDir;
 use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
@@ -31,7 +30,7 @@ async fn result(wire: &mut Wire, sql: &str) -> Result<String> {
 
 #[tokio::test]
 async fn an_imported_copy_has_the_index_of_a_fulltext_key() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (file, data) = (dir.path().join("plain.db"), dir.path().join("data"));
     let (path, imported) = (
         file.to_str().context("UTF-8")?,
@@ -66,7 +65,7 @@ async fn an_imported_copy_has_the_index_of_a_fulltext_key() -> Result<()> {
 
 #[tokio::test]
 async fn the_list_of_schema_changes_has_no_internal_steps() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let place = dir.path().to_str().context("UTF-8")?;
     let mut server = Server::start(&["--backup-to", place, "--backup-every", "1s"]).await?;
     let client = server.node.client();

@@ -38,7 +38,7 @@ async fn restored(server: &Server, dir: &TempDir) -> Result<rusqlite::Connection
 
 #[tokio::test]
 async fn sqlite_opens_a_schema_whose_definitions_hold_a_nul() -> Result<()> {
-    let (server, dir) = (Server::start(&[]).await?, TempDir::new()?);
+    let (server, dir) = (Server::start(&[]).await?, tidegate_e2e::scratch()?);
     let mut client = server.login().await?;
     for sql in [
         r"CREATE TABLE t (id INT, b BINARY(2) DEFAULT '\0\0', e ENUM('a\0','b') DEFAULT 'a\0' COMMENT '\0') COMMENT '\0'",
@@ -66,7 +66,7 @@ async fn sqlite_opens_a_schema_whose_definitions_hold_a_nul() -> Result<()> {
 #[tokio::test]
 async fn other_clients_and_restored_files_keep_to_new_defaults_and_generated_columns() -> Result<()>
 {
-    let (server, dir) = (Server::start(&[]).await?, TempDir::new()?);
+    let (server, dir) = (Server::start(&[]).await?, tidegate_e2e::scratch()?);
     let mut client = server.login().await?;
     for sql in [
         "CREATE TABLE t (id INT PRIMARY KEY, a VARCHAR(9), g VARCHAR(9) AS (UPPER(a)) UNIQUE)",
@@ -100,7 +100,7 @@ async fn a_table_of_an_earlier_release_compares_as_its_index_until_it_is_convert
     let Some(release) = Release::find(SECOND)? else {
         return Ok(());
     };
-    let (mut server, dir) = (Server::start(&[]).await?, TempDir::new()?);
+    let (mut server, dir) = (Server::start(&[]).await?, tidegate_e2e::scratch()?);
     restart(&mut server, Some(&release)).await?;
     let mut client = server.login().await?;
     for sql in [

@@ -82,7 +82,7 @@ async fn gauge(node: &Node, name: &str) -> Result<f64> {
 
 impl Lagging {
     async fn start(primary_program: Option<PathBuf>) -> Result<Self> {
-        let dirs = (TempDir::new()?, TempDir::new()?);
+        let dirs = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
         let mut first = NodeOptions::primary("n1", &dirs.0.path().join("n1"))?;
         let mut second = NodeOptions::replica_of(&first, "n2", &dirs.1.path().join("n2"))?;
         first.program = primary_program;

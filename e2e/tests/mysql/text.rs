@@ -234,7 +234,7 @@ async fn a_prepared_statement_keeps_the_mode_and_the_names_that_it_was_written_w
 
 #[tokio::test]
 async fn a_user_name_cannot_begin_a_line_of_the_log() -> Result<()> {
-    let dir = tempfile::TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let tokens = dir.path().join("tokens").display().to_string();
     let create = [
         "token", "create", "app", "--role", "read", "--file", &tokens,

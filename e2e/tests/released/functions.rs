@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -111,7 +110,7 @@ async fn indexes_of_wrong_functions_are_rebuilt_once_every_member_is_upgraded() 
         return Ok(());
     };
     for (first, key) in [(0, "INTEGER"), (1, "TEXT")] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let mut pair = pair_of(&release.program, dir.path()).await?;
         run(&pair[0], &[&SCHEMA[0].replace("INTEGER", key)]).await?;
         run(&pair[0], &SCHEMA[1..]).await?;
@@ -158,7 +157,7 @@ async fn duplicates_under_a_table_constraint_are_named_and_delay_the_rebuild() -
     let Some(release) = Release::find(THIRD)? else {
         return Ok(());
     };
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut pair = pair_of(&release.program, dir.path()).await?;
     let table = "CREATE TABLE doc (id INTEGER PRIMARY KEY, body, tail AS ((json_insert(body, '$[#]', NULL) || '') ->> '$[#-2]') UNIQUE)";
     run(&pair[0], &[table, SCHEMA[4]]).await?;
@@ -182,7 +181,7 @@ async fn entries_that_a_downgraded_node_has_written_are_rebuilt_at_its_upgrade()
     let Some(release) = Release::find(THIRD)? else {
         return Ok(());
     };
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut pair = pair_of(&release.program, dir.path()).await?;
     update(&mut pair[0]).await?;
     update(&mut pair[1]).await?;

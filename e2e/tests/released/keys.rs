@@ -1,7 +1,6 @@
 //! Foreign keys while one node runs a released version.
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::client::as_integer;
 use tidegate_e2e::node::converge;
@@ -46,7 +45,7 @@ async fn is_equal(primary: &Node) -> Result<()> {
 #[tokio::test]
 async fn a_released_replica_follows_what_only_this_version_accepts() -> Result<()> {
     for release in Release::all()? {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let [mut primary, replica] = pair_of(&release.program, dir.path()).await?;
         run(&primary, BEFORE).await?;
         update(&mut primary).await?;

@@ -51,7 +51,7 @@ async fn a_peer_is_watched_without_a_database() -> anyhow::Result<()> {
     use tidegate::peers::{Sightings, watch_peer};
     use tidegate_e2e::listed::{LIMIT, started};
 
-    let dir = tempfile::TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let nodes = started(dir.path(), &["n1"]).await?;
     let url = nodes[0].options().peer_url();
     let (sightings, mut seen) = tokio::sync::watch::channel(Sightings::of(&[], Some(&url)));

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
-use tempfile::TempDir;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -85,7 +84,7 @@ async fn restart_as(node: &mut Node, program: Option<&Path>) -> Result<()> {
 
 /// The node with the index `old` runs the release: the primary is 0.
 async fn mixed(release: &Release, old: usize) -> Result<()> {
-    let (dir, sqlite) = (TempDir::new()?, Connection::open_in_memory()?);
+    let (dir, sqlite) = (tidegate_e2e::scratch()?, Connection::open_in_memory()?);
     let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
     let mut options = [first, second];

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
-use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::mixed::{self, Driver, Plan, Results};
 use tidegate_e2e::node::{NodeOptions, converge, tidegate};
@@ -89,7 +88,7 @@ async fn has_done(client: &Client, operations: i64) {
 
 /// A primary that took over the file, with what the load needs, and a replica of it.
 async fn imported(file: &Path) -> Result<Pair> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let (from, to) = (file.to_string_lossy(), first.data_dir.to_string_lossy());
     let arguments = ["import", &from, "--data-dir", &to];

@@ -159,7 +159,7 @@ const ONE_PASS: Duration = Duration::from_secs(60);
 async fn converge_does_not_wait_for_a_replica_that_left_before_its_pass_began() -> Result<()> {
     let mut pair = Pair::start(&Plant::garden(), &[]).await?;
     // Its verdict must not stand for both.
-    let dir = tempfile::tempdir()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut equal = Node::start(NodeOptions::replica_of(
         pair.primary.options(),
         "n3",

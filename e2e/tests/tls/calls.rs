@@ -13,7 +13,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate::tls::material::provider;
 use tidegate_e2e::certs::certificates;
 use tidegate_e2e::managed::Managed;
@@ -242,7 +241,7 @@ async fn every_call_between_nodes_is_answered_as_the_page_says() -> Result<()> {
     let (columns, told) = told_calls()?;
     let defined = defined_calls()?;
     ensure!(told.keys().eq(&defined), "{told:#?}\n{defined:#?}");
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let certs = certificates(dir.path(), &["n1", "n2", "n3"]).await?;
     let foreign = certificates(&dir.path().join("foreign"), &["n2"]).await?;
     // Another cluster, whose CA the node trusts as well.
@@ -311,7 +310,7 @@ fn renewal(to: &Value, epoch: u64, listed: &Value) -> Value {
 
 #[tokio::test]
 async fn a_member_renews_no_lease_and_asks_for_no_vote_for_another() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let names = ["n1", "n2", "n3"];
     let certs = certificates(dir.path(), &names).await?;
     let mut all = Vec::new();

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
-use tempfile::TempDir;
 use tidegate_e2e::certs::{self, certificates};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::{Pair, node};
@@ -42,7 +41,7 @@ async fn every_series_of_the_alerts_and_the_dashboard_exists() -> Result<()> {
     }));
     ensure!(asked.len() > 20, "only {asked:#?}");
     // With certificates, an archive and named databases, which have series of their own.
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut more = certs::flags(&certificates(dir.path(), &["*"]).await?.join("all"));
     let archive = dir.path().join("archive").display().to_string();
     more.extend(["--backup-to".to_owned(), archive]);
@@ -74,7 +73,7 @@ async fn every_series_of_the_alerts_and_the_dashboard_exists() -> Result<()> {
 /// `UPDATE_DOCS=1` writes the table.
 #[tokio::test]
 async fn every_metric_stands_in_the_page_of_http() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &[]).await?;
     cluster.wait_ready().await?;
     let mut families = BTreeMap::new();

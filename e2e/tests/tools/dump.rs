@@ -50,7 +50,7 @@ fn replicate(store: &Store, target: &Path) {
 
 #[test]
 fn a_replica_made_from_a_snapshot_is_equal_and_one_planted_value_is_named() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_e2e::scratch().unwrap();
     let (a, b) = (dir.path().join("a"), dir.path().join("b"));
     let store = primary(&a);
     replicate(&store, &b);
@@ -93,7 +93,7 @@ const BASE: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, v);
     CREATE TABLE _tidegate_dormant (ordinal INTEGER PRIMARY KEY, name, sql);";
 
 fn compare_with(change: &str) -> Comparison {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_e2e::scratch().expect("a directory");
     let left = file(dir.path(), "left", BASE);
     let right = file(dir.path(), "right", &format!("{BASE}{change}"));
     compare(&left, &right).expect("a comparison")
@@ -149,7 +149,7 @@ fn every_kind_of_difference_is_named() {
 
 #[test]
 fn negative_zero_is_a_difference() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_e2e::scratch().expect("a directory");
     let left = file(dir.path(), "left", BASE);
     let right = file(dir.path(), "right", BASE);
     let connection = Connection::open(&right).expect("the file");
@@ -162,7 +162,7 @@ fn negative_zero_is_a_difference() {
 
 #[test]
 fn dormant_triggers_are_put_back_in_their_order() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_e2e::scratch().expect("a directory");
     let bodies = ["b", "a"]
         .map(|name| format!("CREATE TRIGGER {name} AFTER INSERT ON t BEGIN SELECT 1; END"));
     let awake = file(
@@ -184,7 +184,7 @@ fn dormant_triggers_are_put_back_in_their_order() {
 
 #[test]
 fn a_log_beside_the_file_takes_part_and_is_left_alone() {
-    let dir = tempfile::tempdir().expect("a directory");
+    let dir = tidegate_e2e::scratch().expect("a directory");
     let left = file(dir.path(), "left", BASE);
     let right = file(dir.path(), "right", BASE);
     let live = Connection::open(&right).expect("the file");

@@ -8,7 +8,7 @@ use tidegate_e2e::test_data;
 use tidegate_engine::snapshot::adopt;
 
 fn import(path: &Path) -> (adopt::Report, tempfile::TempDir) {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_e2e::scratch().unwrap();
     let report = adopt::import(path, &dir.path().join("data")).unwrap();
     assert!(report.is_acceptable(), "{:?}", report.objections);
     let found = compare(path, &dir.path().join("data/tidegate.db")).unwrap();
@@ -39,7 +39,7 @@ fn the_chinook_database_arrives_row_for_row() {
 /// short records of columns added later, long values on overflow pages.
 #[test]
 fn values_stored_in_unusual_ways_are_read_as_sqlite_reads_them() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_e2e::scratch().unwrap();
     let path = dir.path().join("odd.db");
     let sqlite = Connection::open(&path).unwrap();
     sqlite
@@ -160,14 +160,14 @@ fn files_of_many_kinds_are_taken_or_refused_with_the_reason() {
 
 /// A file as its program left it, or, when hot, as a crash of that program left it.
 fn made_by_sqlite(sql: &str, hot: bool) -> tempfile::TempDir {
-    let live = tempfile::tempdir().unwrap();
+    let live = tidegate_e2e::scratch().unwrap();
     let sqlite = Connection::open(live.path().join("file.db")).unwrap();
     sqlite.execute_batch(sql).unwrap();
     if !hot {
         drop(sqlite);
         return live;
     }
-    let left = tempfile::tempdir().unwrap();
+    let left = tidegate_e2e::scratch().unwrap();
     for entry in std::fs::read_dir(live.path()).unwrap() {
         let entry = entry.unwrap();
         std::fs::copy(entry.path(), left.path().join(entry.file_name())).unwrap();
@@ -177,7 +177,7 @@ fn made_by_sqlite(sql: &str, hot: bool) -> tempfile::TempDir {
 
 #[test]
 fn the_update_that_is_advised_for_a_broken_constraint_makes_the_file_acceptable() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_e2e::scratch().unwrap();
     let path = dir.path().join("broken.db");
     let run = |sql: &str| Connection::open(&path).unwrap().execute_batch(sql).unwrap();
     run(
@@ -197,7 +197,7 @@ fn the_update_that_is_advised_for_a_broken_constraint_makes_the_file_acceptable(
 
 #[test]
 fn an_export_of_an_earlier_release_is_imported_with_its_counters() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_e2e::scratch().unwrap();
     let (path, data) = (dir.path().join("export.db"), dir.path().join("data"));
     let sql = "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (1), (7);
                DELETE FROM t WHERE id = 7;

@@ -83,7 +83,7 @@ const ASKS_FOR_ID: &str = "CREATE TABLE events (a); CREATE TABLE ids (a);
 
 #[tokio::test]
 async fn statements_on_fts5_tables_answer_as_in_sqlite() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut session, sqlite) = (engine(&dir)?.session(), Connection::open_in_memory()?);
     for line in include_str!("search.sql").lines() {
         let sql = line.trim_start_matches('!');
@@ -134,7 +134,7 @@ async fn statements_on_fts5_tables_answer_as_in_sqlite() -> Result<()> {
 
 #[tokio::test]
 async fn suspended_transactions_share_an_index_without_waiting_for_each_other() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let engine = engine(&dir)?;
     let mut other = engine.session();
     other.set_lock_timeout(Some(Duration::ZERO));
@@ -164,7 +164,7 @@ async fn suspended_transactions_share_an_index_without_waiting_for_each_other() 
 
 #[tokio::test]
 async fn an_fts5_table_waits_for_a_replica_of_an_older_version() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let engine = engine(&dir)?;
     let slot = Slot {
         node: "old".into(),
@@ -182,7 +182,7 @@ async fn an_fts5_table_waits_for_a_replica_of_an_older_version() -> Result<()> {
 
 #[tokio::test]
 async fn the_index_of_a_fulltext_key_proposes_every_row_that_a_scan_finds() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut session = engine(&dir)?.session();
     let steps = [
         "CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE, a, b, more); \
@@ -252,7 +252,7 @@ const QUESTIONS: [&str; 5] = [
 
 #[tokio::test]
 async fn an_index_survives_import_repair_kill_promotion_dump_and_restore() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let place = |name: &str| dir.path().join(name);
     let (file, data) = (place("original.db"), place("n1"));
     Connection::open(&file)?.execute_batch(&format!("{FILE}; {WRITES}"))?;

@@ -5,7 +5,6 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::dump;
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -59,7 +58,7 @@ async fn ok(node: &Node, text: &str) -> Result<String> {
 
 #[tokio::test]
 async fn what_is_dumped_and_read_into_an_empty_node_is_equal() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut from, mut to) = (node(dir.path(), "a").await?, node(dir.path(), "b").await?);
     ok(&from, SCHEMA).await?;
     let file = dir.path().join("a dump.sql");
@@ -84,7 +83,7 @@ async fn what_is_dumped_and_read_into_an_empty_node_is_equal() -> Result<()> {
 
 #[tokio::test]
 async fn a_script_tells_the_file_the_line_and_the_place_of_its_error() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;
     let file = dir.path().join("bad.sql");
     std::fs::write(
@@ -117,7 +116,7 @@ async fn a_script_tells_the_file_the_line_and_the_place_of_its_error() -> Result
 
 #[tokio::test]
 async fn a_csv_file_is_imported_whole_or_not_at_all() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;
     let file = dir.path().join("people.csv");
     let import = |table: &str| format!(".import {} {table}", file.display());
@@ -176,7 +175,7 @@ async fn a_csv_file_is_imported_whole_or_not_at_all() -> Result<()> {
 #[tokio::test]
 async fn a_file_that_a_spreadsheet_saved_is_the_same_table_or_says_which_option_makes_it_one()
 -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;
     let file = dir.path().join("Büro 1.csv");
     let import = |options: &str| format!(".import '{}' city {options}", file.display());
@@ -230,7 +229,7 @@ async fn a_file_that_a_spreadsheet_saved_is_the_same_table_or_says_which_option_
 
 #[tokio::test]
 async fn scripts_and_dumps_of_other_programs_are_read_or_refused_by_name() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;
     let file = dir.path().join("dump.sql");
     let path = file.to_str().context("UTF-8")?;
@@ -368,7 +367,7 @@ async fn on_a_terminal_lines_are_completed_continued_dropped_stopped_and_remembe
 {
     const PROMPT: &str = "tidegate> ";
     const INSIDE: &str = "tidegate*> ";
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;
     let mut shell = Terminal::open(&node, dir.path())?;
     shell.expect(PROMPT).await?;
@@ -405,7 +404,7 @@ async fn on_a_terminal_lines_are_completed_continued_dropped_stopped_and_remembe
 #[tokio::test]
 async fn stored_control_characters_never_reach_the_terminal() -> Result<()> {
     const PROMPT: &str = "tidegate> ";
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;
     let title = "char(27) || ']0;title' || char(7)";
     let create = format!(
@@ -432,7 +431,7 @@ async fn stored_control_characters_never_reach_the_terminal() -> Result<()> {
 
 #[tokio::test]
 async fn a_dump_keeps_line_ends_when_the_shell_of_sqlite_reads_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (from, to) = (node(dir.path(), "a").await?, node(dir.path(), "b").await?);
     let texts = ["a\r\nb", "\r", "it's\\\r\n", "\\r\r\n", "\\r", "a\nb"];
     ok(&from, "CREATE TABLE t (a)").await?;

@@ -5,7 +5,6 @@ mod statements;
 
 use anyhow::{Result, ensure};
 use rusqlite::Connection;
-use tempfile::TempDir;
 use tidegate_e2e::listed::{promote, started};
 use tidegate_e2e::pair::READY_LIMIT;
 
@@ -67,7 +66,7 @@ const COLUMNS: &str =
 
 #[tokio::test]
 async fn tables_of_every_kind_survive_import_kill_promotion_dump_and_restore() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let place = |name: &str| dir.path().join(name);
     let (file, data) = (place("original.db"), place("n1"));
     Connection::open(&file)?.execute_batch(FILE)?;

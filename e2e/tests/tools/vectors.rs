@@ -2,7 +2,6 @@
 
 use anyhow::{Result, ensure};
 use rusqlite::Connection;
-use tempfile::TempDir;
 use tidegate_e2e::listed::{promote, started};
 use tidegate_e2e::pair::READY_LIMIT;
 
@@ -20,7 +19,7 @@ const NEAREST: &str = "SELECT group_concat(id) FROM vector_top_k('near', '[2.2]'
 
 #[tokio::test]
 async fn a_vector_index_survives_import_kill_promotion_dump_and_restore() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (file, data) = (dir.path().join("original.db"), dir.path().join("n1"));
     Connection::open(&file)?.execute_batch(FILE)?;
     command(&["import", text(&file)?, "--data-dir", text(&data)?]).await?;

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, count, refused, run, started, status, wait_count, wait_state};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions};
@@ -41,7 +40,7 @@ async fn wait_told(node: &mut Node, words: &str) -> Result<()> {
 
 #[tokio::test]
 async fn a_copy_under_the_same_name_does_not_stop_its_original() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut original, mut options) = with_copy(dir.path()).await?;
     options.id = "n1".to_owned();
     options.extra.clear();
@@ -72,7 +71,7 @@ async fn a_copy_under_the_same_name_does_not_stop_its_original() -> Result<()> {
 
 #[tokio::test]
 async fn a_restored_copy_neither_stops_its_original_nor_leads_beside_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut original, mut options) = with_copy(dir.path()).await?;
     let data = options.data_dir.clone();
     tokio::task::spawn_blocking(move || restored::begin_anew(&data)).await??;

@@ -5,7 +5,6 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::node::{binary, signal, tidegate};
 use tidegate_e2e::{Client, NodeOptions};
@@ -76,7 +75,7 @@ fn ports() -> Result<([u16; 3], Vec<String>)> {
 
 #[tokio::test]
 async fn a_fresh_pair_does_not_take_the_place_of_one_that_runs() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut dev = Dev::start(dir.path(), &[])?;
     dev.wait_ready().await?;
     let client = dev.clients[0].clone();

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{
     LIMIT, count, order, promote, run, started, status, wait_count, wait_state,
@@ -64,7 +63,7 @@ async fn write_until_refused(node: &Node, taken: Instant) -> Result<(Duration, S
 #[tokio::test]
 async fn a_node_whose_files_are_taken_refuses_writes_within_a_second_and_says_why() -> Result<()> {
     for taken in [Taken::Database, Taken::Log, Taken::Directory, Taken::Volume] {
-        let dir = TempDir::new()?;
+        let dir = tidegate_e2e::scratch()?;
         let mut node = Node::start(NodeOptions::primary("n1", &dir.path().join("n1"))?)?;
         node.wait_ready(READY_LIMIT).await?;
         run(&node, "CREATE TABLE t (a)").await?;
@@ -111,7 +110,7 @@ async fn a_node_whose_files_are_taken_refuses_writes_within_a_second_and_says_wh
 
 #[tokio::test]
 async fn a_replica_whose_files_are_gone_is_neither_equal_nor_handed_over_to() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -143,7 +142,7 @@ async fn a_replica_whose_files_are_gone_is_neither_equal_nor_handed_over_to() ->
 
 #[tokio::test]
 async fn a_primary_whose_files_are_gone_is_replaced_without_loss() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -171,7 +170,7 @@ async fn a_primary_whose_files_are_gone_is_replaced_without_loss() -> Result<()>
 
 #[tokio::test]
 async fn members_replace_a_primary_whose_files_are_gone() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "w"], &["--ack", "1"]).await?;
     cluster.wait_ready().await?;
     let lost = cluster.primary().await?;

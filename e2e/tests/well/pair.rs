@@ -5,7 +5,6 @@ use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, count, order, promote, run, started, status, wait_count};
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -14,7 +13,7 @@ use tidegate_e2e::{Client, Node, NodeOptions};
 
 #[tokio::test]
 async fn a_promotion_right_after_a_switchover_is_refused_like_a_later_one() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {
         unreachable!("two were started");
@@ -64,7 +63,7 @@ async fn wait_role(node: &mut Node, role: &str) -> Result<()> {
 
 #[tokio::test]
 async fn a_primary_that_lists_nobody_hears_that_it_was_replaced_and_follows() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let [mut first, mut second] = replaced(dir.path(), None).await?;
     wait_role(&mut first, "replica").await?;
     first.wait_ready(READY_LIMIT).await?;
@@ -90,7 +89,7 @@ async fn a_second_primary_of_a_version_that_does_not_listen_is_named() -> Result
     let Some(earlier) = Release::find(FIRST)? else {
         return Ok(());
     };
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let [mut first, mut second] = replaced(dir.path(), Some(earlier.program)).await?;
     first.wait_ready(READY_LIMIT).await?;
     run(&first, "INSERT INTO t VALUES ('lost')").await?;
@@ -187,7 +186,7 @@ impl Drop for Typed {
 
 #[tokio::test]
 async fn the_pair_of_the_manual_has_one_primary_after_the_failover_of_the_manual() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut pair = Typed::read(dir.path())?;
     pair.start(0)?;
     pair.start(1)?;

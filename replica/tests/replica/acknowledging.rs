@@ -20,7 +20,7 @@ async fn until_in_sync(primary: &Primary, count: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answered_write_is_on_the_replica_and_without_one_it_is_refused() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start_waiting(&dir.path().join("n1"), PATIENCE).await;
     let create = "CREATE TABLE t (id INTEGER PRIMARY KEY, v)";
     let alone = write(&primary, create).await;
@@ -52,7 +52,7 @@ async fn an_answered_write_is_on_the_replica_and_without_one_it_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_diverged_holds_nothing_for_anybody() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start_waiting(&dir.path().join("n1"), PATIENCE).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     until_in_sync(&primary, 1).await;

@@ -25,7 +25,7 @@ use crate::common::{PATIENCE, Primary, Replica, assert_equal, boot_id, node_id, 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_of_another_cluster_is_refused_before_any_data() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let ours = Primary::start(&dir.path().join("n1")).await;
     let other = Primary::start(&dir.path().join("other")).await;
     other.run(&["CREATE TABLE t (v)"]).await;
@@ -49,7 +49,7 @@ async fn a_node_of_another_cluster_is_refused_before_any_data() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_has_promised_acknowledges_nothing_to_an_older_primary() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary.run(&["CREATE TABLE t (v)"]).await;
     let promise = Promise::default();
@@ -75,7 +75,7 @@ async fn a_follower_that_has_promised_acknowledges_nothing_to_an_older_primary()
 async fn promises_go_by_the_epoch_of_the_shard_and_not_of_a_moved_database() {
     // The database is in epoch 2.
     for of_shard in [1, 7] {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = tidegate_testing::scratch().unwrap();
         Primary::start(&dir.path().join("n1")).await.stop().await;
         let primary = Primary::promoted(&dir.path().join("n1")).await;
         assert_eq!(primary.engine.epoch(), 2);
@@ -101,7 +101,7 @@ async fn promises_go_by_the_epoch_of_the_shard_and_not_of_a_moved_database() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_dials_its_own_name_is_refused() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start_as(&dir.path().join("n2"), &primary.url(), "n1", settings());
     let itself = Phase::Refused(Refusal::Itself);
@@ -112,7 +112,7 @@ async fn a_node_that_dials_its_own_name_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_below_the_floor_receives_a_snapshot_and_follows() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let before = [
         "CREATE TABLE t (id INTEGER PRIMARY KEY, v)",
         "INSERT INTO t VALUES (1, 'from before'), (900, zeroblob(3000000))",
@@ -139,7 +139,7 @@ async fn a_replica_below_the_floor_receives_a_snapshot_and_follows() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_on_its_way_keeps_nobody_from_closing_the_database() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     // More than the connection takes by itself, so that the sender waits for its receiver.
     let rows = "INSERT INTO t VALUES (zeroblob(12000000)), (zeroblob(12000000))";
@@ -173,7 +173,7 @@ async fn a_snapshot_on_its_way_keeps_nobody_from_closing_the_database() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_claims_more_than_it_was_sent_is_cut_off() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary.run(&["CREATE TABLE t (v)"]).await;
     let mut client = dial::dial(&primary.url(), &settings()).await.unwrap();
@@ -192,7 +192,7 @@ async fn a_follower_that_claims_more_than_it_was_sent_is_cut_off() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_beyond_the_limit_is_not_even_read() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let channel = tonic::transport::Endpoint::from_shared(primary.url()).unwrap();
     let mut client = ReplicationClient::new(channel.connect().await.unwrap());
@@ -210,7 +210,7 @@ async fn a_message_beyond_the_limit_is_not_even_read() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_describes_itself_and_its_followers() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     replica.until("proven", |s| s.proof.equal.is_some()).await;
@@ -232,7 +232,7 @@ async fn every_node_describes_itself_and_its_followers() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_damaged_batch_ends_the_stream_and_nothing_of_it_is_applied() {
     for damage in [Damage::Crc, Damage::Hash, Damage::Gap] {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = tidegate_testing::scratch().unwrap();
         let address = serve_damaged(damage).await;
         let replica = Replica::start(&dir.path().join("n2"), &format!("http://{address}"));
         let state = replica.until("noticed", |s| s.failures > 0).await;
@@ -244,7 +244,7 @@ async fn a_damaged_batch_ends_the_stream_and_nothing_of_it_is_applied() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_that_cannot_be_applied_stalls_the_node_where_it_is() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let address = serve_damaged(Damage::NotABatch).await;
     let replica = Replica::start(&dir.path().join("n2"), &format!("http://{address}"));
     let state = replica
@@ -257,7 +257,7 @@ async fn a_batch_that_cannot_be_applied_stalls_the_node_where_it_is() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_hears_of_changes_of_its_own_is_proven_no_longer() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let rows = ["CREATE TABLE t (v)", "INSERT INTO t VALUES (1)"];
     primary.run(&rows).await;
@@ -279,7 +279,7 @@ async fn a_node_that_hears_of_changes_of_its_own_is_proven_no_longer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn new_schema_features_and_a_follower_without_them_exclude_each_other() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let url = &primary.url();
     let greeted = |is_old: bool| async move {

@@ -39,7 +39,7 @@ async fn failure(session: &mut RemoteSession) -> (Option<Cause>, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handover_is_known_by_its_cause_and_not_by_its_words() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(dir.path()).await;
     let mut session = open(&primary, true).await;
     for words in ["other words", "n2 takes over; try again in a moment"] {
@@ -59,7 +59,7 @@ async fn a_handover_is_known_by_its_cause_and_not_by_its_words() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_of_an_earlier_release_gets_the_words_that_it_looks_for() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(dir.path()).await;
     let mut session = open(&primary, false).await;
     primary.engine.fence_for_handover("other words");
@@ -74,7 +74,7 @@ async fn a_replica_of_an_earlier_release_gets_the_words_that_it_looks_for() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kill_and_a_time_limit_arrive_as_values() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(dir.path()).await;
     let mut session = open(&primary, true).await;
     for (killed_by, time_limit_us, cause) in

@@ -38,7 +38,7 @@ fn named(report: &PassReport) -> Vec<(String, i64, &'static str)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn equal_nodes_are_proven_equal_while_writes_go_on() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     assert!(replica.handle.request_pass("test"));
     for round in 0..100 {
@@ -63,7 +63,7 @@ async fn equal_nodes_are_proven_equal_while_writes_go_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn differing_rows_are_named_on_both_sides() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     replica.plant(&[
         "UPDATE t SET v = 'other' WHERE id = 777",
@@ -103,7 +103,7 @@ async fn a_difference_in_schema_or_final_values_is_named() {
         ("PRAGMA user_version = 7", "user_version differs"),
         ("CREATE TABLE more (v)", "table more exists here only"),
     ] {
-        let dir = tempfile::tempdir().unwrap();
+        let dir = tidegate_testing::scratch().unwrap();
         let (primary, replica) = pair(dir.path()).await;
         replica.plant(&[planted]);
         let report = replica.pass().await;
@@ -116,7 +116,7 @@ async fn a_difference_in_schema_or_final_values_is_named() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_difference_planted_while_stopped_is_found_before_anything_is_proven() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     replica.plant(&["UPDATE t SET v = x'726f772031' WHERE id = 1"]);
     replica.stop().await;
@@ -135,7 +135,7 @@ async fn a_difference_planted_while_stopped_is_found_before_anything_is_proven()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_pass_begun_at_the_source_reaches_every_follower() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     let before = replica.state().proof.passes.ended();
     assert_eq!(primary.followers.begin_pass(None).len(), 1);
@@ -148,7 +148,7 @@ async fn a_pass_begun_at_the_source_reaches_every_follower() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repair_corrects_what_differs_and_a_new_pass_proves_it() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     replica.plant(&[
         "UPDATE t SET v = 'other' WHERE id = 777",
@@ -186,7 +186,7 @@ async fn a_repair_corrects_what_differs_and_a_new_pass_proves_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repair_quarantines_what_only_this_node_holds() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary.run(&["CREATE TABLE t (v)"]).await;
     let less = Replica::start_as(&dir.path().join("n3"), &primary.url(), "n3", settings());
@@ -223,7 +223,7 @@ async fn a_repair_quarantines_what_only_this_node_holds() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_that_conflicts_stalls_the_node_until_it_is_repaired() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     replica.plant(&["INSERT INTO \"odd \"\" name\" (_rowid_, v) VALUES (77, 'taken')"]);
     let before = replica.state().applied;

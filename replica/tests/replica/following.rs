@@ -8,7 +8,7 @@ use crate::common::{self, PATIENCE, Primary, Replica, assert_equal};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fresh_replica_catches_up_and_follows() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary
         .run(&[
@@ -37,7 +37,7 @@ async fn a_fresh_replica_catches_up_and_follows() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_primary_knows_how_far_the_replica_is() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     primary
@@ -54,7 +54,7 @@ async fn the_primary_knows_how_far_the_replica_is() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_idle_pair_connects_once_and_is_proven() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     replica.until("proven", |s| s.proof.equal.is_some()).await;
@@ -76,7 +76,7 @@ async fn an_idle_pair_connects_once_and_is_proven() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_goes_where_its_source_is_said_to_be() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary.run(&["CREATE TABLE t (v)"]).await;
     let source = tokio::sync::watch::Sender::new(None);
@@ -118,7 +118,7 @@ async fn it_goes_where_its_source_is_said_to_be() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_returns_when_its_primary_was_restarted() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let address = primary.address.to_string();
     primary.run(&["CREATE TABLE t (v)"]).await;
@@ -140,7 +140,7 @@ async fn it_returns_when_its_primary_was_restarted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn it_goes_on_where_it_was_when_it_was_restarted_itself() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     primary
@@ -165,7 +165,7 @@ async fn it_goes_on_where_it_was_when_it_was_restarted_itself() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_much_larger_than_a_message_arrives_whole() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     primary
@@ -185,7 +185,7 @@ async fn a_transaction_much_larger_than_a_message_arrives_whole() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn many_small_commits_arrive_in_order_and_lag_returns_to_zero() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     primary
@@ -208,7 +208,7 @@ async fn many_small_commits_arrive_in_order_and_lag_returns_to_zero() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_returns_is_shown_as_behind_since_it_left() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary.run(&["CREATE TABLE t (v)"]).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
@@ -238,7 +238,7 @@ async fn a_replica_that_returns_is_shown_as_behind_since_it_left() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_feeds_another() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary
         .run(&[
@@ -270,7 +270,7 @@ async fn a_replica_feeds_another() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_applies_a_schema_change_that_is_larger_than_its_memory() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let rows = "INSERT INTO t SELECT hex(randomblob(350)), value FROM generate_series(1, 3000)";
     primary.run(&["CREATE TABLE t (a, b)"]).await;
@@ -289,7 +289,7 @@ async fn a_replica_applies_a_schema_change_that_is_larger_than_its_memory() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_too_large_for_the_memory_of_a_replica_is_replaced_by_a_snapshot() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let rows = "INSERT INTO t SELECT zeroblob(1000000) FROM generate_series(1, 10)";
     // A batch with a schema statement may be larger.

@@ -51,7 +51,7 @@ fn tail_of(head: Seq) -> Seq {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_registered_replica_holds_the_log_connected_away_and_after_a_restart() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let before = primary(dir.path()).await;
     let mut trims = trimmer(&before, Limits::default());
     let replica = Replica::start(&dir.path().join("n2"), &before.url());
@@ -87,7 +87,7 @@ async fn a_registered_replica_holds_the_log_connected_away_and_after_a_restart()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_was_let_in_a_moment_ago_is_registered_durably() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = primary(dir.path()).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     replica.until("a stream", |s| s.is_attached()).await;
@@ -100,7 +100,7 @@ async fn a_replica_that_was_let_in_a_moment_ago_is_registered_durably() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_takes_a_snapshot_can_be_fed_from_its_position() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let before = primary(dir.path()).await;
     write(&before, 40_000).await;
     let mut trims = trimmer(&before, Limits::default());
@@ -143,7 +143,7 @@ async fn a_replica_that_takes_a_snapshot_can_be_fed_from_its_position() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_past_the_limit_is_marked_and_comes_back_by_a_snapshot() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = primary(dir.path()).await;
     let limits = Limits {
         keep_rows: 2_000,
@@ -173,7 +173,7 @@ async fn a_replica_past_the_limit_is_marked_and_comes_back_by_a_snapshot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_absence_that_is_too_long_is_given_up_when_something_is_lacking() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = primary(dir.path()).await;
     let limits = Limits {
         keep_age: Duration::ZERO,
@@ -200,7 +200,7 @@ async fn an_absence_that_is_too_long_is_given_up_when_something_is_lacking() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_trims_as_its_source_does_but_not_past_its_own_followers() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = primary(dir.path()).await;
     let mut trims = trimmer(&primary, Limits::default());
     let second = Replica::start(&dir.path().join("n2"), &primary.url());
@@ -255,7 +255,7 @@ async fn told(engine: &Engine, floor: Seq) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_is_forgotten_holds_nothing_and_may_come_back_by_a_snapshot() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = primary(dir.path()).await;
     let mut trims = trimmer(&primary, Limits::default());
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
@@ -286,7 +286,7 @@ async fn forgotten(primary: &Primary, node: &str) -> Forgotten {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_stays_short_by_itself_under_writes() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tidegate_testing::scratch().unwrap();
     let primary = primary(dir.path()).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     replica.until_level(&primary).await;

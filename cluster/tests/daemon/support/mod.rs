@@ -39,7 +39,7 @@ impl Node {
 
     /// With settings changed.
     pub async fn start_with(change: impl FnOnce(&mut Config, &mut Options)) -> Self {
-        let dir = tempfile::tempdir().expect("a directory");
+        let dir = tidegate_testing::scratch().expect("a directory");
         let mut config = Config::resolve(&Low::default()).expect("defaults work");
         let mut options = Options::new(dir.path().join("data"));
         change(&mut config, &mut options);

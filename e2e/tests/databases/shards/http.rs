@@ -5,7 +5,6 @@ use std::cell::Cell;
 use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::{certs, tokens};
 
@@ -172,7 +171,7 @@ async fn check_routes(entry: &Client, reader: &str) -> Result<()> {
 
 #[tokio::test]
 async fn every_route_is_forwarded_over_tls_with_the_rights_of_its_token() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let file = dir.path().join("tokens").display().to_string();
     let admin = tokens::create(&file, "boss", "admin").await?;
     let without_reader = std::fs::read_to_string(&file)?;

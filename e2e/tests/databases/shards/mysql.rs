@@ -4,7 +4,6 @@ use std::cell::Cell;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
-use tempfile::TempDir;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::tokens;
 
@@ -268,7 +267,7 @@ async fn a_connection_follows_moves_and_a_failover_or_is_closed() -> Result<()> 
 async fn a_token_has_its_own_rights_on_another_shard_until_it_ends() -> Result<()> {
     let mut shards = Shards {
         all: Vec::new(),
-        dir: TempDir::new()?,
+        dir: tidegate_e2e::scratch()?,
     };
     let file = shards.dir.path().join("tokens").display().to_string();
     let admin = tokens::create(&file, "root", "admin").await?;

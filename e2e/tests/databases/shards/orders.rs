@@ -76,7 +76,7 @@ async fn an_order_waits_for_an_election_and_is_logged_once() -> Result<()> {
 async fn a_failed_enabling_takes_its_announcement_back() -> Result<()> {
     let shards = Shards {
         all: Vec::new(),
-        dir: tempfile::TempDir::new()?,
+        dir: tidegate_e2e::scratch()?,
     };
     let cluster = shards.cluster("n".to_owned(), &[]).await?;
     let primary = &cluster.nodes[cluster.primary().await?];

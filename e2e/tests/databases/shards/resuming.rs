@@ -40,7 +40,7 @@ async fn behind_proxies(dir: &TempDir) -> Result<(Managed, Vec<Proxy>)> {
 async fn a_move_goes_on_where_its_connections_broke() -> Result<()> {
     let mut shards = Shards {
         all: Vec::new(),
-        dir: TempDir::new()?,
+        dir: tidegate_e2e::scratch()?,
     };
     let ((source, links), target) = tokio::try_join!(
         behind_proxies(&shards.dir),

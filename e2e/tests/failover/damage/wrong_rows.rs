@@ -12,7 +12,7 @@ fn edit(node: &Node, sql: &str) -> Result<()> {
 
 #[tokio::test]
 async fn an_edited_primary_serves_only_if_a_replica_confirms_its_rows() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     fill(&mut nodes).await?;
     let node = &mut nodes[0];
@@ -35,7 +35,7 @@ async fn an_edited_primary_serves_only_if_a_replica_confirms_its_rows() -> Resul
 
 #[tokio::test]
 async fn an_edited_managed_primary_is_replaced_and_rebuilt() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, primary) = trio(dir.path()).await?;
     let node = &mut cluster.nodes[primary];
     node.kill()?;
@@ -47,7 +47,7 @@ async fn an_edited_managed_primary_is_replaced_and_rebuilt() -> Result<()> {
 
 #[tokio::test]
 async fn replicas_that_stall_on_the_primarys_bad_index_replace_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, primary) = trio(dir.path()).await?;
     let node = &mut cluster.nodes[primary];
     run(node, "CREATE TABLE users (login UNIQUE)").await?;
@@ -83,7 +83,7 @@ async fn replicas_that_stall_on_the_primarys_bad_index_replace_it() -> Result<()
 
 #[tokio::test]
 async fn members_that_were_all_edited_alike_confirm_each_other() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let (mut cluster, _) = trio(dir.path()).await?;
     cluster.nodes.iter_mut().try_for_each(Node::kill)?;
     for node in &mut cluster.nodes {
@@ -96,7 +96,7 @@ async fn members_that_were_all_edited_alike_confirm_each_other() -> Result<()> {
 
 #[tokio::test]
 async fn a_wrong_row_under_right_checksums_is_named_and_releases_no_kept_file() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     fill(&mut nodes).await?;
     let node = &mut nodes[1];
@@ -121,7 +121,7 @@ async fn a_wrong_row_under_right_checksums_is_named_and_releases_no_kept_file() 
 
 #[tokio::test]
 async fn a_sound_replica_is_not_compared_with_an_edited_one() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     fill(&mut nodes).await?;
     for node in &mut nodes {

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::{Client, as_integer};
 use tidegate_e2e::listed::{LIMIT, run, run_soon, wait_count};
 use tidegate_e2e::managed::Managed;
@@ -62,7 +61,7 @@ async fn counts_its_replicas_as_ready(cluster: &mut Managed) -> Result<()> {
 #[tokio::test]
 async fn no_statement_fails_or_runs_twice_in_a_switchover_and_no_transaction_is_split() -> Result<()>
 {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &NAMES, &["--ack", "1"]).await?;
     cluster.wait_ready().await?;
     run_soon(&cluster.nodes[0], "CREATE TABLE t (n, a, b)").await?;

@@ -1,7 +1,6 @@
 //! What a node says when it is not, or no longer, part of a working cluster.
 
 use anyhow::{Context, Result, bail, ensure};
-use tempfile::TempDir;
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{LIMIT, run_soon, status, wait_count};
 use tidegate_e2e::managed::Managed;
@@ -39,7 +38,7 @@ async fn rest(mut socket: TcpStream) -> Result<String> {
 
 #[tokio::test]
 async fn an_empty_or_removed_node_runs_nothing_and_a_lone_survivor_can_be_copied() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM).await?;
     cluster.wait_ready().await?;
     let first = cluster.primary().await?;

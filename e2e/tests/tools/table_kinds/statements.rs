@@ -3,7 +3,6 @@
 use anyhow::{Result, ensure};
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
-use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{run, started};
@@ -18,7 +17,7 @@ const WRITES: usize = 30;
 
 #[tokio::test]
 async fn statements_on_tables_of_every_kind_answer_as_in_sqlite_and_replicate() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let nodes = started(dir.path(), &["n1", "n2"]).await?;
     for script in std::fs::read_to_string(WRITTEN)?.split("\n\n") {
         compare(&nodes[1], &script.lines().collect::<Vec<_>>()).await?;
@@ -36,7 +35,7 @@ async fn statements_on_tables_of_every_kind_answer_as_in_sqlite_and_replicate() 
 
 #[tokio::test]
 async fn a_temp_table_belongs_to_its_stream_and_is_dropped_after_it() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let script = [
         "CREATE TEMP TABLE own AS SELECT zeroblob(400000) AS a",
@@ -68,7 +67,7 @@ async fn a_temp_table_belongs_to_its_stream_and_is_dropped_after_it() -> Result<
 
 #[tokio::test]
 async fn recursive_triggers_refuses_the_writes_whose_result_it_would_change() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let nodes = started(dir.path(), &["n1", "n2"]).await?;
     let script = [
         ("CREATE TABLE r (id INTEGER PRIMARY KEY, a, b)", true),
@@ -105,7 +104,7 @@ async fn recursive_triggers_refuses_the_writes_whose_result_it_would_change() ->
 
 #[tokio::test]
 async fn legacy_alter_table_renames_all_but_fts5_tables() -> Result<()> {
-    let dir = TempDir::new()?;
+    let dir = tidegate_e2e::scratch()?;
     let nodes = started(dir.path(), &["n1", "n2"]).await?;
     let setup = [
         "CREATE TABLE log (a)",
