@@ -6,7 +6,7 @@ resources:
 # Your registry: `newName: registry.example/tidegate`.
 images:
   - name: tidegate
-    newTag: 0.4.0
+    newTag: 0.5.0
 replicas:
   - name: tidegate
     count: 3
