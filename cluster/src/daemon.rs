@@ -96,6 +96,7 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     tidegate_engine::streaming::set_limits(streaming);
     tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
     tidegate_engine::damage::set_checksums(extra.checksums);
+    tidegate_engine::rights::protect_migrations(extra.databases.protect_migrations);
     tidegate_engine::overlap::set(extra.overlap_syncs);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
     let limits = Limits::read();

@@ -1,10 +1,26 @@
-//! What a session may do. Pure.
+//! What a session may do.
+
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::error::{Error, Result};
 use crate::names;
 use crate::statement_gate::{BeginKind, Kind, SchemaFacts, can_reach};
 
 pub use tidegate_sql::builtins::DEFINITIONS_TABLE;
+
+static PROTECTS_MIGRATIONS: AtomicBool = AtomicBool::new(false);
+
+/// Decides for the whole process whether a write to the history of migrations needs [`Rights::Schema`].
+#[doc(hidden)]
+pub fn protect_migrations(on: bool) {
+    PROTECTS_MIGRATIONS.store(on, Ordering::Relaxed);
+}
+
+/// Returns the tables whose rows count as a part of the schema.
+fn protected_tables() -> impl Iterator<Item = &'static str> {
+    let is_protected = PROTECTS_MIGRATIONS.load(Ordering::Relaxed);
+    std::iter::once(DEFINITIONS_TABLE).chain(is_protected.then_some("tidegate_migrations"))
+}
 
 /// What a session may do. Each includes what stands before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -31,7 +47,9 @@ impl Rights {
     /// What a statement asks for.
     pub fn needed(kind: &Kind) -> Self {
         match kind {
-            Kind::Write(info) if names::same(&info.table, DEFINITIONS_TABLE) => Self::Schema,
+            Kind::Write(info) if protected_tables().any(|it| names::same(&info.table, it)) => {
+                Self::Schema
+            }
             Kind::Write(_) | Kind::Begin(BeginKind::Immediate) => Self::Write,
             Kind::Ddl(_) | Kind::HeaderPragma { .. } => Self::Schema,
             Kind::Empty
@@ -56,7 +74,8 @@ impl Rights {
         self.check(kind)?;
         match kind {
             Kind::Write(info)
-                if info.sets_off_more && can_reach(facts, &info.table, DEFINITIONS_TABLE) =>
+                if info.sets_off_more
+                    && protected_tables().any(|it| can_reach(facts, &info.table, it)) =>
             {
                 self.require(Self::Schema)
             }

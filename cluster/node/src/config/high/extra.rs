@@ -98,6 +98,9 @@ pub struct DatabasesConfig {
     pub host_suffix: String,
     /// Hrana, feeds and embedded replicas must name their database.
     pub require_name: bool,
+    /// A write to `tidegate_migrations` needs the role `schema`.
+    #[doc(hidden)]
+    pub protect_migrations: bool,
     /// JWTs may neither create nor drop databases.
     pub restrict_jwts: bool,
 }
@@ -210,6 +213,7 @@ impl Extra {
                 max: read.size("databases.max"),
                 keep_dropped: read.duration("databases.keep_dropped"),
                 require_name: read.flag("databases.require_name"),
+                protect_migrations: read.flag("databases.protect_migrations"),
                 restrict_jwts: read.flag("databases.restrict_jwts"),
                 host_suffix: read
                     .text("databases.host_suffix")

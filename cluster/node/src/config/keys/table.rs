@@ -672,6 +672,14 @@ pub const KEYS: &[Key] = &[
         "How long the files of a dropped database are kept.",
     ),
     cluster(
+        "databases.protect_migrations",
+        "databases-protect-migrations",
+        Kind::Flag,
+        "false",
+        "A write to `tidegate_migrations` needs the role `schema`, so that a customer's `write` token cannot make a \
+         migration run again.",
+    ),
+    cluster(
         "databases.require_name",
         "databases-require-name",
         Kind::Flag,
