@@ -28,7 +28,7 @@ fn commit() -> Option<String> {
         let root = Path::new("..").canonicalize().ok()?;
         return head().or_else(|| root.file_name()?.to_str().map(str::to_owned));
     }
-    if env::var("PROFILE").ok()? != "release" {
+    if env::var("OPT_LEVEL").ok()? == "0" {
         return None;
     }
     for name in ["HEAD", "refs/heads", "reftable"] {

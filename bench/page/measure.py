@@ -2,13 +2,9 @@
 """Measures one daemon and writes bench/RESULTS.md. A repeated run measures only the parts that are missing."""
 
 import argparse
-import fcntl
-import hashlib
 import os
 import re
 import shutil
-import signal
-import subprocess
 import sys
 import tempfile
 import textwrap
@@ -18,13 +14,13 @@ from pathlib import Path
 
 from page_parts import PARTS
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
+from runner.processes import ROOT, checksum, install, run_group, take_machine
+
 # The load generator starts the programs that lie beside it.
 TOOLS = ("tidegate-bench", "sqlite_lane")
 # A part that takes longer is interrupted, and fails.
 PART_SECONDS_MAX = 20 * 60
-# An interrupted script that has not stopped its servers by then is killed.
-STOP_SECONDS_MAX = 20
 
 
 class Build:
@@ -32,19 +28,14 @@ class Build:
 
     def __init__(self, options: argparse.Namespace) -> None:
         program = options.daemon.read_bytes()
-        self.checksum, self.is_trial = hashlib.sha256(program).hexdigest()[:16], options.trial
+        self.checksum, self.is_trial = checksum(program), options.trial
         self.folder: Path = options.store.resolve() / (self.checksum + "-trial" * self.is_trial)
         self.daemon = self.folder / "bin/tidegate"
-        self.daemon.parent.mkdir(parents=True, exist_ok=True)
-        # The copy is measured, because a compiler may replace the original during the run.
-        self.daemon.unlink(missing_ok=True)
-        self.daemon.write_bytes(program)
-        self.daemon.chmod(0o755)
+        self.version = install(program, self.daemon)
         for tool in TOOLS:
             with suppress(FileNotFoundError, shutil.SameFileError):
                 shutil.copy((options.tools or options.daemon.parent) / tool, self.daemon.parent)
         self.path = f"{self.daemon.parent}:{os.environ['PATH']}:/usr/sbin"
-        self.version = subprocess.check_output([self.daemon, "--version"], text=True).strip()
 
     def command(self, name: str) -> str:
         part = PARTS[name]
@@ -104,21 +95,9 @@ class Build:
 
 def succeeds(command: str, variables: dict[str, str], out: Path) -> bool:
     python = "e2e/harness/python " if command.split()[0].endswith(".py") else ""
-    bash = ["bash", "-c", python + re.sub(r"\$\w+", r'"\g<0>"', command)]
+    quoted = re.sub(r"\$\w+", r'"\g<0>"', command)
     with (out / "stdout").open("w") as stdout, (out / "stderr").open("w") as stderr:
-        script = subprocess.Popen(
-            bash, cwd=ROOT, env=variables, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, process_group=0
-        )
-        try:
-            return script.wait(PART_SECONDS_MAX) == 0
-        except subprocess.TimeoutExpired as error:
-            print(error, file=stderr)
-            return False
-        finally:
-            for stop in signal.SIGINT, signal.SIGKILL:
-                with suppress(ProcessLookupError, subprocess.TimeoutExpired):
-                    os.killpg(script.pid, stop)
-                    script.wait(STOP_SECONDS_MAX)
+        return run_group(python + quoted, variables, stdout, stderr, PART_SECONDS_MAX).status == 0
 
 
 def machine() -> str:
@@ -149,11 +128,7 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> bool:
     options = parse_options()
-    options.store.mkdir(parents=True, exist_ok=True)
-    try:
-        fcntl.flock(os.open(options.store, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        sys.exit(f"Another measurement uses {options.store}. Wait until it ends.")
+    take_machine(options.store)
     build = Build(options)
     names = [name for name in options.only or PARTS if options.again or not build.figures(name)]
     if absent := {it for name in names for it in PARTS[name].needs.split() if not shutil.which(it, path=build.path)}:
@@ -173,8 +148,6 @@ def main() -> bool:
 
 
 if __name__ == "__main__":
-    for number in signal.SIGINT, signal.SIGTERM:
-        signal.signal(number, signal.default_int_handler)
     try:
         sys.exit(not main())
     except KeyboardInterrupt:
