@@ -94,7 +94,7 @@ def main() -> bool:
         sys.exit(f"The record needs a daemon whose --version names its commit; {BUILD}. Or add --unrecorded.")
     record, due = None, parts
     if not options.unrecorded:
-        path = ROOT / RECORD if qualifies else STORE / "rotation.json"
+        path = ROOT / RECORD if qualifies else STORE / "rotation.jsonl"
         record = Record(manifest.parts, Sources(named[1] if named else None), path)
         due = parts if options.only else (overdue if qualifies else rotation)(parts, record)
     if any(it.needs_tools or (it.daemon and not program) for it in parts):
@@ -103,12 +103,10 @@ def main() -> bool:
         install(program, STORE / "tidegate")
     run = Run(time.monotonic() + options.minutes * 60, checksum(program), options.seed, record, qualifies)
     left = run.all(due)
-    if not (record and qualifies):
-        return summarize(run, left, options.rotate)
-    if options.minutes < math.inf and options.seed is None:
+    if record and qualifies and options.minutes < math.inf and options.seed is None:
         run.explore(parts, record)
-    is_clean = summarize(run, left, rotates=False)
-    if standing := [it.name for it in parts if record.state(it) in FAILURES]:
+    is_clean = summarize(run, left, options.rotate)
+    if standing := [it.name for it in parts if record and record.state(it) in (FAILURES if qualifies else ["failed"])]:
         print("The record holds failures of:", *standing)
     return is_clean and not standing
 

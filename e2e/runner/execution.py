@@ -14,7 +14,7 @@ from pathlib import Path
 from .manifest import Part
 from .processes import ROOT, Ending, run_group
 from .record import Entry
-from .verdict import Load, judge, last_line, printed_failures, rust_failures
+from .verdict import Failure, Load, judge, last_line, printed_failures, rust_failures
 
 CORES = len(os.sched_getaffinity(0))
 STORE = Path(os.environ["CARGO_TARGET_DIR"]).resolve() / "qualify"
@@ -69,7 +69,7 @@ def execute(part: Part, seed: int | None) -> Entry:
     with tempfile.TemporaryDirectory(prefix="", ignore_cleanup_errors=True) as scratch, (out / "log").open("a") as log:
         Path(scratch).chmod(0o1777)
         own = {"TOOLS": TOOLS, "TMPDIR": scratch, "TIDEGATE_BIN": STORE / "tidegate", "TIDEGATE_SEED": seed}
-        own |= {"TIDEGATE_TEST_OUTPUT": out, "TIDEGATE_TEST_SKIPS": out / "skips"}
+        own |= {"TIDEGATE_TEST_OUTPUT": out, "TIDEGATE_TEST_SKIPS": out / "skips", "TIDEGATE_TEST_MATRIX": out}
         variables = {"TIDEGATE_SIZE": part.size, **os.environ, **{k: str(v) for k, v in own.items() if v is not None}}
         before = Load()
         ending = run_group(command(part, out), variables, log, log, max(1200, 4 * part.seconds))
@@ -88,13 +88,17 @@ def conclude(entry: Entry, part: Part, ending: Ending, out: Path, starved: bool)
     for number, name in re.findall(r"(\d+) (.+)", (out / "counts").read_text()):
         counts[name] += int(number)
     entry.counts = dict(counts)
-    skips = (out / "skips").read_text().splitlines() + re.findall(r"\.\.\. skipped ['\"](.*)['\"]", log)
+    skips = (out / "skips").read_text(errors="replace").splitlines()
+    skips += re.findall(r"\.\.\. skipped ['\"](.*)['\"]", log) or re.findall(r"\nOK \((skipped=\d+)", log)
     if ending.status == 77 or (ending.status == 0 and skips):
         entry.outcome, entry.why = "skipped", "\n".join(sorted({*skips, *[last_line(log)] * (ending.status == 77)}))
     elif ending.status != 0:
         # With this status, nextest has run every test and written its report.
         failures = rust_failures(out / "junit.xml") if part.rust and ending.status == 100 else []
-        failures = failures or printed_failures(part.name, log)
+        if not failures:
+            failures = printed_failures(part.name, log)
+            if ending.status != 1:
+                failures.append(Failure(part.name, f"it ended with status {ending.status}"))
         entry.outcome, entry.why = judge(part, failures, starved)
         summary = "".join(f"{test}: {message[:600]}\n" for test, message in failures[:10])
         print(f"\n== {part.name}\n{log[-3000:]}\n{summary}", flush=True)

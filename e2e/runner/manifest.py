@@ -69,7 +69,7 @@ class Manifest:
         if keys["daemon"]:
             own.append("e2e/src" if keys["rust"] or "$TOOLS" in keys.get("run", "") else "e2e/harness")
         folders = [folder for word in keys["covers"].split() for folder in self.folders.get(word, [word])]
-        keys["covers"] = sorted({*folders, *own, "Cargo.lock"})
+        keys["covers"] = sorted({*folders, *own, *self.folders["always"]})
         part = Part(name, tier, **keys)
         twins = [replace(part, name=f"{name}-long", tier="long", size="large", seconds=long)] if long else []
         for it in part, *twins:

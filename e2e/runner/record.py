@@ -11,10 +11,10 @@ from pathlib import Path
 from .manifest import Part
 from .processes import ROOT, checksum
 
-RECORD = "e2e/record.json"
+RECORD = "e2e/record.jsonl"
 FAILURES = ("failed", "known")
 # These files go into the daemon.
-PRODUCT = re.compile(r"(engine|replica|proto|cluster)/(?!(.*/)?tests(/|\.rs))|Cargo\.lock")
+PRODUCT = re.compile(r"(engine|replica|proto|cluster)/(?!(.*/)?tests(/|\.rs))|Cargo\.|\.cargo/")
 
 
 @dataclass
@@ -33,6 +33,13 @@ class Entry:
     earlier_seconds: int = 0
     counts: dict[str, int] = field(default_factory=dict)
     why: str = ""
+
+    def replaces(self, earlier: "Entry | None") -> bool:
+        """Only a run of the same seed after a change answers a failure."""
+        if not earlier or earlier.outcome not in FAILURES or (earlier.outcome, self.outcome) == ("known", "failed"):
+            return True
+        answers = self.outcome in ("passed", "known") and self.inputs != earlier.inputs
+        return self.seed == earlier.seed and (answers or self.outcome == earlier.outcome)
 
 
 def git(*words: str) -> str:
@@ -61,6 +68,12 @@ class Sources:
     def current(self, part: Part) -> str:
         return inputs(part, self.tree)
 
+    def is_edited(self, part: Part) -> bool:
+        """Scripts are read from the work tree while they run, so an edit during the run leaves their outcome open."""
+        folders = tuple(f"{Path(it).parent}/" for it in part.scripts if it.count("/") > 1)
+        own = [it for it in self.tree if it in part.scripts or it.startswith(folders)]
+        return any(not (ROOT / it).is_file() or blob_id((ROOT / it).read_bytes()) != self.tree[it] for it in own)
+
     def tested(self, part: Part) -> str:
         """A daemon that is older than the work tree proves nothing about the newer code."""
         return inputs(part, self.built if part.daemon else self.tree)
@@ -73,7 +86,7 @@ def blob_id(content: bytes) -> str:
 def inputs(part: Part, blobs: dict[str, str]) -> str:
     folders = tuple("" if it == "." else f"{it}/" for it in part.covers)
     covered = sorted(it for it in blobs.items() if f"{it[0]}/".startswith(folders))
-    return checksum(json.dumps([part.run, part.rust, part.size, covered]).encode())
+    return checksum(json.dumps([part.run, part.rust, part.size, part.known, covered]).encode())
 
 
 class Record:
@@ -82,7 +95,7 @@ class Record:
         self.sources, self.path = sources, path
         self.entries: dict[str, Entry] = {}
         for name, entry in sorted([*read(ROOT / RECORD), *read(path)], key=lambda it: it[1].at):
-            if name in parts:
+            if name in parts and entry.replaces(self.entries.get(name)):
                 self.entries[name] = entry
 
     def state(self, part: Part) -> str:
@@ -96,20 +109,21 @@ class Record:
 
     def add(self, part: Part, entry: Entry) -> None:
         entry.commit, entry.inputs = self.sources.commit, self.sources.tested(part)
+        if entry.outcome == "passed" and self.sources.is_edited(part):
+            print(f"{part.name}: the pass is not recorded, because its scripts were edited during the run.")
+            return
         if earlier := self.entries.get(part.name):
-            is_unchanged = earlier.inputs == entry.inputs
-            if earlier.outcome in FAILURES:
-                # Only a pass of the same seed after a change answers a failure, and an older daemon is no change.
-                answers = entry.outcome == "passed" and not is_unchanged and entry.inputs == self.sources.current(part)
-                if earlier.seed != entry.seed or not (answers or entry.outcome in FAILURES):
-                    print(f"{part.name}: the failure of {earlier.at} stays until its seed passes after a change.")
-                    return
-            elif earlier.outcome == "passed" and is_unchanged:
+            # An older daemon differs from the one that failed, but it is no change.
+            is_outdated = entry.outcome != "failed" and entry.inputs != self.sources.current(part)
+            if not entry.replaces(earlier) or (earlier.outcome in FAILURES and is_outdated):
+                print(f"{part.name}: the failure of {earlier.at} stays until its seed passes after a change.")
+                return
+            if earlier.outcome == "passed" and earlier.inputs == entry.inputs:
                 entry.earlier_seconds = earlier.earlier_seconds + earlier.seconds
         self.entries[part.name] = entry
-        lines = [f'"{name}": {json.dumps(shortened(it))}' for name, it in sorted(self.entries.items())]
+        lines = [json.dumps({"part": name} | shortened(it)) + "\n" for name, it in sorted(self.entries.items())]
         written = self.path.with_suffix(".new")
-        written.write_text("{\n" + ",\n".join(lines) + "\n}\n")
+        written.write_text("".join(lines))
         written.replace(self.path)
 
 
@@ -119,6 +133,7 @@ def shortened(entry: Entry) -> dict[str, object]:
 
 def read(path: Path) -> list[tuple[str, Entry]]:
     try:
-        return [(name, Entry(**keys)) for name, keys in json.loads(path.read_text()).items()] if path.exists() else []
-    except (ValueError, TypeError, AttributeError) as error:
-        sys.exit(f"{path} is damaged: {error}. After a merge, keep one line for each part.")
+        lines = path.read_text().splitlines() if path.exists() else []
+        return [(keys.pop("part"), Entry(**keys)) for keys in map(json.loads, lines)]
+    except (ValueError, TypeError, KeyError, AttributeError) as error:
+        sys.exit(f"{path} is damaged: {error}. After a merge, keep the lines of both sides.")

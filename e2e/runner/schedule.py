@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 
 from .execution import CORES, execute
 from .manifest import Part
-from .processes import checksum
-from .record import FAILURES, Entry, Record
+from .processes import ROOT, checksum
+from .record import FAILURES, RECORD, Entry, Record, read
 
 
 def overdue(parts: list[Part], record: Record) -> list[Part]:
@@ -24,14 +24,14 @@ def overdue(parts: list[Part], record: Record) -> list[Part]:
 
 
 def rotation(parts: list[Part], record: Record) -> list[Part]:
-    """Changed folders come first. Among the passes of one day the commit decides, so a fresh clone rotates too."""
-    states = ["failed", "stale", "inconclusive", "not run", "skipped", "passed", "known"]
+    """Changed folders come first. Among the recorded passes of one day the commit decides, so a fresh clone rotates too."""
+    committed = dict(read(ROOT / RECORD))
 
-    def rank(part: Part) -> tuple[int, str, str]:
+    def rank(part: Part) -> tuple[bool, bool, str, str]:
         entry = record.entries.get(part.name)
-        # A change can add a new fault beside a known one.
-        state = "stale" if record.state(part) == "known" and record.is_due(part) else record.state(part)
-        return states.index(state), entry.at[:10] if entry else "", checksum(f"{record.sources.commit}{part.name}".encode())
+        age = "" if not entry else entry.at[:10] if entry == committed.get(part.name) else entry.at
+        tie = checksum(f"{record.sources.commit}{part.name}".encode())
+        return record.state(part) != "failed", not record.is_due(part), age, tie
 
     return sorted(parts, key=rank)
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 HEAD = """
-folders = {}
+folders = { always = ["Cargo.lock"] }
 filters = {}
 lists = { slow = [], tools = ["e2e/qualify", "e2e/runner/__main__.py", "e2e/runner/completeness.py"] }
 """
@@ -62,7 +62,7 @@ class Runner(unittest.TestCase):
         return [line.split()[1] for line in self.output.splitlines() if line.startswith("started ")]
 
     def record(self):
-        return json.loads((self.root / "e2e/record.json").read_text())
+        return {it["part"]: it for it in map(json.loads, (self.root / "e2e/record.jsonl").read_text().splitlines())}
 
     def test_an_interrupted_run_locks_out_another_and_resumes_in_a_clone(self):
         os.mkfifo(self.scratch / "pipe")
@@ -115,6 +115,20 @@ class Runner(unittest.TestCase):
         for other in "FAIL: test_x\nAssertionError: a row is lost", "FAIL: test_y":
             self.parts(more=known, a=f"echo '{stall}{other}'; false")
             self.qualify("--rotate", status=1)
+        self.parts(more=known, a=f"echo '{stall}'; kill -9 $$")
+        self.qualify("--rotate", status=1)
+
+    def test_a_second_try_does_not_turn_the_rotation_green(self):
+        self.parts(a="test -e ../lucky")
+        self.qualify("--rotate", status=1)
+        self.write("../lucky", "")
+        self.qualify("--rotate", status=1)
+
+    def test_a_script_that_was_edited_during_the_run_has_not_passed(self):
+        self.write("cluster/b/check", "false")
+        self.parts(a="cd cluster; echo true >b/check", b="bash cluster/b/check")
+        self.qualify()
+        self.assertEqual(list(self.record()), ["a"])
 
     def test_starvation_excuses_only_missed_deadlines(self):
         self.parts(a="true")

@@ -15,7 +15,7 @@ MISSED = "missed deadline"
 # A part was starved if tasks waited for a processor this share of its time, while others took this share of the machine.
 PRESSURE_MIN, FOREIGN_MIN = 0.5, 0.25
 HEADING_OR_ERROR = re.compile(
-    r"^(?:FAIL|ERROR): (\S+)|^E? *((?:[\w.]*(?:Error|Exception|Expired)(?::| \[|$)|thread .* panicked).*(?:\n+(?: |Caused by:).*)*)",
+    r"^(?:FAIL|ERROR): (\S+)|^E? *((?:[\w.]*(?:Error|Exception|Expired)(?::| \[|$)|thread .* panicked.*\n).*(?:\n+(?: |Caused by:).*)*)",
     re.MULTILINE,
 )
 
@@ -43,12 +43,16 @@ class Load:
 
 
 def rust_failures(report: Path) -> list[Failure]:
-    return [
-        Failure(case.attrib["name"], MISSED if it.get("type") == "test timeout" else it.text or it.get("type", ""))
-        for case in ElementTree.parse(report).iter("testcase")
-        for it in case
-        if it.tag in ("failure", "error")
-    ]
+    failures = []
+    for case in ElementTree.parse(report).iter("testcase"):
+        for failure in case.findall("failure") + case.findall("error"):
+            # The report's own text has only the last of several panics.
+            errors = [error for _, error in HEADING_OR_ERROR.findall(case.findtext("system-err", "")) if error]
+            kind = failure.get("type", "")
+            if not errors or not kind.startswith("test failure"):
+                errors.append(MISSED if kind == "test timeout" else kind)
+            failures += [Failure(case.attrib["name"], it) for it in errors]
+    return failures
 
 
 def printed_failures(name: str, log: str) -> list[Failure]:
