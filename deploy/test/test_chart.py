@@ -30,7 +30,7 @@ EVERYTHING = (
     "backup.keySecret=b,image.pullSecrets={a},serviceAccountName=a,nodeSelector.a=b,tolerations[0].operator=Exists,"
     "podAnnotations.a=b,security.hosts={db.example},security.tokens.reports.role=read"
 )
-RELEASED = "9c83ae1"
+RELEASES = ("9c83ae1", "8d0c20c")
 
 
 def run(*command, given=None):
@@ -162,9 +162,14 @@ class Chart(unittest.TestCase):
         self.assertNotIn("ttlSecondsAfterFinished", job["spec"])
 
     def test_values_of_the_released_chart_give_the_same_resources(self) -> None:
+        for commit in RELEASES:
+            with self.subTest(commit):
+                self.compare_with_released_chart(commit)
+
+    def compare_with_released_chart(self, commit: str) -> None:
         released = self.directory()
         archive = self.directory() / "chart.tar"
-        run("git", "-C", DEPLOY.parent, "archive", f"--output={archive}", f"{RELEASED}:deploy/helm/tidegate")
+        run("git", "-C", DEPLOY.parent, "archive", f"--output={archive}", f"{commit}:deploy/helm/tidegate")
         run("tar", "--extract", f"--file={archive}", f"--directory={released}")
         # With --reuse-values, Helm keeps the defaults of the former chart.
         reused = shutil.copytree(CHART, self.directory() / "tidegate")

@@ -45,16 +45,33 @@ MYSQL = [
         """INSERT INTO wide (id, big, amount, word) VALUES (2, 0, -1, 'zink'), (3, 7, 0.5, 'ära'),
         (1, 18446744073709551615, 98765432109876543210987654321.0123456789, 'Ära')""",
     ),
+    (
+        5,
+        """CREATE TABLE stock (id INT PRIMARY KEY, n INT CHECK (n MOD 100 <> 99), hidden INT DEFAULT 3 INVISIBLE,
+        code VARCHAR(9) DEFAULT (CONCAT('k', 7)))""",
+    ),
+    (5, "CREATE TABLE stock_log (n INT)"),
+    (5, "CREATE FUNCTION doubled(n INT) RETURNS INT DETERMINISTIC RETURN n * 2"),
+    (5, "CREATE TRIGGER stocked AFTER INSERT ON stock FOR EACH ROW INSERT INTO stock_log VALUES (doubled(NEW.n))"),
+    (5, "CREATE PROCEDURE restock(amount INT) INSERT INTO stock (id, n) VALUES (amount, amount)"),
+    (5, "CALL restock(4)"),
 ]
 
+# These run in order, and those of MySQL on one connection.
 QUERIES = [
-    ("hrana", "SELECT rowid FROM found WHERE found MATCH 'rise' ORDER BY rank"),
-    ("hrana", "SELECT * FROM line WHERE twice = 4"),
-    ("hrana", "SELECT id FROM vector_top_k('spot_v', vector32('[0,1]'), 1)"),
-    ("mysql", "SELECT * FROM wide ORDER BY word, id"),
-    ("mysql", "SELECT id FROM wide WHERE word = 'ÄRA' ORDER BY id"),
-    ("mysql", "SELECT id FROM wide WHERE amount > 1"),
-    ("mysql", "SELECT id FROM item WHERE MATCH(name) AGAINST('москва')"),
+    (3, "hrana", "SELECT rowid FROM found WHERE found MATCH 'rise' ORDER BY rank"),
+    (3, "hrana", "SELECT * FROM line WHERE twice = 4"),
+    (3, "hrana", "SELECT id FROM vector_top_k('spot_v', vector32('[0,1]'), 1)"),
+    (3, "mysql", "SELECT * FROM wide ORDER BY word, id"),
+    (3, "mysql", "SELECT id FROM wide WHERE word = 'ÄRA' ORDER BY id"),
+    (3, "mysql", "SELECT id FROM wide WHERE amount > 1"),
+    (3, "mysql", "SELECT id FROM item WHERE MATCH(name) AGAINST('москва')"),
+    (5, "mysql", "SELECT *, hidden, doubled(n) FROM stock"),
+    (5, "mysql", "BEGIN"),
+    (5, "mysql", "CALL restock(5)"),
+    (5, "mysql", "SELECT n FROM stock_log ORDER BY n"),
+    (5, "mysql", "SELECT code FROM stock WHERE id = 5"),
+    (5, "mysql", "ROLLBACK"),
 ]
 
 # Release 0.2.0 computes these indexes wrongly: it drops the appended NULL, and its arrow gives NULL.

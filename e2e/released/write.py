@@ -10,20 +10,20 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, chdir
 from pathlib import Path
 from typing import Any
 
-import pymysql
 from harness.hrana import CLOSE, Client, execute, responses
+from harness.mysql import MySql
 from harness.ports import HOST
 from harness.servers import Node
 from harness.shards import shards
 from harness.waiting import wait_for
 from rows import MYSQL, QUERIES, SQLITE, WRONG_INDEXES
 
-RELEASES = ["19a7c31", "fcfe799", "7e62d81", "9c83ae1"]
+RELEASES = ["19a7c31", "fcfe799", "7e62d81", "9c83ae1", "8d0c20c"]
 TABLE = "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)"
 
 
@@ -35,10 +35,18 @@ def answer(node: Node, protocol: str, sql: str) -> Any:
     if protocol == "hrana":
         with Client(node.client_port) as client:
             return [list(row) for row in client.run(sql)]
-    with pymysql.connect(host=HOST, port=node.mysql_port, user="app", database="tidegate", autocommit=True) as link:
-        cursor = link.cursor()
-        cursor.execute(sql)
-        return cursor.fetchall()
+    with MySql(node.mysql_port) as session:
+        return session.run(sql)
+
+
+def answered_queries(node: Node, release: int) -> Iterator[tuple[str, str, str]]:
+    with MySql(node.mysql_port) as session:
+        for _, protocol, sql in (query for query in QUERIES if query[0] <= release):
+            if protocol == "hrana":
+                yield protocol, sql, repr(answer(node, protocol, sql))
+            else:
+                session.cursor.execute(sql)
+                yield protocol, sql, repr(session.cursor.fetchall())
 
 
 def start(stack: ExitStack, release: int, nodes: list[Node]) -> list[Node]:
@@ -100,8 +108,7 @@ def write_pairs(stack: ExitStack, release: int) -> None:
         Path("expected-mysql.txt").write_text("".join(f"{row!r}\n" for row in items))
         tidegate("backup", primary.url, "--to", "copy")
     if release >= 3:
-        answers = [(*query, repr(answer(primary, *query))) for query in QUERIES]
-        Path("expected-queries.json").write_text(json.dumps(answers))
+        Path("expected-queries.json").write_text(json.dumps(list(answered_queries(primary, release))))
     # The files of a frozen process are those that a kill would leave.
     with primary.frozen(), replica.frozen():
         keep("pair-killed", nodes)
@@ -168,6 +175,34 @@ def write_shards(stack: ExitStack, _release: int) -> None:
     Path("shards.json").write_text(json.dumps({"ports": ports, "rows": rows}))
 
 
+def write_customers(stack: ExitStack, release: int) -> None:
+    Path("admin.token").touch(0o600)
+    Path("admin.token").write_text(tidegate("token", "create", "admin", "--role=admin", "--file=tokens"))
+    admin = Path("admin.token").read_text().strip()
+    Path("migrations").mkdir()
+    Path("migrations/1_t.sql").write_text("CREATE TABLE t (v); INSERT INTO t VALUES ('once');\n")
+    (node,) = start(stack, release, [Node("n1", "--tokens-file=tokens")])
+
+    def db(*words: str) -> None:
+        tidegate("db", *words, f"--url={node.url}", "--token-file=admin.token")
+
+    db("enable")
+    tokens = {}
+    for name in "active", "frozen", "revoked":
+        tokens[name] = node.call("/admin/v1/databases/signup", {"name": name}, token=admin).body["token"]
+        db("migrate", "migrations", f"--database={name}")
+    # An orderly stop saves the usage. The orders after it are in the files of a killed node.
+    node.stop()
+    node.start()
+    node.wait_ready()
+    db("suspend", "frozen", "--read-only")
+    db("token", "revoke", "revoked", "--all")
+    Path("usage.json").write_text(json.dumps(node.call("/admin/v1/databases/usage", token=admin).body["databases"]))
+    node.kill()
+    keep("customers-killed", [node])
+    Path("customers.json").write_text(json.dumps(tokens))
+
+
 def main() -> None:
     if len(sys.argv) != 3 or sys.argv[1] not in RELEASES:
         sys.exit(f"usage: write.py {'|'.join(RELEASES)} DAEMON")
@@ -181,6 +216,7 @@ def main() -> None:
             (release >= 2, write_credentials),
             (release == 3, write_wrong_indexes),
             (release >= 4, write_shards),
+            (release >= 5, write_customers),
         ]:
             if applies:
                 with ExitStack() as stack:

@@ -21,8 +21,10 @@ pub const SECOND: &str = "fcfe799";
 pub const THIRD: &str = "7e62d81";
 /// Release 0.3.0: named databases with their catalog and archives, shards, mirrors, the newer log records.
 pub const FOURTH: &str = "9c83ae1";
+/// Release 0.4.0: stored programs, checksums of pages, and the tokens, usage and migrations of customers.
+pub const FIFTH: &str = "8d0c20c";
 /// Every release, the oldest first.
-pub const ALL: [&str; 4] = [FIRST, SECOND, THIRD, FOURTH];
+pub const ALL: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
 
 const VARIABLE: &str = "TIDEGATE_TEST_RELEASED";
 
@@ -64,7 +66,8 @@ impl Release {
         match self.commit {
             FIRST | SECOND => "0.1.0",
             THIRD => "0.2.0",
-            _ => "0.3.0",
+            FOURTH => "0.3.0",
+            _ => "0.4.0",
         }
     }
 

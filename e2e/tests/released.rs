@@ -11,7 +11,7 @@ use tidegate_e2e::client::as_integer;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIRST, FOURTH, Release, SECOND, THIRD};
+use tidegate_e2e::released::{FIFTH, FIRST, FOURTH, Release, SECOND, THIRD};
 use tidegate_e2e::{Node, NodeOptions};
 
 #[path = "released/feed_keys.rs"]
@@ -120,7 +120,7 @@ async fn shows_both_versions(replica: &mut Node, release: &Release) -> Result<()
             let ran = tidegate(&["status", &url], READY_LIMIT).await;
             ran.is_ok_and(|(_, said)| said.contains(&expected))
         };
-        replica.wait_for(&expected, READY_LIMIT, shows).await?;
+        replica.wait_for_rows(&expected, READY_LIMIT, shows).await?;
     }
     Ok(())
 }
@@ -169,6 +169,11 @@ async fn a_pair_is_upgraded_from_the_third_release_in_either_order() -> Result<(
 #[tokio::test]
 async fn a_pair_is_upgraded_from_the_fourth_release_in_either_order() -> Result<()> {
     is_upgraded_in_either_order(FOURTH).await
+}
+
+#[tokio::test]
+async fn a_pair_is_upgraded_from_the_fifth_release_in_either_order() -> Result<()> {
+    is_upgraded_in_either_order(FIFTH).await
 }
 
 async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {

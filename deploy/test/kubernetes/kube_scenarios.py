@@ -22,7 +22,8 @@ from kube_writes import Client, Outcome, Writes
 
 STORE = "10.200.0.1:9000"
 MISSING_FILE = "config.auth.jwt_key_file=/missing"
-RELEASED = "9c83ae1"
+# These releases have a chart. The scenario `chart-upgrade` begins with the one that TIDEGATE_TEST_RELEASED_BIN is.
+RELEASES = {"0.3.0": "9c83ae1", "0.4.0": "8d0c20c"}
 
 
 def evict(space: Namespace, pod: str) -> str:
@@ -290,7 +291,7 @@ def name_as_subchart(space: Namespace, release: str) -> str:
 
 
 def chart_upgrade(space: Namespace, writes: Writes) -> None:
-    """Begins with the chart and the image of 0.3.0. The long lease suits a busy machine."""
+    """Begins with the chart and the image of a release. The long lease suits a busy machine."""
 
     def upgrade(values: str = "") -> None:
         chart.helm(f"upgrade tidegate '{CHART}' --reuse-values --set '{values}'")
@@ -301,18 +302,19 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
     def versions() -> set[str]:
         return {space.tidegate("--version", pod).split()[1] for pod in space.pods()}
 
-    space.run(f"git -C '{REPOSITORY}' archive {RELEASED} deploy/helm | tar --extract")
+    old = space.run(f"'{os.environ['TIDEGATE_TEST_RELEASED_BIN']}' --version").split()[1]
+    space.run(f"git -C '{REPOSITORY}' archive {RELEASES[old]} deploy/helm | tar --extract")
     chart = Chart(space, "config.cluster.lease=10s", path=space.directory / "deploy/helm/tidegate")
     writes.begin()
     first = kept()
     assert [name_as_subchart(space, it) for it in ("tidegate", "tide", "live")] == ["tidegate", "tide-db", "live"]
-    with writes.during("From 0.3.0: missing file, a node killed, rollback", may_fail=True):
+    with writes.during(f"From {old}: missing file, a node killed, rollback", may_fail=True):
         stall_rollout(space)
         chart.helm("rollback tidegate 1")
-    assert versions() == {"0.3.0"}
-    with writes.during("Upgrade from 0.3.0"):
+    assert versions() == {old}
+    with writes.during(f"Upgrade from {old}"):
         upgrade()
-    assert "0.3.0" not in versions()
+    assert old not in versions()
     good = json.loads(space.run("helm status tidegate --output json"))["version"]
     generation = space.get("statefulset tidegate")["metadata"]["generation"]
     with writes.during("Mistyped key and new name refused"):
@@ -331,9 +333,9 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
         stall_rollout(space)
         refused("NotFound", lambda: space.get("configmap tidegate"))
         chart.helm(f"rollback tidegate {good}")
-    with writes.during("Rollback to 0.3.0"):
+    with writes.during(f"Rollback to {old}"):
         chart.helm("rollback tidegate 1")
-    assert versions() == {"0.3.0"}
+    assert versions() == {old}
     assert kept() == first, "claims, certificates or tokens have changed"
     await_backup(space, backup_volume(space), writes.acknowledged)
 
@@ -370,7 +372,7 @@ def main() -> bool:
     if not os.environ.get("TIDEGATE_TEST_CLUSTER"):
         parser.error("this runs only in the cluster of with-cluster")
     if "chart-upgrade" in names and not os.environ.get("TIDEGATE_TEST_RELEASED_BIN"):
-        why = f"chart-upgrade needs the daemon of {RELEASED}: set TIDEGATE_TEST_RELEASED to a directory that has it"
+        why = "chart-upgrade needs a released daemon: set TIDEGATE_TEST_RELEASED to a directory that has it"
         if arguments.scenarios:
             parser.error(why)
         names.remove("chart-upgrade")

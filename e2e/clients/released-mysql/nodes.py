@@ -14,6 +14,11 @@ DAEMON = os.environ["TIDEGATE_BIN"]
 LOGIN: dict[str, Any] = {"host": "127.0.0.1", "user": "app", "database": "tidegate", "autocommit": True}
 
 
+def versions(released: list[str]) -> list[tuple[str, str]]:
+    """Returns the programs of a primary and its replica: each mixture with a released daemon, and then today's."""
+    return [*(pair for old in released for pair in ((old, DAEMON), (DAEMON, old))), (DAEMON, DAEMON)]
+
+
 def tidegate(*words: str, stdin: str | None = None) -> tuple[int, str]:
     done = subprocess.run([DAEMON, *words], input=stdin, capture_output=True, text=True, check=False, timeout=120)
     return done.returncode, done.stdout + done.stderr

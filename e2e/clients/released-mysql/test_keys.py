@@ -60,7 +60,7 @@ def write_as_other_build(node: Node, script: str) -> None:
 def check_copies(primary: Node, replica: Node) -> None:
     wait_for(
         "the replica",
-        lambda: any(it["state"] != "disconnected" for it in primary.status()["replicas"]),
+        lambda: any(it["state"] != "disconnected" for it in primary.status()["replicas"]), rows=True,
     )
     primary.converge()
     for node in (primary, replica):

@@ -1,10 +1,10 @@
 """Views and tables that an earlier release stored keep the names of their columns: test_names.py RELEASED_DAEMON."""
 
 import sys
-import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+from harness.evidence import scratch_directory
 from nodes import DAEMON, Node
 
 QUERIES = [
@@ -23,7 +23,7 @@ def contents(node):
     return [(names, node.mysql(f"SELECT `{'`, `'.join(names)}` FROM {name}")) for name, names in columns.items()]
 
 
-with tempfile.TemporaryDirectory() as scratch, ExitStack() as stack:
+with scratch_directory() as scratch, ExitStack() as stack:
     node = Node(stack, Path(scratch) / "n1", sys.argv[1])
     assert node.mysql("CREATE TABLE t (id INT PRIMARY KEY, a INT)", "INSERT INTO t VALUES (2, 5)") == []
     assert node.mysql(*(f"CREATE {name[:-1]} {name} AS {query}" for name, query in OBJECTS.items())) == []

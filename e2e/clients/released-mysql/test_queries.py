@@ -1,38 +1,39 @@
-"""The searches, vectors and MySQL tables that a release stored answer as they did: test_queries.py SCRATCH
+"""The searches, vectors, MySQL tables and programs that a release stored answer as they did.
 
-SCRATCH holds that release's data. TIDEGATE_BIN is the daemon under test.
+Usage: test_queries.py SCRATCH [RELEASED_DAEMON]. SCRATCH holds that release's data. TIDEGATE_BIN is the daemon under test.
 """
 
 import json
 import sys
 from pathlib import Path
 
-import pymysql
 from harness.hrana import Client
+from harness.mysql import MySql
 from harness.servers import Node
+from nodes import versions
 
 SCRATCH = Path(sys.argv[1])
+EXPECTED = json.loads((SCRATCH / "expected-queries.json").read_text())
 
 
-def answer(node, protocol, query):
-    if protocol == "hrana":
-        with Client(node.client_port) as client:
-            return [list(row) for row in client.run(query)]
-    with pymysql.connect(host="127.0.0.1", port=node.mysql_port, user="app", database="tidegate") as link:
-        cursor = link.cursor()
-        cursor.execute(query)
-        return cursor.fetchall()
+def answers_as_before(node):
+    with Client(node.client_port) as client, MySql(node.mysql_port) as session:
+        for protocol, query, rows in EXPECTED:
+            if protocol == "hrana":
+                found = [list(row) for row in client.run(query)]
+            else:
+                session.cursor.execute(query)
+                found = session.cursor.fetchall()
+            assert repr(found) == rows, (node.name, node.command[0], query, found)
+    print(f"{node.name}: {len(EXPECTED)} answers as they were stored")
 
 
-expected = json.loads((SCRATCH / "expected-queries.json").read_text())
-assert expected
-with (
-    Node("n1", data=SCRATCH / "pair-killed/n1") as primary,
-    Node("n2", f"--primary={primary.peer_url}", data=SCRATCH / "pair-killed/n2") as replica,
-):
-    for node in (primary, replica):
-        node.wait_ready()
-        for protocol, query, rows in expected:
-            found = repr(answer(node, protocol, query))
-            assert found == rows, (node.name, query, found)
-        print(f"{node.name}: {len(expected)} answers as they were stored")
+assert EXPECTED
+for first, second in versions(sys.argv[2:]):
+    with (
+        Node("n1", program=first, data=SCRATCH / "pair-killed/n1") as primary,
+        Node("n2", f"--primary={primary.peer_url}", program=second, data=SCRATCH / "pair-killed/n2") as replica,
+    ):
+        for node in (primary, replica):
+            node.wait_ready()
+            answers_as_before(node)

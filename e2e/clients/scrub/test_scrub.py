@@ -5,10 +5,10 @@ import lzma
 import os
 import shutil
 import subprocess
-import tempfile
 import unittest
 from pathlib import Path
 
+from harness.evidence import scratch_directory
 from harness.servers import Node, single_node
 from harness.waiting import wait_for
 
@@ -16,6 +16,7 @@ DAEMON = os.environ["TIDEGATE_BIN"]
 E2E = Path(__file__).resolve().parents[2]
 RELEASED = Path(os.environ.get("TIDEGATE_TEST_RELEASED", E2E / "../../shared/released"))
 COMMITS = sorted(archive.name.split(".")[0] for archive in E2E.glob("released/*.tar.xz"))
+WITHOUT_SUMS = {"19a7c31", "fcfe799", "7e62d81", "9c83ae1"}
 ROWS = (
     "CREATE TABLE account (id INTEGER PRIMARY KEY, iban TEXT, memo); "
     "INSERT INTO account SELECT value, printf('DE%07d', value), zeroblob(100) FROM generate_series(1, 1000)"
@@ -95,7 +96,7 @@ class Scrub(unittest.TestCase):
 
     def test_released_directories_gain_their_sums_and_can_be_copied(self):
         for commit in COMMITS:
-            with self.subTest(commit), tempfile.TemporaryDirectory() as scratch:
+            with self.subTest(commit), scratch_directory() as scratch:
                 shutil.unpack_archive(E2E / f"released/{commit}.tar.xz", scratch)
                 with Node("n1", data=Path(scratch, "pair-killed/n1")) as node:
                     node.wait_ready()
@@ -130,3 +131,15 @@ class Scrub(unittest.TestCase):
                     tidegate("sql", node.url, "-c", "UPDATE account SET memo = randomblob(100)")
                 wait_for("the sums", lambda: has_sums(node))
                 self.assertEqual((scrub(node)["new_checksums"], node.status()["alarms"]), (0, {}))
+
+    def test_the_sums_that_a_release_stored_find_damage(self):
+        for commit in set(COMMITS) - WITHOUT_SUMS:
+            for archive in E2E / f"released/{commit}.tar.xz", *RELEASED.glob(f"{commit}/data.tar.xz"):
+                with self.subTest(archive), scratch_directory() as scratch:
+                    shutil.unpack_archive(archive, scratch)
+                    path = Path(scratch, "pair-stopped/n1/tidegate.db")
+                    # Sums that were computed anew would agree with the changed text.
+                    path.write_bytes(path.read_bytes().replace("Москва".encode(), "Моська".encode()))
+                    with Node("n1", data=path.parent) as node:
+                        wait_for("the alarm", lambda: "damage" in node.status().get("alarms", {}))
+                        self.assertEqual([it["kind"] for it in scrub(node, code=1)["findings"]], ["page"])

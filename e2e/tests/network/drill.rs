@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use tidegate_e2e::lab::{self, Entered};
-use tidegate_e2e::released::{FOURTH, Release};
+use tidegate_e2e::released::{FIFTH, FOURTH, Release};
 use tidegate_e2e::skipped::skip;
 use tidegate_e2e::storm::drill::{self, Dense, Plan, Tally};
 
@@ -35,7 +35,16 @@ fn two_shards_keep_every_guarantee_through_moves_and_losses() -> Result<()> {
 
 #[test]
 fn three_members_with_tls_keep_every_guarantee_through_a_rolling_update() -> Result<()> {
-    let Some(release) = Release::find(FOURTH)? else {
+    rolling_update(FIFTH)
+}
+
+#[test]
+fn three_members_keep_every_guarantee_through_an_update_from_the_fourth_release() -> Result<()> {
+    rolling_update(FOURTH)
+}
+
+fn rolling_update(commit: &'static str) -> Result<()> {
+    let Some(release) = Release::find(commit)? else {
         return Ok(());
     };
     let plan = Plan {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use tidegate_e2e::lab::{self, Family, Lab};
 use tidegate_e2e::listed::{self, LIMIT};
-use tidegate_e2e::released::{FIRST, FOURTH, Release, SECOND};
+use tidegate_e2e::released::{FIFTH, FIRST, FOURTH, Release, SECOND};
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::scenario::{Setup, run};
 use tidegate_e2e::{Node, NodeOptions};
@@ -29,8 +29,13 @@ fn three_updates_under_load_with_the_first_release_do_so_too() -> Result<()> {
 }
 
 #[test]
-fn three_updates_under_load_with_the_latest_release_do_so_too() -> Result<()> {
+fn three_updates_under_load_with_the_fourth_release_do_so_too() -> Result<()> {
     three_updates("three rolling updates, with 9c83ae1", FOURTH)
+}
+
+#[test]
+fn three_updates_under_load_with_the_latest_release_do_so_too() -> Result<()> {
+    three_updates("three rolling updates, with 8d0c20c", FIFTH)
 }
 
 fn three_updates(name: &'static str, commit: &'static str) -> Result<()> {
