@@ -4,20 +4,27 @@ import json
 import os
 import signal
 import subprocess
-import tempfile
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any, Self
 
+from .evidence import scratch_directory
 from .hrana import Client, Reply
 from .ports import HOST, reserve_port
 from .waiting import DEADLINE_SECONDS, wait_for
 
 CONCURRENT = ("--transactions", "concurrent")
 QUIET = "--log-level=error"
-# No transaction of a test is rolled back because the machine is slow.
+HARNESS = Path(__file__).resolve().parent
+LONG_LIMITS = dict(line.split("=") for line in (HARNESS / "long-limits").read_text().splitlines() if line[0] != "#")
+# Only the client suites get the long limits. Benchmarks measure the shipped ones.
+IS_SUITE = Path(sys.path[0]).resolve().is_relative_to(HARNESS.with_name("clients"))
+# Released daemons would warn about these variables.
+TEST_VARIABLES = ("TIDEGATE_BIN", "TIDEGATE_SEED", "TIDEGATE_SIZE")
+# With these flags, no transaction of a benchmark is rolled back because the machine is slow.
 PATIENT = ("--transaction-permit-idle=100s", "--transaction-idle=100s", "--transaction-total=200s")
 
 
@@ -27,7 +34,7 @@ class Server:
     def __init__(self, name: str) -> None:
         self.name = name
         self.resources = ExitStack()
-        self.directory = Path(self.resources.enter_context(tempfile.TemporaryDirectory()))
+        self.directory = Path(self.resources.enter_context(scratch_directory(name)))
         self.mysql_port = reserve_port(self.resources)
         self.command: list[str] = []
 
@@ -41,7 +48,12 @@ class Server:
 
     def start(self) -> None:
         with (self.directory / "log").open("ab") as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                self.command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=self.environment()
+            )
+
+    def environment(self) -> dict[str, str]:
+        return {name: value for name, value in os.environ.items() if name not in TEST_VARIABLES}
 
     def kill(self) -> None:
         self.process.kill()
@@ -52,7 +64,7 @@ class Server:
     def stop(self) -> None:
         """Lets it shut down in order."""
         self.process.terminate()
-        self.process.wait(DEADLINE_SECONDS)
+        wait_for(f"{self.name} to stop", lambda: self.process.poll() is not None)
         self.kill()
 
     @contextmanager
@@ -96,6 +108,11 @@ class Node(Server):
             f"--mysql-addr={HOST}:{self.mysql_port}",
             *arguments,
         ]
+
+    def environment(self) -> dict[str, str]:
+        """Tests of failovers run with the shipped lease, and keep the other shipped limits too."""
+        has_shipped_lease = "--mode=managed" in self.command and not any("--lease" in str(it) for it in self.command)
+        return (LONG_LIMITS if IS_SUITE and not has_shipped_lease else {}) | super().environment()
 
     def call(self, path: str, body: object = None, timeout: float = DEADLINE_SECONDS, token: str = "") -> Reply:
         """One request to the client port, on a connection of its own."""

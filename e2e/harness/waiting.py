@@ -10,11 +10,16 @@ DEADLINE_SECONDS = 120
 T = TypeVar("T")
 
 
-def wait_for(what: str, condition: Callable[[], T | None], pause: float = 0.02) -> T:
-    """The first result of `condition` that is true."""
+def wait_for(what: str, condition: Callable[[], T | None], pause: float = 0.02, *, rows: bool = False) -> T:
+    """Returns the first result of `condition` that is true.
+
+    The runner takes the words `missed deadline` as a sign that the machine may have starved the test. A wait for `rows`
+    never uses those words, because rows that do not arrive may be lost.
+    """
     deadline = time.monotonic() + DEADLINE_SECONDS
     while not (found := condition()):
         if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for {what}")
+            verdict = "wrong or missing result" if rows else "missed deadline"
+            raise TimeoutError(f"{verdict}: waited {DEADLINE_SECONDS} s for {what}")
         time.sleep(pause)
     return found

@@ -13,13 +13,14 @@ import signal
 import sqlite3
 import ssl
 import subprocess
-import tempfile
 import threading
 import time
 import unittest
 import urllib.request
 from pathlib import Path
 
+from harness.sizes import sized
+from harness.evidence import scratch_directory
 from harness import servers
 from harness.waiting import wait_for
 
@@ -27,7 +28,7 @@ DAEMON = os.environ["TIDEGATE_BIN"]
 HERE = Path(__file__).parent
 LIMIT = 90
 # Seconds for which a store stays cut off, if longer than it takes to see that it is.
-AWAY = int(os.environ.get("TIDEGATE_STORE_AWAY_SECONDS", "0"))
+AWAY = sized(0, 0, 150)
 SECRET = "S3RVER"
 FOREVER = "words-that-must-not-be-told"
 
@@ -170,14 +171,12 @@ class Node(servers.Node):
         try:
             wait_for(f"{self.name} to be archived", lambda: self.backup().get("position", -1) >= position)
         except TimeoutError as error:
-            raise AssertionError(f"{self.backup()}\n{self.log()[-2000:]}") from error
+            raise AssertionError(f"{error}: {self.backup()}\n{self.log()[-2000:]}") from error
 
 
 class Buckets(unittest.TestCase):
     def setUp(self):
-        scratch = tempfile.TemporaryDirectory()
-        self.addCleanup(scratch.cleanup)
-        self.folder = Path(scratch.name)
+        self.folder = Path(self.enterContext(scratch_directory()))
         self.keys = self.folder / "keys"
         self.write_keys("S3RVER", SECRET)
 

@@ -42,7 +42,7 @@ class Command(unittest.TestCase):
         hook.status = 200
         sql(node, "DELETE FROM t WHERE rowid % 2 = 0")
         expected = database(node)
-        wait_for("the receiver's copy", lambda: hook.tables() == expected)
+        wait_for("the receiver's copy", lambda: hook.tables() == expected, rows=True)
         self.assertEqual({request[:2] for request in hook.requests}, {("/hook/?key=1", "Bearer secret")})
         self.assertLessEqual(max(size for *_, size in hook.requests), 1 << 20)
 
@@ -57,4 +57,4 @@ class Command(unittest.TestCase):
         sql(node, "CREATE TABLE t (a)", "INSERT INTO t VALUES (1)")
         hook.status = 200
         post.start()
-        wait_for("the receiver's copy", lambda: hook.tables() == {"t": {1: {"a": "1"}}})
+        wait_for("the receiver's copy", lambda: hook.tables() == {"t": {1: {"a": "1"}}}, rows=True)

@@ -24,10 +24,11 @@ from consumers import (
 )
 from harness.servers import Node, managed_cluster, pair, single_node
 from harness.sessions import SqlError
+from harness.sizes import first_seed, repeat, sized
 from harness.waiting import wait_for
 
-FAILOVERS = int(os.environ.get("TIDEGATE_FAILOVERS", "3"))
-SEED = int(os.environ.get("TIDEGATE_SEED", "1"))
+FAILOVERS = sized(3, 3, 25)
+SEED = first_seed(1)
 
 
 def statement(rng):
@@ -96,6 +97,7 @@ def retry(action):
 class Failovers(unittest.TestCase):
     def test_copies_equal_the_database_after_failovers_schema_changes_and_kills_of_their_consumers(self):
         nodes, hook = self.enterContext(managed_cluster("--lease=1s")), self.enterContext(receiver())
+        print(repeat(SEED), flush=True)
         folder, urls, rng = nodes[0].directory, [node.url for node in nodes], random.Random(SEED)
 
         def primary():
@@ -142,7 +144,7 @@ class Failovers(unittest.TestCase):
                     lost.start()
                     lost.wait_ready()
             statements += acknowledged
-            wait_for("equal copies", are_equal)
+            wait_for("equal copies", are_equal, rows=True)
         altered = sum(text.startswith(("CREATE", "ALTER", "DROP")) for text in statements)
         print(
             f"{FAILOVERS} failovers, {len(statements)} statements, {altered} of the schema, resets {hook.copy.resets}"
@@ -152,7 +154,7 @@ class Failovers(unittest.TestCase):
         primary, replica = self.enterContext(pair())
         hook = self.enterContext(receiver())
         sql(primary, "CREATE TABLE t (a)", "INSERT INTO t VALUES ('kept')")
-        wait_for("the replica", lambda: database(replica) == database(primary))
+        wait_for("the replica", lambda: database(replica) == database(primary), rows=True)
         copy, file = Copy(), primary.directory / "position"
         arguments = [
             primary.url,
@@ -184,7 +186,7 @@ class Failovers(unittest.TestCase):
         self.assertEqual((copy.resets, copy.tables), (["start", "failover"], database(replica)))
         hook.status = 200
         post.start()
-        wait_for("the receiver's copy", lambda: hook.tables() == copy.tables)
+        wait_for("the receiver's copy", lambda: hook.tables() == copy.tables, rows=True)
         with single_node() as other, closing(Feed(other, f"since={copy.position}")) as feed:
             self.assertEqual(feed.batch()[0], {"type": "reset", "reason": "cluster"})
 
@@ -195,7 +197,7 @@ class Failovers(unittest.TestCase):
         for replica in (first, second):
             replica.wait_ready()
         retry(lambda: sql(primary, "CREATE TABLE IF NOT EXISTS t (a)"))
-        wait_for("the table", lambda: database(first) == database(second) == {"t": {}})
+        wait_for("the table", lambda: database(first) == database(second) == {"t": {}}, rows=True)
         on_primary, on_replica = (self.enterContext(closing(Feed(node, "tables=t"))) for node in (primary, first))
         on_replica.batch()
         with second.frozen():
@@ -209,7 +211,7 @@ class Failovers(unittest.TestCase):
     def test_a_replica_that_has_diverged_resets_its_subscribers_and_serves_none(self):
         primary, replica = self.enterContext(pair())
         sql(primary, "CREATE TABLE t (a)", "INSERT INTO t VALUES ('needle')")
-        wait_for("the replica", lambda: database(replica) == database(primary))
+        wait_for("the replica", lambda: database(replica) == database(primary), rows=True)
         # A graceful stop moves the row from the write-ahead log into the file.
         replica.process.terminate()
         replica.process.wait()
@@ -224,7 +226,7 @@ class Failovers(unittest.TestCase):
             file.write(b"N")
         # A commit makes the replica drop its cached pages.
         sql(primary, "CREATE TABLE other (a)")
-        wait_for("the difference", lambda: tidegate("converge", primary.url).returncode == 1)
+        wait_for("the difference", lambda: tidegate("converge", primary.url).returncode == 1, rows=True)
         while len(events := feed.batch()) == 1 and events[0]["type"] == "position":
             pass
         self.assertEqual(events, [{"type": "reset", "reason": "diverged"}, {"type": "position", "position": "start"}])

@@ -67,7 +67,7 @@ class Feeds(unittest.TestCase):
             headers = {"last-event-id": resumed.position}
             self.feed(node, "rows=true&since=start", headers).catch_up(resumed, primary)
             self.assertEqual(resumed.tables, expected, statements)
-            wait_for("the replica", lambda expected=expected: database(nodes[1]) == expected)
+            wait_for("the replica", lambda expected=expected: database(nodes[1]) == expected, rows=True)
             tables = escape('TAGS,"a,""b"')
             self.feed(node, f"tables={tables}&since={filtered.position}").catch_up(filtered, primary)
             rowids = {name: {rowid: {} for rowid in rows} for name, rows in expected.items() if name != "notes"}
@@ -104,7 +104,7 @@ class Feeds(unittest.TestCase):
         nodes = self.enterContext(pair())
         fill = f"SELECT value, 0, hex(randomblob(20)) FROM generate_series(1, {ACCOUNTS})"
         sql(nodes[0], "CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance, note)", f"INSERT INTO accounts {fill}")
-        wait_for("the replica", lambda: database(nodes[1]) == database(nodes[0]))
+        wait_for("the replica", lambda: database(nodes[1]) == database(nodes[0]), rows=True)
         feeds = [(self.feed(node, "rows=true&since=start"), Copy()) for node in nodes]
 
         def write():
@@ -219,9 +219,9 @@ class Feeds(unittest.TestCase):
         self.addCleanup(Program(folder / "mirror", sys.executable, mirror, folder / "copy.db", node.url).close)
 
         def wait_equal(keys):
-            wait_for(f"the cache to hold {keys}", lambda: cache.log.read_text().endswith(keys + "\n"))
+            wait_for(f"the cache to hold {keys}", lambda: cache.log.read_text().endswith(keys + "\n"), rows=True)
             wait_for(
-                "the copy", lambda: (folder / "copy.db-wal").exists() and mirrored(folder / "copy.db") == database(node)
+                "the copy", lambda: (folder / "copy.db-wal").exists() and mirrored(folder / "copy.db") == database(node), rows=True
             )
 
         wait_equal('["a","b","c"]')

@@ -15,9 +15,10 @@ from harness.mysql import MySql
 from harness.servers import CONCURRENT, Node, managed_cluster, pair, single_node
 from harness.sessions import SqlError
 from harness.shards import shards
+from harness.sizes import first_seed, repeat
 from harness.waiting import wait_for
 
-SEED = int(os.environ.get("TIDEGATE_SEED", "1"))
+SEED = first_seed(1)
 ON, OFF = "PRAGMA change_feed_keys = ON", "PRAGMA change_feed_keys = OFF"
 KEYED = "rows=true&keys=true"
 PLAIN = "CREATE TABLE t (k TEXT PRIMARY KEY, v)"
@@ -107,9 +108,10 @@ class Keys(unittest.TestCase):
         return hook, program
 
     def test_caches_by_key_equal_their_tables_after_random_writes(self):
+        print(repeat(SEED), flush=True)
         rng, nodes = random.Random(SEED), self.enterContext(pair(*CONCURRENT * (SEED % 2 == 0)))
         sql(nodes[1], ON, *(f"CREATE TABLE {name} {body}" for name, body in TABLES.items()), TRIGGER)
-        wait_for("the replica", lambda: database(nodes[1]) == database(nodes[0]))
+        wait_for("the replica", lambda: database(nodes[1]) == database(nodes[0]), rows=True)
         live = [(self.feed(node, f"{KEYED}&since=start"), Cache()) for node in nodes]
         live.append((self.feed(nodes[0], "rows=true&since=start"), Copy()))
         roaming, gone = Cache(), 0
@@ -134,7 +136,7 @@ class Keys(unittest.TestCase):
         sql(primary, ON, "CREATE TABLE t (k TEXT PRIMARY KEY, v UNIQUE)")
         last = self.enterContext(Node("last", "--role=replica", f"--primary={middle.peer_url}"))
         last.wait_ready()
-        wait_for("the table", lambda: database(last))
+        wait_for("the table", lambda: database(last), rows=True)
         feed, live, roaming = self.feed(last, f"{KEYED}&since=start"), Cache(), Cache()
 
         def write(seed):
@@ -154,6 +156,7 @@ class Keys(unittest.TestCase):
         self.assertEqual((live.tables, live.resets, roaming.resets), (roaming.tables, ["start"], ["start"]))
 
     def test_a_webhook_keeps_a_cache_of_uuid_keys_across_kills_and_a_failover(self):
+        print(repeat(SEED), flush=True)
         rng, nodes = random.Random(SEED), self.enterContext(managed_cluster("--lease=3s"))
         primary = wait_for("a primary", lambda: next(filter(Node.is_primary, nodes), None))
         sql(primary, ON, "CREATE TABLE t (k TEXT PRIMARY KEY, v UNIQUE)")
@@ -167,7 +170,7 @@ class Keys(unittest.TestCase):
 
         def wait_equal(node):
             expected = {json.dumps([row["k"].strip("'")]): row for row in database(node)["t"].values()}
-            wait_for("the cache", lambda: hook.tables() == {"t": expected})
+            wait_for("the cache", lambda: hook.tables() == {"t": expected}, rows=True)
 
         for _ in range(2):
             write(primary)
@@ -276,15 +279,15 @@ class Keys(unittest.TestCase):
 
         run(ON, PLAIN, "INSERT INTO t VALUES ('a', 0), ('b', 0), ('c', 0)")
         hook, program = self.post(node.directory, node.url, "--database=shop")
-        wait_for("the cache", lambda: len(hook.tables().get("t", ())) == 3)
+        wait_for("the cache", lambda: len(hook.tables().get("t", ())) == 3, rows=True)
         run("DELETE FROM t WHERE k = 'a'")
-        wait_for("the cache", lambda: len(hook.tables()["t"]) == 2)
+        wait_for("the cache", lambda: len(hook.tables()["t"]) == 2, rows=True)
         program.close()
         run("DELETE FROM t WHERE k = 'b'")
         cluster.move("shop", "s2")
         run("UPDATE t SET k = 'd'")
         program.start()
-        wait_for("the cache", lambda: list(hook.tables().get("t", ())) == ['["d"]'])
+        wait_for("the cache", lambda: list(hook.tables().get("t", ())) == ['["d"]'], rows=True)
         self.assertEqual((hook.copy.resets, node.call("/v1/changes?keys=true").status), (["start"], 400))
 
     def test_mysql_tables_have_their_types_keys_and_exact_decimals(self):

@@ -27,7 +27,7 @@ class Webhook(unittest.TestCase):
 
     def wait_equal(self):
         expected = database(self.node)
-        wait_for("the receiver's copy", lambda: self.hook.tables() == expected)
+        wait_for("the receiver's copy", lambda: self.hook.tables() == expected, rows=True)
 
     def test_a_request_that_is_applied_late_is_known_by_its_number_in_any_later_run(self):
         program = self.post()

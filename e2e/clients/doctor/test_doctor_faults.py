@@ -3,7 +3,6 @@
 import shutil
 import socket
 import subprocess
-import tempfile
 import time
 import unittest
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ from pathlib import Path
 from socketserver import BaseRequestHandler, ThreadingTCPServer
 from threading import Thread
 
+from harness.evidence import scratch_directory
 from harness.ports import HOST
 from harness.servers import Node, single_node
 from harness.waiting import wait_for
@@ -73,7 +73,7 @@ def distant(port: int, seconds: float) -> Iterator[str]:
 
 class Archives(unittest.TestCase):
     def setUp(self) -> None:
-        self.archive = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.archive = Path(self.enterContext(scratch_directory()))
         flags = f"--backup-to={self.archive}", "--backup-every=1s"
         self.node = self.enterContext(single_node(*flags))
         wait_archived(self.node)

@@ -66,7 +66,7 @@ class Application:
         self.process.stdin.write(json.dumps(request).encode() + b"\n")
         self.process.stdin.flush()
         if not select.select([self.answers], [], [], DEADLINE_SECONDS)[0]:
-            raise TimeoutError(f"{self.client} does not answer {request}")
+            raise TimeoutError(f"missed deadline: {self.client} does not answer {request}")
         if not (line := self.answers.readline()).endswith(b"\n"):
             raise BrokenPipeError(f"{self.client} has ended with {self.process.wait()}")
         if "error" in (answer := json.loads(line)):

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from embedding import CLIENTS, Application, Embedded
 from harness.hrana import CLOSE, execute, responses, rows_of
-from harness.servers import PATIENT, Node, pair
+from harness.servers import Node, pair
 from harness.sessions import Rows
 
 SCHEMA = (
@@ -53,7 +53,7 @@ class SyncCase(unittest.TestCase):
     @classmethod
     def start_nodes(cls) -> list[Node]:
         """The primary first."""
-        return list(cls.enterClassContext(pair("--sync-enabled=true", *PATIENT)))
+        return list(cls.enterClassContext(pair("--sync-enabled=true")))
 
     @classmethod
     def setUpClass(cls) -> None:

@@ -2,7 +2,7 @@
 
 from balancer import Balancer
 from embedding import TURSO, ClientError
-from harness.servers import PATIENT, Node, managed_cluster
+from harness.servers import Node, managed_cluster
 from harness.waiting import wait_for
 from syncing import SyncCase, new_note, order
 
@@ -23,7 +23,7 @@ def find_primary(nodes):
 class Primaries(SyncCase):
     @classmethod
     def start_nodes(cls):
-        return find_primary(cls.enterClassContext(managed_cluster("--lease=4s", *PATIENT)))
+        return find_primary(cls.enterClassContext(managed_cluster("--lease=4s")))
 
     def setUp(self):
         find_primary(self.nodes)

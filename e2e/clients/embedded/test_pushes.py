@@ -5,7 +5,7 @@ import shutil
 import unittest
 
 from embedding import TURSO, ClientError
-from harness.servers import PATIENT, single_node
+from harness.servers import single_node
 from syncing import AUDIT, NOTES, SyncCase, command, new_note
 
 LIBRARY = (
@@ -310,7 +310,7 @@ class LargePushes(SyncCase):
 
     @classmethod
     def start_nodes(cls):
-        return [cls.enterClassContext(single_node(cls.LIMIT, *PATIENT))]
+        return [cls.enterClassContext(single_node(cls.LIMIT))]
 
     def test_a_push_is_bounded_only_by_a_setting_that_its_error_names(self):
         [node] = self.nodes

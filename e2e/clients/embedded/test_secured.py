@@ -9,7 +9,7 @@ from pathlib import Path
 
 from embedding import CLIENTS, HERE, PYTHON, TURSO, Application, ClientError, Embedded
 from harness.ports import HOST
-from harness.servers import PATIENT, pair
+from harness.servers import pair
 from harness.waiting import DEADLINE_SECONDS
 from syncing import AUDIT, NOTES, SCHEMA, command, new_note
 
@@ -29,7 +29,7 @@ class Secured(unittest.TestCase):
         (files / "admin").write_text(cls.tokens["admin"])
         cls.trust = dict.fromkeys(("NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE"), f"{files}/certs/ca.crt")
         flags = (f"--tls-client-cert={files}/certs/client/tls.crt", f"--tls-client-key={files}/certs/client/tls.key")
-        nodes = cls.enterClassContext(pair("--sync-enabled=true", f"--tokens-file={files}/tokens", *flags, *PATIENT))
+        nodes = cls.enterClassContext(pair("--sync-enabled=true", f"--tokens-file={files}/tokens", *flags))
         cls.primary, cls.replica = (node.url.replace("http", "https") for node in nodes)
         cls.order("db", "enable", f"--url={cls.primary}")
 

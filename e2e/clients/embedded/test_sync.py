@@ -1,13 +1,13 @@
 """What the clients get from a pair, through its replica."""
 
 import re
-import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from balancer import Balancer
 from embedding import CLIENTS, HERE, LIBSQL, TURSO, ClientError
+from harness.evidence import scratch_directory
 from harness.hrana import Client
 from harness.servers import pair
 from harness.waiting import wait_for
@@ -178,7 +178,7 @@ class Sync(SyncCase):
 class Restore(SyncCase):
     @classmethod
     def start_nodes(cls):
-        archive = cls.enterClassContext(tempfile.TemporaryDirectory())
+        archive = cls.enterClassContext(scratch_directory())
         return cls.enterClassContext(pair(f"--backup-to={archive}"))
 
     def test_the_file_of_a_restored_database_is_refused(self):

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from embedding import COMMANDS, PYTHON, Application, ClientError
 from harness.hrana import CLOSE, execute, responses, rows_of
-from harness.servers import PATIENT, Node, pair, single_node
+from harness.servers import Node, pair, single_node
 from harness.sessions import Rows
 from states import require
 
@@ -115,7 +115,7 @@ class Stage:
 
     def __init__(self, resources: ExitStack, has_replica: bool = True) -> None:
         self.applications = {driver: resources.enter_context(Application(driver)) for driver in DRIVERS}
-        enter, arguments = resources.enter_context, ("--sync-enabled=true", *PATIENT)
+        enter, arguments = resources.enter_context, ("--sync-enabled=true",)
         self.nodes = list(enter(pair(*arguments))) if has_replica else [enter(single_node(*arguments))]
         self.numbers = itertools.count()
         self.order("enable")

@@ -1,11 +1,13 @@
 """Runs a plan, and checks the server after each step."""
 
-import tempfile
+from collections import Counter
 from contextlib import ExitStack
 
 from control import Control
 from devices import Database, Stage
 from embedding import ClientError
+from harness.cases import require_compared
+from harness.evidence import scratch_directory
 from harness.sessions import SqlError
 from plans import Plan, Step, smaller
 from states import Fault, require, require_equal, state_of
@@ -22,8 +24,9 @@ class History:
         self.stage, self.plan = stage, plan
         self.log = [f"The schema is that after {NAMES[plan.version]}, in the dialect {plan.dialect}."]
         self.fault: Fault | None = None
+        self.cases: Counter[str] = Counter()
         with ExitStack() as resources:
-            directory = resources.enter_context(tempfile.TemporaryDirectory())
+            directory = resources.enter_context(scratch_directory())
             control = Control(f"{directory}/control.db", plan.dialect, plan.version)
             resources.callback(control.db.close)
             try:
@@ -51,7 +54,10 @@ class History:
             self.log.append(
                 f"Device {step.device} ({self.plan.clients[step.device]}): {step.action} {step.way}".strip()
             )
-            getattr(users[step.device], step.action)(*([step] if step.way else []))
+            user = users[step.device]
+            user.case = "compared"
+            getattr(user, step.action)(*([step] if step.way else []))
+            self.cases[user.case] += 1
             require_equal(state_of(server, control.schema), state_of(control, control.schema), "the server")
             probe(server)
         [verdict] = server.read("PRAGMA integrity_check")
@@ -72,6 +78,10 @@ class History:
                 else:
                     needed += 1
         return best
+
+
+def check_cases(cases: Counter[str]) -> None:
+    require_compared(cases, skipped_percent_max=10, excused_percent_max=10)
 
 
 def probe(server: Database) -> None:

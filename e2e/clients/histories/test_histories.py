@@ -4,7 +4,7 @@ import unittest
 from contextlib import ExitStack
 
 from devices import Stage
-from history import History
+from history import History, check_cases
 from plans import Planner
 
 # On version 0.3.0 these find a PRAGMA that reaches another session, an upsert that deletes children, and a pull that puts
@@ -20,3 +20,4 @@ class Histories(unittest.TestCase):
                 history = History(stage, Planner(seed).plan())
                 if history.fault:
                     self.fail(f"Seed {seed}\n{history}")
+                check_cases(history.cases)

@@ -1,10 +1,10 @@
-"""Drizzle's migrations through each client. With TIDEGATE_ALL_WAYS=1 they run in each way that the client offers."""
+"""Drizzle's migrations through each client. At the large size they run in each way that the client offers."""
 
-import os
 import unittest
 from contextlib import ExitStack
 
 from devices import KINDS, Stage
+from harness.sizes import sized
 from history import History
 from plans import Plan, Step
 from states import Change
@@ -28,7 +28,7 @@ class Migrations(unittest.TestCase):
     def check(self, dialect, name):
         version = NAMES.index(name)
         for client, kind in KINDS.items():
-            for way in kind.migrations if os.environ.get("TIDEGATE_ALL_WAYS") else kind.migrations[:1]:
+            for way in kind.migrations[: sized(1, 1, None)]:
                 with self.subTest(client=client, way=way):
                     steps = [Step(0, "migrate", way), Step(0, "write", "calls", AFTERWARDS)]
                     history = History(self.stage, Plan(dialect, version - 1, [client], ROWS, steps))

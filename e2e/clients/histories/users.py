@@ -21,6 +21,8 @@ class User:
     server: Database
     control: Control
     log: list[str]
+    # This tells how the running step counts. It is skipped if it did nothing, and excused if it failed as it may.
+    case: str = "compared"
 
     def attempt(self, method: str, *arguments: object) -> str:
         error = self.device.attempt(method, *arguments)
@@ -46,12 +48,14 @@ class User:
 
     def migrate(self, step: Step) -> None:
         if self.control.version + 1 == len(VERSIONS):
+            self.case = "skipped"
             return
         if error := self.run_migration(step.way, self.control.version + 1):
             # Outside a script, the native client never delivers the PRAGMA that precedes a transaction.
             lacks_pragma = self.control.dialect == "plain" and self.device.kind != JAVASCRIPT and step.way != "script"
             require(lacks_pragma and self.control.migration_needs_keys_off(), "a migration has failed")
             require("foreign_keys" in error, "the refusal of a migration does not name the way that works")
+            self.case = "excused"
         else:
             self.control.migrate()
         self.check_schema()
@@ -124,6 +128,7 @@ class OfflineUser(User):
     def migrate(self, step: Step) -> None:
         """Migrates the file, however old its rows are. The server may get the same migration before the push."""
         if self.has_unsent_migration or self.version != self.control.version or self.version + 1 == len(VERSIONS):
+            self.case = "skipped"
             return
         error = self.run_migration(step.way, self.version + 1)
         self.device.call("calls", ["PRAGMA foreign_keys = OFF"])
@@ -158,6 +163,7 @@ class OfflineUser(User):
             self.check_schema()
             is_current = self.version == self.control.version and not self.has_unsent_migration
             require(not is_current, "a push for the current schema is refused whole")
+            self.case = "excused"
             return False
         omits_rename = has_edit(self.control.version, self.version, "rename_column")
         if self.version > self.control.version and not omits_rename:
@@ -190,6 +196,7 @@ class OfflineUser(User):
     def pull_under_migration(self) -> None:
         """The client may fail to repeat its migration. Whatever it pushes afterwards must be right or refused."""
         may_abort = has_edit(self.version - 1, self.version, "drop")
+        self.case = "excused"
         if not may_abort and not self.attempt("pull"):
             schema, found = VERSIONS[max(self.version, self.control.version)], {}
             with suppress(ClientError):
@@ -222,6 +229,7 @@ class OfflineUser(User):
         renamed = [it for it, table in VERSIONS[self.version].items() if table.name != self.control.schema[it].name]
         is_outdated |= "failed to replay" in error and any(it.table in renamed for it in self.unsent)
         require(collides or is_outdated, "a pull has failed")
+        self.case = "excused"
         self.log.append("    -- reopen, push")
         self.device.reopen_copy()
         require_equal(self.local_state(), before, "the local file after a failed pull")

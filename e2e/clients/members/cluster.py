@@ -14,9 +14,9 @@ from network import Network
 FOUNDERS = ("n1", "n2", "n3")
 
 
-def wait_for(what: str, condition: Callable[[], object]) -> None:
+def wait_for(what: str, condition: Callable[[], object], rows: bool = False) -> None:
     """Polls slowly: the relays share this interpreter."""
-    waiting.wait_for(what, condition, pause=0.2)
+    waiting.wait_for(what, condition, pause=0.2, rows=rows)
 
 
 class Member(Node):

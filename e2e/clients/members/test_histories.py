@@ -1,7 +1,6 @@
 """Seeded histories: an operator changes the membership while nodes are killed and partitioned, and clients write."""
 
 import itertools
-import os
 import random
 import threading
 import time
@@ -9,9 +8,11 @@ import unittest
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.sizes import repeat, seeds, sized
+
 from cluster import Cluster, wait_for
 
-NODES, WRITERS = 6, 3
+NODES, WRITERS, CHANGES = 6, 3, 3
 
 
 class History:
@@ -127,18 +128,18 @@ class History:
                 found.update(int(row[0]["value"]) for row in rows)
                 return 0 in found
 
-            wait_for(f"{name} to catch up", has_caught_up)
+            wait_for(f"{name} to catch up", has_caught_up, rows=True)
             lost |= self.acknowledged - found
         return lost
 
 
 class Histories(unittest.TestCase):
     def test_no_acknowledged_write_is_lost_and_no_two_nodes_are_the_primary(self):
-        first, total = int(os.environ.get("TIDEGATE_SEED", "0")), Counter()
-        for seed in range(first, first + int(os.environ.get("TIDEGATE_HISTORIES", "1"))):
+        total = Counter()
+        for seed in seeds(0, sized(1, 1, 5)):
             settings = "--lease=2s", "--ack=1", f"--ack-when-alone={('wait', 'go_on')[seed % 2]}"
-            with self.subTest(seed=seed), Cluster(NODES, *settings, has_relays=True) as cluster:
-                history = History(cluster, seed, int(os.environ.get("TIDEGATE_CHANGES", "3")))
+            with self.subTest(repeat(seed)), Cluster(NODES, *settings, has_relays=True) as cluster:
+                history = History(cluster, seed, CHANGES)
                 try:
                     history.run()
                     lost = history.lost()

@@ -8,7 +8,7 @@ from functools import cache
 
 import pymysql
 from harness.mysql import MariaDB, MySql, mariadb
-from harness.servers import PATIENT, QUIET, Node, pair
+from harness.servers import QUIET, Node, pair
 from harness.sessions import Rows, SqlError
 
 # Each result of a statement: its rows, its count of affected rows, or "error NUMBER".
@@ -46,7 +46,7 @@ class OnPair(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.primary, cls.replica = cls.enterClassContext(pair(QUIET, *PATIENT, *cls.arguments))
+        cls.primary, cls.replica = cls.enterClassContext(pair(QUIET, *cls.arguments))
 
     def setUp(self) -> None:
         self.addCleanup(self.primary.converge)

@@ -14,8 +14,10 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
+from harness.cases import require_compared
 from harness.mysql import MySql, mariadb
-from harness.servers import PATIENT, QUIET, pair
+from harness.servers import QUIET, pair
+from harness.sizes import first_seed, repeat, sized
 from moving import Outcome, outcome
 from random_programs import RESET, Grammar, Step, without_identical_rows
 
@@ -26,6 +28,8 @@ SHRINKING_SECONDS = 30
 COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE")
 # MariaDB has its own number for a failed CHECK.
 SYNONYMS = {"error 4025": "error 3819"}
+# A statement that both reject for its syntax, or for a missing table or routine, tests nothing.
+REJECTIONS = ("error 1064", "error 1146", "error 1305")
 # The engine checks foreign keys when a statement ends, so another fault of that statement is reported first.
 OVERTAKEN = [([f"error {ours}"], [f"error {theirs}"]) for ours in (1062, 3819) for theirs in (1451, 1452)]
 
@@ -45,12 +49,14 @@ class Comparison:
     def __init__(self, port: int, reference_port: int) -> None:
         self.ports = port, reference_port
         self.counts: Counter[str] = Counter()
+        self.cases: Counter[str] = Counter()
 
     def of_seed(self, seed: int) -> Difference | None:
         script = Grammar(seed).script()
         found = self.difference(script)
         if found and re.fullmatch(r"(REPLACE|LOAD|EXECUTE).*: success here, success on MariaDB", found.kind):
             self.counts["scripts repeated without identical rows"] += 1
+            self.cases = Counter(excused=1)
             return self.difference(without_identical_rows(script))
         return found
 
@@ -65,6 +71,8 @@ class Comparison:
                     kind = f"{verb}: {ending(ours)} here, {ending(theirs)} on MariaDB"
                     detail = f"-- here    {ours} {message}\n-- MariaDB {theirs} {their_message}"
                     return Difference(kind, script[: at + 1], detail)
+                is_rejected = ending(theirs) in REJECTIONS
+                self.cases["excused" if (ours, theirs) in OVERTAKEN else "skipped" if is_rejected else "compared"] += 1
         return None
 
     def shrunk(self, found: Difference) -> Difference:
@@ -112,30 +120,38 @@ def ending(results: Outcome) -> str:
     return results[-1] if results and isinstance(results[-1], str) else "success"
 
 
+def check_cases(cases: Counter[str]) -> None:
+    require_compared(cases, skipped_percent_max=10, excused_percent_max=2)
+
+
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seed", type=int, default=int(time.time()) * 100, help="the first; by default a new one")
-    parser.add_argument("--seeds", type=int, default=1, help="run at least so many")
+    parser.add_argument("--seed", type=int, default=first_seed(0), help="the first; by default TIDEGATE_SEED")
+    parser.add_argument("--seeds", type=int, default=sized(2, 10, 100), help="run at least so many")
     parser.add_argument("--minutes", type=float, default=0, help="run at least so long")
     parser.add_argument("--keep-going", action="store_true", help="shrink one failure of each kind, and list the rest")
     options = parser.parse_args()
     failed: dict[str, list[int]] = defaultdict(list)
     counts: Counter[str] = Counter()
-    with mariadb(*MARIADB) as theirs, pair(QUIET, *PATIENT, "--synchronous=normal") as nodes:
+    cases: Counter[str] = Counter()
+    with mariadb(*MARIADB) as theirs, pair(QUIET, "--synchronous=normal") as nodes:
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while (seed < options.seed + options.seeds or time.monotonic() < end) and (options.keep_going or not failed):
             comparison = Comparison(nodes[seed % 2].mysql_port, theirs.mysql_port)
             found = comparison.of_seed(seed)
             counts += comparison.counts
+            cases += comparison.cases
             if found:
                 if found.kind not in failed:
-                    print(f"-- seed {seed}\n{comparison.shrunk(found)}\n", flush=True)
+                    print(f"-- {repeat(seed)}\n{comparison.shrunk(found)}\n", flush=True)
                 failed[found.kind].append(seed)
             nodes[0].converge()
             seed += 1
     print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in counts.most_common()))
     for kind, seeds in failed.items():
         print(f"{len(seeds):6} FAILED {kind}; seeds {seeds[:8]}")
+    if not failed:
+        check_cases(cases)
     return bool(failed)
 
 

@@ -22,7 +22,7 @@ from pathlib import Path
 
 from harness.mysql import MySql, mariadb
 from harness.ports import HOST, lingering_port
-from harness.servers import CONCURRENT, PATIENT, QUIET, pair
+from harness.servers import CONCURRENT, QUIET, pair
 from harness.sessions import SqlError
 from harness.waiting import wait_for
 from moving import outcome
@@ -74,7 +74,7 @@ class Site(unittest.TestCase):
         if ON == "mariadb":
             self.port = self.enterContext(mariadb()).mysql_port
         else:
-            primary, replica = self.enterContext(pair(QUIET, *PATIENT, *CONCURRENT))
+            primary, replica = self.enterContext(pair(QUIET, *CONCURRENT))
             self.addCleanup(primary.converge)
             self.command(primary.command[0], "db", "enable", "--url", primary.url)
             self.port = {"primary": primary, "replica": replica}[ON].mysql_port

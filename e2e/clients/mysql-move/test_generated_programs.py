@@ -1,14 +1,17 @@
 """A few seeds of program_oracle.py."""
 
 import moving
-from program_oracle import Comparison
+from harness.sizes import repeat, seeds
+from program_oracle import Comparison, check_cases
 
 
 class GeneratedPrograms(moving.Compared):
     def test_generated_programs_answer_as_on_mariadb(self) -> None:
-        for seed, node in enumerate([self.primary, self.replica]):
+        for seed in seeds(0, 2):
+            node = (self.primary, self.replica)[seed % 2]
             comparison = Comparison(node.mysql_port, moving.reference().mysql_port)
             if found := comparison.of_seed(seed):
-                self.fail(f"seed {seed}\n{comparison.shrunk(found)}")
+                self.fail(f"{repeat(seed)}\n{comparison.shrunk(found)}")
             self.assertGreater(comparison.counts["success"], comparison.counts.total() / 2)
+            check_cases(comparison.cases)
             self.primary.converge()

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pymysql
 from harness.mysql import MySql
-from harness.servers import PATIENT
 from harness.shards import shards
 from moving import Compared, reference
 
@@ -153,7 +152,7 @@ class LoadData(Compared):
 
 class Shards(unittest.TestCase):
     def test_a_load_passes_through_another_shard_and_a_stalled_one_leaves_no_rows(self) -> None:
-        cluster = self.enterContext(shards("--body-timeout=2s", *PATIENT))
+        cluster = self.enterContext(shards("--body-timeout=2s"))
         cluster.create("shop", "s2")
         far, near = cluster.primary("s1"), cluster.primary("s2")
         session = self.enterContext(connect(far.mysql_port, database="shop"))

@@ -9,8 +9,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from random import Random
 
+from harness.cases import require_compared
 from harness.mysql import mariadb
-from harness.servers import PATIENT, single_node
+from harness.servers import single_node
+from harness.sizes import first_seed, repeat, sized
 from random_queries import Query, query, tables
 from scripts import Clients
 from spellings import positions, quoted, spellings
@@ -88,7 +90,7 @@ class Oracle:
             found = "excused"
         self.counts[found] += 1
         if found not in PASSES:
-            print(f"{found} (seed {self.seed}): {'; '.join(statements)!r}")
+            print(f"{found} in {repeat(self.seed)}: {'; '.join(statements)!r}")
             print(f"  MariaDB {theirs}\n  here    {list(ours)}", *filter(None, errors), flush=True)
 
     def expected(self, statements: list[str]) -> list[list[str]]:
@@ -115,18 +117,23 @@ class Oracle:
 
 def main() -> bool:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seed", type=int, default=int(time.time()) * 100, help="the first; by default a new one")
-    parser.add_argument("--seeds", type=int, default=1, help="run at least so many")
+    parser.add_argument("--seed", type=int, default=first_seed(39), help="the first; by default TIDEGATE_SEED")
+    parser.add_argument("--seeds", type=int, default=sized(3, 3, 100), help="run at least so many")
     parser.add_argument("--minutes", type=float, default=0, help="run at least so long")
     options = parser.parse_args()
-    with mariadb(*MARIADB) as theirs, single_node(*PATIENT) as ours:
+    with mariadb(*MARIADB) as theirs, single_node() as ours:
         oracle = Oracle(ours.mysql_port, theirs.mysql_port)
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while seed < options.seed + options.seeds or time.monotonic() < end:
             oracle.run(seed)
             seed += 1
     print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in oracle.counts.most_common()))
-    return not oracle.counts.keys() <= PASSES or not oracle.counts["same"]
+    if not oracle.counts.keys() <= PASSES:
+        return True
+    # MariaDB can reject most statements of one seed, which weighs more among few seeds.
+    cases = {**oracle.counts, "compared": oracle.counts["same"]}
+    require_compared(cases, skipped_percent_max=sized(35, 35, 10), excused_percent_max=5)
+    return False
 
 
 if __name__ == "__main__":

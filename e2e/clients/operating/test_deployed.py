@@ -4,10 +4,10 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 import unittest
 from pathlib import Path
 
+from harness.evidence import scratch_directory
 from harness.servers import Node, single_node
 
 DAEMON = os.environ["TIDEGATE_BIN"]
@@ -22,7 +22,7 @@ def run(*command):
 
 class Deployed(unittest.TestCase):
     def setUp(self):
-        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.directory = Path(self.enterContext(scratch_directory()))
 
     def succeed(self, *command):
         code, said = run(*command)

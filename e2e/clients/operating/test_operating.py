@@ -7,7 +7,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import tempfile
 import threading
 import time
 import unittest
@@ -15,6 +14,7 @@ from pathlib import Path
 
 from chains import chain, issue
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from harness.evidence import scratch_directory
 from harness.ports import HOST
 from harness.servers import single_node
 from harness.waiting import wait_for
@@ -26,7 +26,7 @@ BOM = b"\xef\xbb\xbf"
 class Case(unittest.TestCase):
     def setUp(self):
         self.assertIn("OWN_NAMESPACES", os.environ, "run this through ./test")
-        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.directory = Path(self.enterContext(scratch_directory()))
         self.root = issue("root", is_ca=True)
         self.ca = self.write("ca.crt", self.root.pem)
 

@@ -1,9 +1,9 @@
 """Accounts and erasures wait until no member runs release 0.3.0: rolling_update.py RELEASED_DAEMON."""
 
 import sys
-import tempfile
 from contextlib import ExitStack
 
+from harness.evidence import scratch_directory
 from harness.servers import Node
 from harness.waiting import wait_for
 from tenancy import DAEMON, Cluster
@@ -28,7 +28,7 @@ def make_primary(cluster: Cluster, node: Node) -> None:
     cluster.wait_ready()
 
 
-with tempfile.TemporaryDirectory() as scratch, ExitStack() as stack:
+with scratch_directory() as scratch, ExitStack() as stack:
     c = Cluster(scratch, tokens=True, archive=False)
     flags = ("--mode=managed", "--ack=1", "--lease=3s", *c.flags)
     nodes = [Node(f"n{number}", *flags, program=sys.argv[1]) for number in (1, 2, 3)]

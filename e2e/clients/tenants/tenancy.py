@@ -2,12 +2,12 @@
 
 import os
 import subprocess
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from harness.evidence import scratch_directory
 from harness.hrana import Reply
 from harness.servers import Node, managed_cluster, single_node
 from harness.shards import Shards, shards
@@ -87,7 +87,7 @@ class Cluster(Shards):
 
 @contextmanager
 def node(*flags: str, tokens: bool = False, archive: bool = False) -> Iterator[Cluster]:
-    with tempfile.TemporaryDirectory() as directory:
+    with scratch_directory() as directory:
         cluster = Cluster(directory, tokens, archive)
         with single_node(*cluster.flags, *flags) as started:
             cluster.enable([started])
@@ -96,7 +96,7 @@ def node(*flags: str, tokens: bool = False, archive: bool = False) -> Iterator[C
 
 @contextmanager
 def trio(*flags: str, tokens: bool = False, archive: bool = False) -> Iterator[Cluster]:
-    with tempfile.TemporaryDirectory() as directory:
+    with scratch_directory() as directory:
         cluster = Cluster(directory, tokens, archive)
         with managed_cluster("--lease=3s", *cluster.flags, *flags) as started:
             cluster.enable(started)
@@ -105,7 +105,7 @@ def trio(*flags: str, tokens: bool = False, archive: bool = False) -> Iterator[C
 
 @contextmanager
 def two_shards(*flags: str, tokens: bool = False, archive: bool = False) -> Iterator[Cluster]:
-    with tempfile.TemporaryDirectory() as directory:
+    with scratch_directory() as directory:
         cluster = Cluster(directory, tokens, archive)
         with shards(*cluster.flags, *flags, token=cluster.token) as started:
             cluster.nodes = started.nodes

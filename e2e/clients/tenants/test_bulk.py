@@ -45,7 +45,7 @@ class Bulk(unittest.TestCase):
                 for name in names:
                     self.assertEqual(cluster.sql(name, "SELECT v FROM t", replica), [(name,)])
                 cluster.sql("shop1", "INSERT INTO t VALUES ('later')")
-                seen = wait_for("the write", lambda: cluster.sql("shop1", "SELECT v FROM seen", replica))
+                seen = wait_for("the write", lambda: cluster.sql("shop1", "SELECT v FROM seen", replica), rows=True)
                 self.assertEqual(seen, [("later",)])
                 primary.converge()
                 # A file that is in use at that moment comes by a stream.

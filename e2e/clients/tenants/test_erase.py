@@ -131,7 +131,7 @@ class Erase(unittest.TestCase):
             shutil.copytree(node.data / "databases" / last, copy)
             cluster.admin("databases/access", SHOP | {"access": "read_only"})
             cluster.admin("databases/drop", SHOP)
-            wait_for("the first row to go", lambda: not cluster.admin(ERASE, SHOP)["spared"])
+            wait_for("the first row to go", lambda: not cluster.admin(ERASE, SHOP)["spared"], rows=True)
             wait_for("the expiry", lambda: not has_marker(node))
             cluster.create("shop")
             self.assertEqual([usage(cluster)[key] for key in ("size_limit", "access")], [1 << 24, "read_only"])
@@ -139,12 +139,12 @@ class Erase(unittest.TestCase):
             (erased,) = erase(cluster)
             again = {"name": "shop", "confirm": [erased]}
             bare = [{"id": erased, "created_ms": None, "dropped_ms": None}]
-            wait_for("all rows to go", lambda: cluster.admin(ERASE, again)["history"] == bare)
+            wait_for("all rows to go", lambda: cluster.admin(ERASE, again)["history"] == bare, rows=True)
             node.stop()
             copy.rename(node.data / "databases" / erased)
             self.assertTrue(has_marker(node))
             node.start()
-            wait_for("the deletion", lambda: not has_marker(node))
+            wait_for("the deletion", lambda: not has_marker(node), rows=True)
 
     def test_a_lineage_is_erased_on_all_shards_and_other_owners_are_spared(self) -> None:
         with tenancy.two_shards(archive=True) as cluster:
@@ -183,7 +183,7 @@ class Erase(unittest.TestCase):
             self.assertIn("pending: node", cluster.command("db", "erase", "shop", "--confirm", ids[0], code=2))
             self.assertTrue(has_marker(away))
             away.start()
-            wait_for("the deletion", lambda: not any(has_marker(node) for node in cluster.nodes["s1"]))
+            wait_for("the deletion", lambda: not any(has_marker(node) for node in cluster.nodes["s1"]), rows=True)
 
     def test_a_replica_erases_a_quarantine_only_on_the_word_of_a_primary(self) -> None:
         with tenancy.trio() as cluster:
@@ -199,7 +199,7 @@ class Erase(unittest.TestCase):
             self.assertTrue(copy.exists())
             for node in others:
                 node.start()
-            wait_for("the deletion", lambda: not copy.exists())
+            wait_for("the deletion", lambda: not copy.exists(), rows=True)
 
     def test_a_restored_cluster_omits_the_erased_and_keeps_the_past_of_others(self) -> None:
         with tenancy.node(archive=True) as cluster:

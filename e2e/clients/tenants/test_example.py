@@ -35,7 +35,7 @@ class Example(unittest.TestCase):
         app("migrate", "2")
         bob = app("signup", "bob", secrets.token_hex(16))
         app("migrate", "2")
-        wait_for("the rows to be billed", lambda: charges("ann") >= 5000)
+        wait_for("the rows to be billed", lambda: charges("ann") >= 5000, rows=True)
         self.assertLess(charges("bob"), 5000)
 
         app("suspend", "ann")

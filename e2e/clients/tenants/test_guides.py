@@ -1,10 +1,10 @@
 """Runs the commands of docs/host-tenants.md and docs/sizing.md."""
 
-import tempfile
 import unittest
 from pathlib import Path
 
 from harness import guides
+from harness.evidence import scratch_directory
 from harness.mysql import MySql
 from harness.ports import HOST
 from harness.servers import pair, single_node
@@ -16,7 +16,7 @@ NOTES = "SELECT body, title FROM notes"
 
 class Guides(unittest.TestCase):
     def test_a_tenant_is_hosted_from_signup_to_erasure(self) -> None:
-        cluster = Cluster(self.enterContext(tempfile.TemporaryDirectory()), tokens=True, archive=True)
+        cluster = Cluster(self.enterContext(scratch_directory()), tokens=True, archive=True)
         node = self.enterContext(single_node(*cluster.flags))
         cluster.nodes = {"s1": [node]}
         settings = f"export TIDEGATE_URL={node.url} TIDEGATE_TOKEN_FILE=token"
@@ -47,7 +47,7 @@ class Guides(unittest.TestCase):
         self.assertIn("erased", cluster.command("db", "restore", "shop_1", code=1))
 
     def test_a_wrong_token_or_id_is_refused_with_its_remedy(self) -> None:
-        cluster = Cluster(self.enterContext(tempfile.TemporaryDirectory()), tokens=True, archive=False)
+        cluster = Cluster(self.enterContext(scratch_directory()), tokens=True, archive=False)
         token = cluster.run("token", "create", "app", "--role=schema", f"--file={cluster.tokens_file}").strip()
         node = self.enterContext(single_node(*cluster.flags))
         cluster.enable([node])
@@ -57,7 +57,7 @@ class Guides(unittest.TestCase):
 
     def test_the_size_of_a_machine_is_checked(self) -> None:
         primary, replica = self.enterContext(pair())
-        directory = self.enterContext(tempfile.TemporaryDirectory())
+        directory = self.enterContext(scratch_directory())
         Cluster(directory, tokens=False, archive=False).enable([primary, replica])
         replacements = {
             "http://127.0.0.1:8080": primary.url,

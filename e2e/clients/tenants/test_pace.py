@@ -36,4 +36,4 @@ class Pace(unittest.TestCase):
             threads_max = 50 + 6 * len(os.sched_getaffinity(0))
             wait_for("the return of the threads", lambda: all(len(os.listdir(it)) < threads_max for it in tasks))
             cluster.sql("last", "INSERT INTO t VALUES (7)", at=primary)
-            wait_for("the row", lambda: cluster.sql("last", "SELECT a FROM t", at=replica) == [("7",)])
+            wait_for("the row", lambda: cluster.sql("last", "SELECT a FROM t", at=replica) == [("7",)], rows=True)

@@ -27,7 +27,7 @@ class Pruning(unittest.TestCase):
                 # Without a confirmation, this lists the rows of all shards and changes nothing.
                 return "no such database" in str(c.call("/admin/v1/databases/erase", SHOP | {"id": first}).body)
 
-            wait_for("the row to go", is_forgotten)
+            wait_for("the row to go", is_forgotten, rows=True)
             c.move("shop", "s2")
             self.assertTrue(is_forgotten())
             self.assertEqual(c.sql("shop", "SELECT a FROM t"), [("7",)])

@@ -37,7 +37,7 @@ class Shards(unittest.TestCase):
             source, target = (Path(it.data, "databases") for it in (cluster.replica(), cluster.primary("s2")))
             files = ("quarantine/after-1-up-to-2.sql", "quarantine/damaged-1/data")
             for row in cluster.admin("databases")["databases"]:
-                wait_for("the replica's copy", (source / row["id"]).exists)
+                wait_for("the replica's copy", (source / row["id"]).exists, rows=True)
                 for file in files:
                     (source / row["id"] / file).parent.mkdir(exist_ok=True)
                     (source / row["id"] / file).write_text(file)

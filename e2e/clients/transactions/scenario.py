@@ -12,7 +12,7 @@ from typing import Any
 
 from harness.hrana import Client, Hrana
 from harness.mysql import MySql, mariadb
-from harness.servers import PATIENT, Node, Server, pair
+from harness.servers import Node, Server, pair
 from harness.sessions import Rows, Session, SqlError
 from harness.waiting import DEADLINE_SECONDS, wait_for
 
@@ -28,7 +28,7 @@ def shared_mariadb() -> Server:
 
 @cache
 def shared_pair(mode: str, *arguments: str) -> tuple[Node, Node]:
-    return RESOURCES.enter_context(pair(f"--transactions={mode}", *PATIENT, *arguments))
+    return RESOURCES.enter_context(pair(f"--transactions={mode}", *arguments))
 
 
 @cache
@@ -89,7 +89,7 @@ class Scenario(unittest.TestCase):
             return
         tick = self.on_primary.value("SELECT COUNT(*) + 1 FROM clock")
         self.on_primary.run(f"INSERT INTO clock VALUES ({tick})")
-        wait_for("the replica", lambda: self.has_tick(tick), pause=0.002)
+        wait_for("the replica", lambda: self.has_tick(tick), pause=0.002, rows=True)
 
     def has_tick(self, tick: int) -> bool:
         try:

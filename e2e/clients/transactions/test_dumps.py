@@ -1,9 +1,5 @@
-"""Debian's dump tools get one moment, beside a writer and a client of temporary tables.
+"""Debian's dump tools get one moment, beside a writer and a client of temporary tables."""
 
-TIDEGATE_DUMPS is the number of dumps for each tool, node, mode and token.
-"""
-
-import os
 import re
 import shutil
 import subprocess
@@ -15,9 +11,11 @@ from pathlib import Path
 
 import scenario
 from harness.ports import HOST
+from harness.sizes import sized
 from harness.waiting import DEADLINE_SECONDS, wait_for
 
-DUMPS = int(os.environ.get("TIDEGATE_DUMPS", "1"))
+# So many dumps are taken for each tool, node, mode and token.
+DUMPS = sized(1, 1, 10)
 TABLES = [f"counter_{n}" for n in range(4)]
 WRITE = ["BEGIN", *(f"UPDATE {table} SET n = n + 1" for table in TABLES), "COMMIT"]
 TEMPORARY_TABLE = ["CREATE TEMPORARY TABLE scratch (n INT)", "DROP TEMPORARY TABLE scratch"]

@@ -1,9 +1,9 @@
-"""A share of the generated interleavings: TIDEGATE_INTERLEAVINGS seeds from TIDEGATE_SEED on."""
+"""A share of the generated interleavings."""
 
-import os
 import unittest
 
 from harness.servers import pair
+from harness.sizes import repeat, seeds, sized
 from interleavings.databases import Sqlite, Tidegate
 from interleavings.grammar import generate, generate_batches
 from interleavings.history import History
@@ -14,8 +14,7 @@ from interleavings.shrinking import transcript
 from interleavings.stepping import play_alone
 from interleavings.trials import NODE, Trials
 
-FIRST = int(os.environ.get("TIDEGATE_SEED", "0"))
-SEEDS = range(FIRST, FIRST + int(os.environ.get("TIDEGATE_INTERLEAVINGS", "15")))
+SEEDS = seeds(0, sized(15, 15, 120))
 
 
 class Interleavings(unittest.TestCase):
@@ -30,6 +29,7 @@ class Interleavings(unittest.TestCase):
             if trial.failure:
                 self.fail(f"\n{self.trials.report(trial, seed)}")
         self.assertGreater(self.trials.counts["statements that waited"], 0)
+        self.trials.require_compared(mode)
 
     def test_whole_batches_through_a_replica(self) -> None:
         _, replica = self.enterContext(pair(*NODE))
@@ -39,7 +39,7 @@ class Interleavings(unittest.TestCase):
                 history = History(generate_batches(mode, seed))
                 play_alone(Tidegate(replica), history)
                 failure = next(broken_promises(history), None) or has_no_serial_order(history, oracle)
-                self.assertIsNone(failure, f"{mode.value}, seed {seed}\n{transcript(history)}")
+                self.assertIsNone(failure, f"{mode.value}, {repeat(seed)}\n{transcript(history)}")
 
     def test_serial_hrana(self):
         self.check(Mode.HRANA_SERIAL)

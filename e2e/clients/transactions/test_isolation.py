@@ -8,7 +8,7 @@ from pathlib import Path
 from anomalies import ANOMALIES, Level, select
 from harness.hrana import Hrana
 from harness.mysql import MySql, mariadb
-from harness.servers import CONCURRENT, PATIENT, pair
+from harness.servers import CONCURRENT, pair
 from harness.sessions import SqlError
 from harness.waiting import wait_for
 
@@ -48,7 +48,7 @@ class Isolation(unittest.TestCase):
         mark = next(RESETS)
         self.primary.script("DELETE FROM item", f"INSERT INTO item VALUES (1, 10), (2, 20), (9, 90), ({mark}, 0)")
         with level.connect() as session:
-            wait_for("the first rows", lambda: self.has_row(session, mark))
+            wait_for("the first rows", lambda: self.has_row(session, mark), rows=True)
         history = level.play(anomaly, pause)
         history.final = [value for (value,) in self.primary.run(select("id < 9"))]
         self.assertTrue(history.committed, f"{anomaly.name}: every transaction failed")
@@ -86,14 +86,14 @@ class Isolation(unittest.TestCase):
                 self.assertTrue(any(self.occurs(anomaly, dirty, pause) for pause in PAUSES_SECONDS), anomaly.name)
 
     def test_serial_transactions_have_no_anomaly_and_no_conflict(self):
-        primary, replica = self.enterContext(pair(*PATIENT))
+        primary, replica = self.enterContext(pair())
         self.create_table(primary)
         for level in mysql(primary, isolation("READ COMMITTED")), mysql(replica), hrana(replica, "BEGIN CONCURRENT"):
             self.check("Serial", level)
             self.assertEqual(self.aborted, 0)
 
     def test_concurrent_transactions(self):
-        primary, replica = self.enterContext(pair(*CONCURRENT, *PATIENT))
+        primary, replica = self.enterContext(pair(*CONCURRENT))
         self.create_table(primary)
         for node in primary, replica:
             self.check("Concurrent, MySQL", mysql(node))

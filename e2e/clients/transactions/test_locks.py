@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.hrana import Hrana
 from harness.mysql import MySql, mariadb
-from harness.servers import CONCURRENT, PATIENT, pair, single_node
+from harness.servers import CONCURRENT, pair, single_node
 from harness.sessions import DEADLOCK, LOCK_WAIT_TIMEOUT, SqlError
 from harness.waiting import wait_for
 
@@ -180,7 +180,7 @@ class OnMariaDB(Locks, Sessions):
 class OnPrimary(Locks, Sessions):
     @classmethod
     def setUpClass(cls):
-        cls.primary = cls.server = cls.enterClassContext(single_node(*CONCURRENT, *PATIENT))
+        cls.primary = cls.server = cls.enterClassContext(single_node(*CONCURRENT))
 
     def test_two_transactions_that_found_no_row_with_limit_do_not_both_insert_it(self):
         for session in self.a, self.b:
@@ -225,14 +225,14 @@ class OnPrimary(Locks, Sessions):
 class ThroughReplica(Locks, Sessions):
     @classmethod
     def setUpClass(cls):
-        cls.primary, cls.server = cls.enterClassContext(pair(*CONCURRENT, *PATIENT))
+        cls.primary, cls.server = cls.enterClassContext(pair(*CONCURRENT))
         cls.addClassCleanup(cls.primary.converge)
 
 
 class DefaultSetting(Sessions):
     def test_a_second_connection_writes_another_table_beside_an_open_transaction(self):
         """MediaWiki writes its cache in this way, from the thread that also has the transaction."""
-        primary, replica = self.enterContext(pair(*PATIENT))
+        primary, replica = self.enterContext(pair())
         for node in primary, replica:
             request, cache = self.connect(node), self.connect(node)
             page, objectcache = f"{node.name}_page", f"{node.name}_objectcache"
@@ -252,7 +252,7 @@ class DefaultSetting(Sessions):
         primary.converge()
 
     def test_a_trigger_that_counts_changes_causes_no_conflict(self):
-        node = self.enterContext(single_node(*PATIENT))
+        node = self.enterContext(single_node())
         first, second = self.enterContext(Hrana(node.client_port)), self.enterContext(Hrana(node.client_port))
         first.script(
             *(f"CREATE TABLE {name} (value)" for name in ("item", "log", "other")),
@@ -261,12 +261,12 @@ class DefaultSetting(Sessions):
             "INSERT INTO item VALUES (1)",
         )
         passing = second.start("INSERT INTO other VALUES (1)")
-        wait_for("the other write", lambda: passing.done() or "write_queue_depth 1" in node.health("/metrics"))
+        wait_for("the other write", lambda: passing.done() or "write_queue_depth 1" in node.health("/metrics"), rows=True)
         first.run("COMMIT")
         passing.result()
 
     def test_writes_under_lock_tables_survive_a_crash(self):
-        node = self.enterContext(single_node(*PATIENT))
+        node = self.enterContext(single_node())
         session = self.connect(node)
         session.script(
             "CREATE TABLE item (id INT PRIMARY KEY)", "LOCK TABLES item WRITE", "INSERT INTO item VALUES (1)"

@@ -7,10 +7,10 @@ import os
 import pathlib
 import subprocess
 import sys
-import tempfile
 import time
 from contextlib import ExitStack
 
+from harness.evidence import scratch_directory
 from harness.servers import Node
 from harness.waiting import wait_for
 
@@ -52,9 +52,9 @@ def start_clients(url: str, stages: pathlib.Path) -> list[subprocess.Popen]:
 
 def main() -> None:
     results: dict[str, list[str]] = {}
-    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+    with scratch_directory() as folder, ExitStack() as stack:
         copies = start_cluster(stack)
-        wait_for("the table", lambda: sql(copies[0], "CREATE TABLE IF NOT EXISTS lasting (v)"), pause=0.1)
+        wait_for("the table", lambda: sql(copies[0], "CREATE TABLE IF NOT EXISTS lasting (v)"), pause=0.1, rows=True)
         for node in copies:
             node.wait_ready()
         primary = wait_for("a primary", lambda: next(filter(Node.is_primary, copies), None))

@@ -13,19 +13,22 @@ import { promisify } from "node:util";
 /** For every wait. It is reached only when something is broken. */
 export const DEADLINE_MS = 180_000;
 
+const limits = readFileSync(new URL("../../../harness/long-limits", import.meta.url), "utf8");
+const LONG_LIMITS = Object.fromEntries(limits.match(/^\w+=.*/gm).map((line) => line.split("=")));
+
 const execute = promisify(execFile);
 
 export const tidegate = async (...words) => (await execute(process.env.TIDEGATE_BIN, words)).stdout;
 
 export const sqlite = (file, sql) => execute("sqlite3", [file, sql]);
 
-/** Resolves to the first result of `probe` that is truthy. */
-export async function until(what, probe) {
+/** Resolves to the first result of `probe` that is truthy. What the page or a table lacks is no missed deadline. */
+export async function until(what, probe, verdict = "wrong or missing result") {
   const deadline = Date.now() + DEADLINE_MS;
   for (;;) {
     const result = await probe();
     if (result) return result;
-    if (Date.now() > deadline) throw new Error(`waited in vain for ${what}`);
+    if (Date.now() > deadline) throw new Error(`${verdict}: waited for ${what}`);
     await sleep(100);
   }
 }
@@ -58,7 +61,8 @@ export class Cluster {
 
   async remove() {
     await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
-    rmSync(this.dir, { recursive: true, force: true });
+    // The runner keeps the files of a part that fails.
+    if (!process.env.TIDEGATE_TEST_OUTPUT) rmSync(this.dir, { recursive: true, force: true });
   }
 }
 
@@ -90,6 +94,7 @@ class Node {
     const log = openSync(`${this.dir}.log`, "a");
     this.process = spawn(process.env.TIDEGATE_BIN, ["serve", ...own, ...listen, ...peers, ...flags], {
       stdio: ["pipe", log, log],
+      env: { ...LONG_LIMITS, ...process.env },
     });
     closeSync(log);
   }
@@ -109,10 +114,11 @@ class Node {
   }
 
   ready() {
-    return until(`${this.name} to be ready`, async () => {
+    const isReady = async () => {
       if (this.process.exitCode !== null) throw new Error(`${this.name} has ended:\n${this.log}`);
       return (await this.status()).ready;
-    });
+    };
+    return until(`${this.name} to be ready`, isReady, "missed deadline");
   }
 
   /** What the shell prints. It needs no token, because it uses the node's socket. */

@@ -7,6 +7,9 @@ import sys
 import time
 from collections import Counter
 
+from harness.cases import require_compared
+from harness.sizes import first_seed, repeat
+
 from .calls import PLACES, Answer, Call, Difference, Row
 from .client import Client
 from .excuses import excuse
@@ -53,7 +56,7 @@ def run(options: argparse.Namespace) -> Counter[str]:
                     print(json.dumps({"seed": seed, **dataclasses.asdict(found)}), file=options.log, flush=True)
                 reported[call.form] += 1
                 if reported[call.form] <= options.reports:
-                    print(f"{found.verdict} (seed {seed}, {place}): {call.statement(place)} {found.row or ''}")
+                    print(f"{found.verdict} in {repeat(seed)}, {place}: {call.statement(place)} {found.row or ''}")
                     print(f"    here {shown(found.ours)}; MariaDB {shown(found.mariadb)}; MySQL {shown(found.mysql)}")
         seed += 1
     print(f"seeds {options.seed} to {seed - 1}:", *(f"{n:9} {kind}" for kind, n in counts.most_common()), sep="\n")
@@ -67,7 +70,7 @@ def main() -> int:
     parser.add_argument("--released", type=int, metavar="PORT", help="an earlier release, whose right answers bind")
     parser.add_argument("--record", action="store_true", help="write answers.jsonl")
     parser.add_argument("--seconds", type=float, default=0, help="the default runs one seed")
-    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seed", type=int, default=first_seed(1))
     parser.add_argument("--family", choices=FAMILIES)
     parser.add_argument("--form", default="", metavar="REGEX")
     parser.add_argument("--reports", type=int, default=2, help="for each form")
@@ -78,7 +81,15 @@ def main() -> int:
         return 0
     if not options.tidegate:
         parser.error("give --tidegate or --record")
-    return any(kind in FAILURES for kind in run(options))
+    counts = run(options)
+    if any(kind in FAILURES for kind in counts):
+        return 1
+    # The bounds hold for all forms together, and not for a few chosen ones.
+    if not options.family and not options.form:
+        excused = sum(number for kind, number in counts.items() if kind.startswith("excused"))
+        cases = {"compared": counts["same"], "skipped": counts["refused"], "excused": excused}
+        require_compared(cases, skipped_percent_max=5, excused_percent_max=5)
+    return 0
 
 
 sys.exit(main())

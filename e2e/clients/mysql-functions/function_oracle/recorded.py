@@ -2,8 +2,10 @@
 
 import json
 import sys
+from collections import Counter
 from pathlib import Path
 
+from harness.cases import require_compared
 from harness.servers import pair
 
 from .calls import PLACES, Answer, Call, Difference
@@ -36,7 +38,7 @@ def answers_at(now: int, call: Call, *clients: Client) -> list[list[Answer]]:
     return [list(dict.fromkeys(client.answer(call, place) for client in clients)) for place in PLACES]
 
 
-def replay(ports: list[int]) -> list[Difference]:
+def replay(ports: list[int], cases: Counter[str]) -> list[Difference]:
     """Each seed runs on another node."""
     lines = iter(FILE.read_text().split("\n"))
     wrong = []
@@ -47,18 +49,21 @@ def replay(ports: list[int]) -> list[Difference]:
             sql, recorded = json.loads(next(lines))
             if sql != call.sql:
                 sys.exit(f"{call.sql} has no recorded answer: record them again, as README.md says")
+            cases["skipped"] += len(PLACES) - len(recorded)
             for place, answers in zip(PLACES, recorded, strict=False):
                 ours, theirs = client.answer(call, place), [Answer(*answer) for answer in answers]
                 row = {name: rows[0][name] for name in call.columns()}
                 found = Difference(call, place, verdict(call, place, ours, theirs), row, ours, theirs[0], theirs[-1])
+                cases[{"same": "compared", "refused": "skipped"}.get(found.verdict, "excused")] += 1
                 if found.verdict == "refused" or (found.verdict != "same" and not excuse(family, found)):
                     wrong.append(found)
     return wrong
 
 
 def main() -> bool:
+    cases: Counter[str] = Counter()
     with pair() as (primary, replica):
-        found = replay([primary.mysql_port, replica.mysql_port])
+        found = replay([primary.mysql_port, replica.mysql_port], cases)
         primary.converge()
     refused = {f"{it.place}: {it.call.sql}" for it in found if it.verdict == "refused"}
     pinned = set(REFUSALS.read_text().splitlines())
@@ -66,6 +71,8 @@ def main() -> bool:
     differences += [f"refused, and not in {REFUSALS.name}: {line}" for line in sorted(refused - pinned)]
     differences += [f"in {REFUSALS.name}, and not refused: {line}" for line in sorted(pinned - refused)]
     print(*differences, f"{len(differences)} answers differ", sep="\n")
+    if not differences:
+        require_compared(cases, skipped_percent_max=2, excused_percent_max=1)
     return bool(differences)
 
 

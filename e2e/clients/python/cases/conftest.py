@@ -4,10 +4,11 @@ import itertools
 import os
 
 import pytest
+from harness.sizes import sized
 
 URL = os.environ.get("TIDEGATE_URL", "http://127.0.0.1:8080")
 # 50 MB for the published figures.
-BLOB_BYTES = int(os.environ.get("TIDEGATE_CLIENT_BLOB_BYTES", 3_000_000))
+BLOB_BYTES = sized(3_000_000, 3_000_000, 50_000_000)
 
 EXACT = [
     None,

@@ -10,6 +10,8 @@ import time
 from collections import defaultdict
 from itertools import count, islice
 
+from harness.sizes import first_seed
+
 from .grammar import generate
 from .script import Mode
 from .shrinking import transcript
@@ -22,7 +24,7 @@ def parse() -> argparse.Namespace:
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--seeds", type=int, default=100, help="for each mode (default: 100)")
     length.add_argument("--minutes", type=float, help="for all modes together")
-    parser.add_argument("--first-seed", type=int, default=0)
+    parser.add_argument("--first-seed", type=int, default=first_seed(0))
     parser.add_argument("--reports", type=int, default=1, help="failures of each kind to shrink (default: 1)")
     parser.add_argument("--kind", default="", help="shrink only the kinds that match this regular expression")
     parser.add_argument("--verbose", action="store_true", help="print every history")
@@ -52,6 +54,9 @@ def explore(mode: Mode, arguments: argparse.Namespace, seconds: float | None) ->
     for kind, seeds in failed.items():
         print(f"{len(seeds):8} FAILED: {kind}; first after {first[kind]:.0f} s; seeds {', '.join(map(str, seeds[:8]))}")
     print(flush=True)
+    # A single seed is repeated for its history, and need not be compared to its end.
+    if not failed and trials.counts["seeds"] > 1:
+        trials.require_compared(mode)
     return not failed
 
 

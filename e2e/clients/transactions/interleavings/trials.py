@@ -6,8 +6,10 @@ from functools import cached_property
 from http.client import HTTPException
 from typing import NamedTuple, Self
 
+from harness.cases import require_compared
 from harness.mysql import mariadb
-from harness.servers import PATIENT, QUIET, single_node
+from harness.servers import QUIET, single_node
+from harness.sizes import repeat
 from pymysql import MySQLError
 
 from .databases import SUSPENSION_SECONDS, InnoDB, Sqlite, Tidegate
@@ -19,7 +21,7 @@ from .serial import Undecided, has_no_serial_order
 from .shrinking import shrink, transcript
 from .stepping import Stuck, play
 
-NODE = (QUIET, *PATIENT, "--permit-wait=100s", "--stream-idle=200s", "--synchronous=normal")
+NODE = (QUIET, "--synchronous=normal")
 MARIADB = (
     "--innodb-log-file-size=16M",
     "--innodb-file-per-table=0",
@@ -27,6 +29,7 @@ MARIADB = (
     "--innodb-stats-persistent=0",
     "--debug-no-sync",
 )
+UNDECIDED = "seeds with too many orders to judge"
 BROKEN = "the node does not go on"
 # A failure can depend on which of the node's pooled connections a session gets.
 UNSTEADY_ATTEMPTS = 3
@@ -89,7 +92,7 @@ class Trials:
             oracle = self.innodb if script.mode.is_mysql else Sqlite()
             return Trial(history, has_no_serial_order(history, oracle), caveat)
         except Undecided:
-            return Trial(history, None, "seeds with too many orders to judge")
+            return Trial(history, None, UNDECIDED)
 
     def run(self, script: Script) -> Trial:
         """Judges a script and counts its outcomes."""
@@ -111,6 +114,7 @@ class Trials:
                 "transactions with a retryable error": len(errors),
             }
         )
+        self.counts["skipped" if trial.caveat == UNDECIDED else "excused" if trial.caveat else "compared"] += 1
         if trial.caveat:
             self.counts[trial.caveat] += 1
         if errors and script.mode.is_mysql:
@@ -146,8 +150,13 @@ class Trials:
             if not all(fails(trial.history.script) for _ in range(UNSTEADY_ATTEMPTS)):
                 attempts = UNSTEADY_ATTEMPTS
             shrink(trial.history.script, fails)
-        heading = f"{trial.history.script.mode.value}, seed {seed}: {kind}"
+        heading = f"{trial.history.script.mode.value}, {repeat(seed)}: {kind}"
         return f"-- {heading}\n{transcript(trial.history)}\n-- {trial.failure and trial.failure.detail}\n"
+
+    def require_compared(self, mode: Mode) -> None:
+        """A seed counts as excused if it has a serial order, but was not followed on MariaDB to its end."""
+        excused = 55 if mode is Mode.MYSQL_CONCURRENT else 0
+        require_compared(self.counts, skipped_percent_max=5, excused_percent_max=excused)
 
     def summary(self) -> str:
         lines = [f"{number:8} {what}" for what, number in self.counts.items()]
