@@ -1,5 +1,5 @@
 """Measures write rate and capacity with one, two and four shards, each under its own CPU limit, and the cost of the
-extra hop. Writes scaling.json and scaling.svg. Needs PyMySQL, and the right to create cgroups."""
+extra hop. Writes scaling.json and scaling.svg. Needs PyMySQL, and for the limits the right to create cgroups."""
 
 import argparse
 import json
@@ -14,7 +14,6 @@ from typing import Any
 
 sys.path += [str(Path(__file__).resolve().parents[2] / it) for it in ("e2e", "bench/databases")]
 
-from growth_plot import plot
 from harness.hrana import CLOSE, Client, execute, responses
 from harness.mysql import MySql
 from harness.servers import Node
@@ -32,6 +31,7 @@ from hosting import (
     spread,
 )
 from inserting import INSERT, Inserters
+from scaling_plot import plot
 from sharding import create, nodes_of, sharding
 
 PERIOD_MICROSECONDS = 50_000
@@ -83,13 +83,19 @@ def capacity(shards: list[Hosting]) -> float:
     return round(sum(held) / max(held), 2)
 
 
+def stored(shards: list[Hosting]) -> int:
+    return sum(insist(run, it.roles()[0], f"w{at}", "SELECT count(*) FROM items")[0][0] for at, it in enumerate(shards))
+
+
 def rate(shards: list[Hosting], entries: list[list[Node]], clients: int, duration: float) -> dict[str, float]:
     each = [(f"w{index}", [node.client_port for node in nodes]) for index, nodes in enumerate(entries)]
+    before = stored(shards)
     with closing(Inserters(each * clients)) as inserters:
-        inserters.run(WARMING_SECONDS)
+        warming, _ = inserters.run(WARMING_SECONDS)
         theirs, own = cpu_of(shards), time.process_time()
         acknowledged, failed = inserters.run(duration)
         theirs, own = cpu_of(shards) - theirs, time.process_time() - own
+    assert stored(shards) >= before + warming + acknowledged, "an acknowledged row is lost"
     return {
         "per_second": round(acknowledged / duration),
         "failed": failed,
@@ -124,14 +130,15 @@ def hop(shards: list[Hosting], duration: float) -> dict[str, Any]:
 
 def measure(count: int, options: argparse.Namespace) -> dict[str, Any]:
     with ExitStack() as stack:
-        groups = [stack.enter_context(cgroup(options.cgroup / f"tidegate-{os.getpid()}-{it}")) for it in range(count)]
+        limited = range(count if options.cgroup else 0)
+        groups = [stack.enter_context(cgroup(options.cgroup / f"tidegate-{os.getpid()}-{it}")) for it in limited]
         shards = stack.enter_context(sharding(options.program, count, "--lease=4s", "--databases-idle=2s"))
         result: dict[str, Any] = {"shards": count, "capacity": capacity(shards)}
         for index in range(count):
             create(shards, index, f"w{index}", TABLE, FILL)
         if count == 2:
             result["hop"] = hop(shards, options.seconds / 8)
-        for shard, group in zip(shards, groups, strict=True):
+        for shard, group in zip(shards, groups, strict=False):
             confine(shard, group, options.cores)
         result["owners"] = rate(shards, [it.roles()[:1] for it in shards], options.clients, options.seconds)
         result["random"] = rate(shards, [nodes_of(shards)] * count, options.clients, options.seconds)
@@ -143,7 +150,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program")
     parser.add_argument("results", type=Path, help="a directory")
-    parser.add_argument("--cgroup", type=Path, required=True, help="in which to create one for each shard")
+    parser.add_argument("--cgroup", type=Path, help="in which to create one for each shard; without it, no shard has a limit")
     parser.add_argument("--shards", type=int, nargs="+", default=[1, 2, 4])
     parser.add_argument("--cores", type=float, default=0.4, help="for the three nodes of a shard together")
     parser.add_argument("--clients", type=int, default=16, help="for each shard")
@@ -151,7 +158,7 @@ def main() -> None:
     options = parser.parse_args()
     options.results.mkdir(parents=True, exist_ok=True)
     results = [measure(count, options) for count in options.shards]
-    title = f"Shards of three nodes, with {options.cores} cores for each shard"
+    title = f"Shards of three nodes, with {options.cores if options.cgroup else 'all'} cores for each shard"
     (options.results / "scaling.json").write_text(json.dumps(results, indent=1) + "\n")
     (options.results / "scaling.svg").write_text("\n".join(plot(results, title, PANELS, "shards")) + "\n")
 

@@ -28,21 +28,39 @@ from harness.servers import Node, single_node
 from harness.usage import cpu_seconds, peak_mib, reset_peak
 from hosting import (
     FILL,
+    READ,
     TABLE,
     WRITE,
     Hosting,
+    footprint,
     hosting,
     insist,
     listed,
     names,
+    open_count,
     order,
     run,
+    seconds,
     spread,
 )
 from slow_store import slow_store
 
-PARTS = ["writes", "capped", "create", "restore", "rejoin", "replica", "migrate"]
+# Each part runs with these numbers of databases, unless its option gives others.
+PARTS = {
+    "writes": [100, 1000],
+    "capped": [500],
+    "create": [500],
+    "restore": [1000],
+    "closed": [10000],
+    "failover": [10000],
+    "rejoin": [10000],
+    "replica": [10000],
+    "migrate": [10000],
+}
+ONCE = ("create", "restore", "migrate")
+OPENINGS = 300
 CLIENTS = 8
+LATENCY = "median {median:.1f} ms, p99 {p99:.0f} ms"
 # A second application would succeed, and add a second row.
 MIGRATION = "CREATE INDEX IF NOT EXISTS by_v ON items (v);\nINSERT INTO items (v) VALUES ('migrated');\n"
 APPLIED = "SELECT count(*) FROM items WHERE v = 'migrated'"
@@ -143,21 +161,59 @@ class Bench:
         meter = Meter(self.trio.nodes)
         clients = each(partial(write, primary, count), [meter.began + self.options.seconds] * CLIENTS)
         latencies = [it for client in clients for it in client]
-        meter.report(part, count, len(latencies), "median {median:.1f} ms, p99 {p99:.0f} ms".format(**spread(latencies)))
+        meter.report(part, count, len(latencies), LATENCY.format(**spread(latencies)))
 
     def restart(self) -> None:
         each(Node.stop, self.trio.nodes)
         for node in self.trio.nodes:
             node.start()
 
-    def capped(self, count: int) -> None:
+    @contextmanager
+    def setting(self, flag: str) -> Iterator[None]:
         for node in self.trio.nodes:
-            node.command.append(f"--databases-open-max={self.options.open_max}")
+            node.command.append(flag)
         self.restart()
-        self.writes(count, f"Random writes, `open_max = {self.options.open_max}`")
+        yield
         for node in self.trio.nodes:
             node.command.pop()
         self.restart()
+
+    def capped(self, count: int) -> None:
+        with self.setting(f"--databases-open-max={self.options.open_max}"):
+            self.writes(count, f"Random writes, `open_max = {self.options.open_max}`")
+
+    def closed(self, count: int) -> None:
+        """Measures what closed databases cost at rest, at their first request, and in a failover."""
+        with self.setting("--databases-idle=2s"):
+            primary = self.trio.wait_well()[0]
+            # After this check, no replica is still verifying a database.
+            primary.converge()
+            self.trio.wait_closed()
+            meter = Meter(self.trio.nodes)
+            time.sleep(self.options.seconds)
+            held = "the primary has {memory_mib} MiB, {threads} threads and {descriptors} descriptors"
+            meter.report("Idle", count, 0, held.format(**footprint(primary)))
+            for kind, sql in ("read", READ), ("write", WRITE):
+                sample, meter = random.sample(names(0, count), min(count, OPENINGS)), Meter(self.trio.nodes)
+                times = spread(1000 * seconds(insist, run, primary, name, sql) for name in sample)
+                meter.report(f"Openings to {kind}", count, len(sample), LATENCY.format(**times))
+                self.trio.wait_closed()
+            self.kill_primary(count, [])
+
+    def failover(self, count: int) -> None:
+        self.kill_primary(count, names(0, min(count, self.options.open_max)))
+
+    def kill_primary(self, count: int, busy: list[str]) -> None:
+        """The time ends when each of the busy databases has taken a write again."""
+        primary, *others = self.trio.wait_well()
+        each(lambda name: insist(run, primary, name, WRITE), busy)
+        opened = open_count(primary)
+        primary.kill()
+        meter = Meter(others)
+        first = seconds(insist, run, others[0], "d0", WRITE)
+        each(lambda name: insist(run, others[0], name, WRITE), busy)
+        meter.report(f"Failover with {opened} open", count, len(busy) + 1, f"the first write after {first:.1f} s")
+        primary.start()
 
     def rejoin(self, count: int) -> None:
         node = self.trio.wait_well()[-1]
@@ -241,11 +297,11 @@ class Bench:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("program", type=os.path.abspath)
-    parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS, help="what to measure")
-    for part, sizes in zip(PARTS, ([100, 1000], [500], [500], [1000], [10000], [10000], [10000]), strict=True):
-        parser.add_argument(f"--{part}", type=int, nargs="+" if part == "writes" else 1, default=sizes, help="databases")
-    parser.add_argument("--open-max", type=int, default=128, help="the limit in the part `capped`")
-    parser.add_argument("--seconds", type=float, default=15, help="the duration of random writes")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS), help="what to measure")
+    for part, sizes in PARTS.items():
+        parser.add_argument(f"--{part}", type=int, nargs=1 if part in ONCE else "+", default=sizes, help="databases")
+    parser.add_argument("--open-max", type=int, default=128, help="the limit in `capped`, and the busy ones in `failover`")
+    parser.add_argument("--seconds", type=float, default=15, help="the duration of random writes, and of idling")
     parser.add_argument("--warm-up", type=float, default=15, help="the seconds of random writes before those")
     parser.add_argument("--store-ms", type=int, default=30, help="the delay of each request to the store")
     options = parser.parse_args()

@@ -1,30 +1,17 @@
-"""A panel for each measure, with bars at each number of databases or shards. The defaults are for growth.py."""
+"""Draws a panel for each measure, with bars at each number of shards."""
 
 from collections.abc import Iterator
 from functools import reduce
 from operator import getitem
 from typing import Any
 
-# The title and the unit, and each bar's label and place in a result.
-PANELS = {
-    ("Idle CPU", "% of a core"): {"primary": "idle.primary.cpu_percent", "replica": "idle.replica.cpu_percent"},
-    ("Idle memory", "MiB, anonymous"): {"primary": "idle.primary.memory_mib", "replica": "idle.replica.memory_mib"},
-    ("Opening", "ms, 99th percentile"): {"to read": "open_to_read_ms.p99", "to write": "open_to_write_ms.p99"},
-    ("Creating", "per second"): {"each with 100 rows": "created_per_second"},
-    ("Until a replica is ready", "s"): {"restarted": "ready_seconds.restarted", "new": "ready_seconds.new"},
-    ("Failover", "s to the first write"): {"none open": "failover_closed.first", "many open": "failover_open.first"},
-}
 COLORS = ("#1f6f9f", "#e8a23d")
 INK, GRAY = "#1f2933", "#66727f"
 WIDTH, BASE, HEIGHT, BAR = 256, 172, 108, 32
 
 
-def plot(
-    results: list[Any],
-    caption: str = "Three nodes, by their number of databases",
-    panels: dict[tuple[str, str], dict[str, str]] = PANELS,
-    axis: str = "databases",
-) -> Iterator[str]:
+def plot(results: list[Any], caption: str, panels: dict[tuple[str, str], dict[str, str]], axis: str) -> Iterator[str]:
+    """A panel has a title and a unit, and for each bar a label and its place in a result."""
     font = f'font-family="Helvetica, Arial, sans-serif" font-size="12" fill="{INK}"'
     yield f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 912 {64 + 238 * ((len(panels) + 2) // 3)}" {font}>'
     yield '<rect width="100%" height="100%" fill="#fff"/>'
