@@ -186,7 +186,7 @@ def main() -> None:
     parser.add_argument("--keep", type=Path, help=f"a directory for each thread's profile of {WINDOWS * REQUESTS} requests")
     options = parser.parse_args()
     counts = measure(options.daemon, options.keep)
-    if options.record or not RECORDED.exists():
+    if options.record:
         RECORDED.write_text(json.dumps({step: cost.workers for step, cost in counts.items()}, indent=2) + "\n")
         print(f"wrote {RECORDED}", file=sys.stderr)
     recorded = json.loads(RECORDED.read_text())

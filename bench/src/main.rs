@@ -194,7 +194,10 @@ async fn main() -> Result<()> {
             Ok(())
         }
         Command::Suite { out, options } if options.only.is_empty() => {
-            results::write(&suite::run(&options).await?, &out)
+            let all = suite::run(&options).await?;
+            results::write(&all, &out)?;
+            ensure!(all.failures.is_empty(), "{}", all.failures.join("\n"));
+            Ok(())
         }
         Command::Suite { out, options } => renew(&options, &out).await,
         Command::Report { out } => results::write(&results::read(&out)?, &out),

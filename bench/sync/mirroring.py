@@ -48,5 +48,6 @@ def prepare(description: str | None, **numbers: int) -> argparse.Namespace:
     for name, default in numbers.items():
         parser.add_argument(f"--{name}", type=int, default=default, help=f"default: {default}")
     arguments = parser.parse_args()
-    subprocess.run([ROOT / "e2e/harness/prepare", SUITE], check=True)
+    if code := subprocess.call([ROOT / "e2e/harness/prepare", SUITE]):
+        sys.exit(code)
     return arguments
