@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { after, test } from "node:test";
 import { eq, like } from "drizzle-orm";
 import { drizzle } from "drizzle-orm/mysql2";
@@ -11,7 +12,7 @@ import * as schema from "./drizzle-schema.js";
 
 const { ports, ships } = schema;
 const db = drizzle(url, { schema, mode: "default" });
-const migrationsFolder = mkdtempSync("migrations-");
+const migrationsFolder = mkdtempSync(`${tmpdir()}/migrations-`);
 const kit = (words, more) =>
   execFileSync("node_modules/.bin/drizzle-kit", [...words, "--dialect=mysql", "--schema=drizzle-schema.js"], { env: { ...process.env, ...more } });
 after(() => [rmSync(migrationsFolder, { recursive: true }), db.$client.end()]);
