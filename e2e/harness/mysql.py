@@ -1,9 +1,11 @@
-"""MariaDB, and sessions on the MySQL port of any server. Needs PyMySQL."""
+"""MariaDB, MySQL 8, and sessions on the MySQL port of any server. Needs PyMySQL."""
 
 import getpass
+import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 import pymysql
 from pymysql.constants import CLIENT
@@ -12,6 +14,9 @@ from .ports import HOST
 from .servers import Server
 from .sessions import Rows, Session, SqlError
 from .waiting import DEADLINE_SECONDS
+
+CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
+MYSQL8 = Path(os.environ.get("TIDEGATE_MYSQL8", CACHE / "tidegate/mysql-8.4")) / "bin"
 
 
 class MariaDB(Server):
@@ -54,6 +59,25 @@ def mariadb(*arguments: str) -> Iterator[MariaDB]:
     with MariaDB(*arguments) as server:
         server.wait_ready()
         yield server
+
+
+class MySql8(Server):
+    def __init__(self) -> None:
+        super().__init__("MySQL")
+        common = [f"{MYSQL8}/mysqld", "--no-defaults", f"--user={getpass.getuser()}"]
+        common += [f"--datadir={self.directory}/data", f"--tmpdir={self.directory}", "--innodb-redo-log-capacity=8M"]
+        subprocess.run([*common, "--initialize-insecure"], check=True, capture_output=True)
+        setup = self.directory / "setup.sql"
+        setup.write_text("CREATE DATABASE tidegate;\n")
+        self.command = [*common, f"--socket={self.directory}/socket", f"--init-file={setup}", "--loose-mysqlx=OFF"]
+        self.command += [f"--bind-address={HOST}", f"--port={self.mysql_port}"]
+
+    def is_ready(self) -> bool:
+        try:
+            MySql(self.mysql_port, user="root", password="").close()
+        except SqlError:
+            return False
+        return True
 
 
 class MySql(Session):

@@ -25,6 +25,7 @@ import pymysql
 from harness.hrana import Hrana
 from harness.ports import HOST
 from harness.servers import PATIENT, Node
+from harness.sizes import count
 from harness.waiting import wait_for
 
 DAEMON = os.environ["TIDEGATE_BIN"]
@@ -150,23 +151,33 @@ def cut(first: Path, kept: object, injections: list[str]) -> tuple[bool, int]:
     return was_killed, len(acknowledged)
 
 
+def has_loop_device() -> bool:
+    found = subprocess.run(["losetup", "--find"], capture_output=True, text=True, check=False)
+    return Path(found.stdout.strip()).is_block_device()
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--lying-disk", action="store_true")
     is_lying = parser.parse_args().lying_disk
-    if os.geteuid() != 0 or not shutil.which("strace"):
-        sys.exit(__doc__)
+    if os.geteuid() != 0 or not shutil.which("strace") or not has_loop_device():
+        print("power cuts need root, strace and a loop device")
+        sys.exit(77)
     with tempfile.TemporaryDirectory() as directory:
         first, kept = prepare(Path(directory))
         if is_lying:
             cut(first, kept, ["-e", "inject=fsync,fdatasync:retval=0"])
             return
+        cuts = 0
         for call in CALLS:
             for number in itertools.count(1):
                 was_killed, writes = cut(first, kept, ["-e", f"inject={call}:signal=KILL:when={number}"])
                 print(f"{f'before {call} {number}' if was_killed else 'after the end'}: {writes} writes kept", flush=True)
                 if not was_killed:
                     break
+                cuts += 1
+        count("power cuts", cuts)
+        assert cuts, "no cut came before the end of a compaction"
 
 
 if __name__ == "__main__":

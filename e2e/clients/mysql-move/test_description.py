@@ -1,41 +1,14 @@
 """What the server says of itself, and dumps with the clients of both makers."""
 
-import getpass
-import os
 import re
 import shutil
 import subprocess
 import unittest
-from pathlib import Path
 
-from harness.mysql import MySql
+from harness.mysql import MYSQL8, MySql, MySql8
 from harness.ports import HOST
-from harness.servers import Server
-from harness.sessions import SqlError
 from harness.waiting import DEADLINE_SECONDS
 from moving import OnPair, reference
-
-CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"))
-MYSQL8 = Path(os.environ.get("TIDEGATE_MYSQL8", CACHE / "tidegate/mysql-8.4")) / "bin"
-
-
-class MySql8(Server):
-    def __init__(self) -> None:
-        super().__init__("MySQL")
-        common = [f"{MYSQL8}/mysqld", "--no-defaults", f"--user={getpass.getuser()}"]
-        common += [f"--datadir={self.directory}/data", f"--tmpdir={self.directory}", "--innodb-redo-log-capacity=8M"]
-        subprocess.run([*common, "--initialize-insecure"], check=True, capture_output=True)
-        setup = self.directory / "setup.sql"
-        setup.write_text("CREATE DATABASE tidegate;\n")
-        self.command = [*common, f"--socket={self.directory}/socket", f"--init-file={setup}", "--loose-mysqlx=OFF"]
-        self.command += [f"--bind-address={HOST}", f"--port={self.mysql_port}"]
-
-    def is_ready(self) -> bool:
-        try:
-            MySql(self.mysql_port, user="root", password="").close()
-        except SqlError:
-            return False
-        return True
 
 
 def client(program: str, port: int, *arguments: str, text: str = "") -> str:
