@@ -3,7 +3,6 @@
 mod copies;
 mod each;
 mod erase;
-mod folder;
 pub(super) mod list;
 mod migrate;
 mod relocate;
@@ -102,7 +101,7 @@ pub enum DbCommand {
         #[arg(long, value_name = "TIME|POSITION", value_parser = copies::at)]
         at: Option<String>,
     },
-    /// Changes one setting of a database: its size limit, or whether it serves embedded replicas
+    /// Changes one setting of a database: its size limit, embedded replicas, or strict quotes
     #[command(group = clap::ArgGroup::new("setting").required(true))]
     Set {
         #[command(flatten)]
@@ -116,6 +115,9 @@ pub enum DbCommand {
         /// Serves no embedded replicas of it, whatever sync.enabled says
         #[arg(long, group = "setting")]
         no_sync: bool,
+        /// Whether a word in double quotes that names no column is an error; `node` follows sql.strict_quotes
+        #[arg(long, value_name = "CHOICE", value_parser = ["on", "off", "node"], group = "setting")]
+        strict_quotes: Option<String>,
     },
 }
 
@@ -212,16 +214,13 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             size_limit,
             sync,
             no_sync,
-        } => (
-            via,
-            "set",
-            json!(SetDatabase::new(
-                name,
-                size_limit,
-                (sync || no_sync).then_some(Some(sync))
-            )),
-            None,
-        ),
+            strict_quotes,
+        } => {
+            let mut body =
+                SetDatabase::new(name, size_limit, (sync || no_sync).then_some(Some(sync)));
+            body.strict_quotes = strict_quotes.map(|it| (it != "node").then_some(it == "on"));
+            (via, "set", json!(body), None)
+        }
     };
     let done = order(&via.node()?, action, &body).await?;
     Ok(tell(&done, hint, output))

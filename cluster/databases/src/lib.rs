@@ -49,6 +49,8 @@ pub use host::parts::Parts;
 pub use host::{files, tally};
 pub use local::database::Database;
 pub use local::demand::Hold;
+#[doc(hidden)]
+pub use model::migration_text;
 pub use model::name::{DEFAULT, Id, Name};
 pub use model::{ledger, load};
 pub use peers::messages::{Done, Order};

@@ -15,6 +15,9 @@ use crate::{Exit, Failure, Output};
 pub struct EachArgs {
     #[command(flatten)]
     sweep: Sweep,
+    /// Names suspended databases instead of running the program for them
+    #[arg(long)]
+    skip_suspended: bool,
     #[command(flatten)]
     via: Via,
     /// Program and arguments; {name} and {url} stand for the database, as do $DATABASE_NAME and $DATABASE_URL
@@ -22,7 +25,8 @@ pub struct EachArgs {
     command: Vec<String>,
 }
 
-pub(super) async fn run(args: EachArgs, output: Output) -> Result<Exit, Failure> {
+pub(super) async fn run(mut args: EachArgs, output: Output) -> Result<Exit, Failure> {
+    args.sweep.skips_suspended = args.skip_suspended;
     let node = args.via.node()?;
     if !node.base().starts_with("http") {
         return Err(Failure::usage(
@@ -33,9 +37,9 @@ pub(super) async fn run(args: EachArgs, output: Output) -> Result<Exit, Failure>
     let report = args.sweep.run(&node, output, &visit).await?;
     let (succeeded, remaining) = (report.done.len(), report.remaining);
     if output == Output::Json {
-        let all = json!({"succeeded": succeeded, "failed": report.failed, "remaining": remaining, "complete": report.is_complete});
-        println!("{all}");
+        println!("{}", report.added_to(json!({"succeeded": succeeded})));
     } else {
+        report.print_skipped("run the program for it");
         println!(
             "{succeeded} succeeded, {} failed, {remaining} not tried",
             report.failed.len()

@@ -1,35 +1,57 @@
 //! `tidegate db migrate` sends a folder's files to each database. The databases keep all of the state.
 
-use std::collections::BTreeMap;
+mod folder;
+mod names;
+mod summary;
+
 use std::path::PathBuf;
 use std::time::Instant;
 
 use clap::Args;
 use encoding_rs::Encoding;
 use serde_json::{Value, json};
+use tidegate_databases::migration_text::Format;
+use tidegate_databases::migration_text::markers::UpPart;
 
 use super::sweep::{PATIENCE, PAUSE, Sweep};
-use super::{Via, folder, judge};
+use super::{Via, judge};
 use crate::address::Node;
 use crate::{Exit, Failure, Output};
+use folder::Folder;
+use summary::Summary;
 
 /// The arguments of `db migrate`.
 #[derive(Args)]
 pub struct MigrateArgs {
-    /// Folder of .sql files, or one that Drizzle or dbmate has written
+    /// Folder of .sql files, or one that is written for dbmate, Drizzle, Prisma or npm's sqlite
     dir: PathBuf,
     #[command(flatten)]
     sweep: Sweep,
     /// SQL dialect of the files
     #[arg(long, default_value = "sqlite", value_parser = ["sqlite", "mysql"])]
     dialect: String,
+    /// Tool whose choice of files, order and markers apply. Default: recognised from the folder
+    #[arg(long, value_parser = ["plain", "dbmate", "drizzle", "prisma", "npm-sqlite"])]
+    format: Option<String>,
+    /// Setting with which each file begins. Default: a file is refused if its tool's setting would give other rows
+    #[arg(long, value_parser = ["on", "off"])]
+    foreign_keys: Option<String>,
+    /// Records this file and the earlier ones without running them, and applies the later ones
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<String>,
+    /// Runs the pending files although the history does not fit the folder
+    #[arg(long)]
+    accept_history: bool,
+    /// File in which a comment only looks like the start of an undo part; may be repeated
+    #[arg(long, value_name = "FILE")]
+    plain_file: Vec<String>,
     /// Encoding of files without a byte order mark. Default: UTF-8
     #[arg(long, value_parser = crate::text::encoding)]
     encoding: Option<&'static Encoding>,
     /// Counts the databases by their last file, and changes nothing; exit code 1 if any is behind
     #[arg(long, conflicts_with = "dry_run")]
     status: bool,
-    /// Lists the files that each database lacks, and changes nothing
+    /// Lists the files that each database lacks and their statements that drop or delete, and changes nothing
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -37,61 +59,82 @@ pub struct MigrateArgs {
 }
 
 pub(super) async fn run(mut args: MigrateArgs, output: Output) -> Result<Exit, Failure> {
-    let (files, node) = (folder::read(&args.dir, args.encoding)?, args.via.node()?);
-    args.sweep.skips_suspended = true;
-    let only_looks = args.status || args.dry_run;
-    if only_looks {
+    let (folder, node) = (args.folder()?, args.via.node()?);
+    for warning in &folder.warnings {
+        eprintln!("warning: {warning}");
+    }
+    if !folder.passed_over.is_empty() {
+        eprintln!("passed over: {}", folder.passed_over.join(", "));
+    }
+    (args.sweep.skips_suspended, args.sweep.may_repeat) = (true, true);
+    if args.status || args.dry_run {
         args.sweep.failures_max = 0;
     }
-    let visit = async |name: String| {
-        let body =
-            json!({"name": name, "files": files, "dialect": args.dialect, "dry_run": only_looks});
-        send(&node, &body).await
-    };
+    let visit = async |name: String| args.visit(&node, &folder, &name).await;
     let report = args.sweep.run(&node, output, &visit).await?;
-    let (mut versions, mut pending) = (BTreeMap::<&str, usize>::new(), BTreeMap::new());
-    let mut migrated = 0;
-    for (name, answer) in &report.done {
-        *versions
-            .entry(answer["version"].as_str().unwrap_or("(none)"))
-            .or_default() += 1;
-        migrated += usize::from(answer["applied"][0].is_string());
-        if answer["pending"][0].is_string() {
-            pending.insert(name, &answer["pending"]);
-        }
-    }
-    let current = report.done.len() - migrated - pending.len();
+    let summary = Summary::of(&report);
     if output == Output::Json {
-        let all = json!({
-            "migrated": migrated, "current": current, "pending": pending, "versions": versions,
-            "failed": report.failed, "remaining": report.remaining, "complete": report.is_complete,
-            "suspended": report.suspended,
-        });
-        println!("{all}");
+        println!("{}", summary.json(&report, &folder));
     } else {
-        for name in &report.suspended {
-            println!("{name} is suspended and was skipped: migrate it after `tidegate db resume`");
-        }
-        if args.status {
-            for (version, count) in &versions {
-                println!("{count:>7}  {version}");
-            }
-        } else {
-            for (name, files) in &pending {
-                println!("{name} lacks {files}");
-            }
-        }
-        println!(
-            "{migrated} migrated, {current} already current, {} behind, {} failed, {} not tried",
-            pending.len(),
-            report.failed.len(),
-            report.remaining
-        );
+        summary.print(&report, args.status);
     }
     Ok(match report.exit() {
-        Exit::Success if args.status && !pending.is_empty() => Exit::Failure,
+        Exit::Success if args.status && !summary.pending.is_empty() => Exit::Failure,
         exit => exit,
     })
+}
+
+impl MigrateArgs {
+    /// Reads the folder, and resolves the flags that name its files.
+    fn folder(&mut self) -> Result<Folder, Failure> {
+        let format = serde_json::from_value(json!(self.format))
+            .map_err(|it| Failure::usage(it.to_string()))?;
+        let mut folder = Folder::read(&self.dir, self.encoding, format)?;
+        for given in &self.plain_file {
+            folder.find("--plain-file", given)?.plain = true;
+        }
+        if let Some(given) = &mut self.baseline {
+            *given = folder.find("--baseline", given)?.name.clone();
+        }
+        Ok(folder)
+    }
+
+    async fn visit(&self, node: &Node, folder: &Folder, name: &str) -> Result<Value, Failure> {
+        let only_looks = self.status || self.dry_run;
+        let basic = || json!({"name": name, "files": folder.files, "dialect": self.dialect, "dry_run": only_looks});
+        let mut body = basic();
+        body["format"] = json!(folder.format);
+        body["foreign_keys"] = json!(self.foreign_keys.as_ref().map(|it| it == "on"));
+        body["baseline"] = json!(self.baseline);
+        body["accept_history"] = json!(self.accept_history);
+        match send(node, &body).await {
+            Err(failure)
+                if failure
+                    .message
+                    .contains("invalid request body: unknown field") => {}
+            outcome => return outcome,
+        }
+        if !self.suits_older_node(folder) {
+            return Err(Failure::failed(
+                "a node runs 0.4.0, which lacks these flags or would run an undo part: finish the upgrade first",
+            ));
+        }
+        let mut answer = send(node, &basic()).await?;
+        answer["warnings"] =
+            json!(["a node runs 0.4.0, which checks neither the whole history nor foreign keys"]);
+        Ok(answer)
+    }
+
+    fn suits_older_node(&self, folder: &Folder) -> bool {
+        let is_clear = |sql| {
+            UpPart::of(sql, Format::Plain)
+                .is_ok_and(|it| it.undo_marker(self.dialect == "mysql").is_none())
+        };
+        self.foreign_keys.is_none()
+            && self.baseline.is_none()
+            && !self.accept_history
+            && folder.files.iter().all(|it| !it.plain && is_clear(&it.sql))
+    }
 }
 
 /// Repeats the request while its outcome is open. That is safe, because the node reads the record first.

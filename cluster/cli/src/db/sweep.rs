@@ -1,4 +1,7 @@
 //! Visits every matching database once: the template, then one other, then the rest on all shards at once.
+//!
+//! A sweep ends only when a fresh list has nothing left to visit. It knows a database by its id, so it visits a name again
+//! that was restored or created anew.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -6,7 +9,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tidegate_databases::Name;
 use tidegate_shell::meter::Meter;
 
@@ -16,6 +19,7 @@ use crate::{Exit, Failure, Output};
 /// This outlasts a failover.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
+const LIST: &str = "/admin/v1/databases";
 
 /// The databases to visit.
 #[derive(Args)]
@@ -34,16 +38,36 @@ pub(super) struct Sweep {
     pub failures_max: usize,
     #[arg(skip)]
     pub skips_suspended: bool,
+    /// A second visit does no harm.
+    #[arg(skip)]
+    pub may_repeat: bool,
 }
+
+/// A live database, as a list had it.
+#[derive(Clone, PartialEq)]
+struct Listed {
+    id: Value,
+    shard: String,
+    is_suspended: bool,
+}
+
+type Queue = VecDeque<(String, Listed)>;
 
 #[derive(Default)]
 pub(super) struct Report {
     pub done: BTreeMap<String, Value>,
     pub failed: BTreeMap<String, String>,
-    pub suspended: BTreeSet<String>,
+    suspended: BTreeSet<String>,
+    /// These were listed once, and are gone without a visit.
+    dropped: BTreeSet<String>,
+    unmatched: Vec<String>,
+    /// This has the last id of every matching name that was ever listed.
+    ids: BTreeMap<String, Value>,
+    /// A failed visit of each of these has been repeated.
+    repeated: BTreeSet<String>,
     pub remaining: usize,
     /// The last list had all databases of all shards.
-    pub is_complete: bool,
+    is_complete: bool,
     has_definite_failure: bool,
 }
 
@@ -56,6 +80,33 @@ impl Report {
         } else {
             Exit::Inconclusive
         }
+    }
+
+    /// Adds the fields that all sweeps have to an object.
+    pub fn added_to(&self, mut all: Value) -> Value {
+        all["failed"] = json!(self.failed);
+        all["remaining"] = json!(self.remaining);
+        all["complete"] = json!(self.is_complete);
+        all["suspended"] = json!(self.suspended);
+        all["dropped"] = json!(self.dropped);
+        all["unmatched"] = json!(self.unmatched);
+        all
+    }
+
+    pub fn print_skipped(&self, remedy: &str) {
+        for name in &self.suspended {
+            println!("{name} is suspended and was skipped: {remedy} after `tidegate db resume`");
+        }
+        for name in &self.dropped {
+            println!("{name} was dropped during the run, and was skipped");
+        }
+        for pattern in &self.unmatched {
+            eprintln!("warning: no database matches `{pattern}`");
+        }
+    }
+
+    fn has_visited(&self, name: &str) -> bool {
+        self.done.contains_key(name) || self.failed.contains_key(name)
     }
 
     fn visited(&self) -> usize {
@@ -88,40 +139,160 @@ fn fits(pattern: &str, name: &str) -> bool {
     }
 }
 
+/// Returns the rows of a list that are in one of these states, with their names.
+fn rows<'a>(list: &'a Value, states: &'a [&str]) -> impl Iterator<Item = (&'a str, &'a Value)> {
+    let all = list["databases"].as_array().into_iter().flatten();
+    all.filter(move |row| states.iter().any(|it| row["state"] == *it))
+        .map(|row| (row["name"].as_str().unwrap_or_default(), row))
+}
+
+fn live(list: &Value) -> BTreeMap<&str, Listed> {
+    let listed = |row: &Value| Listed {
+        id: row["id"].clone(),
+        shard: row["shard"].to_string(),
+        is_suspended: matches!(row["access"].as_str(), Some("read_only" | "none")),
+    };
+    rows(list, &["live"])
+        .map(|(name, row)| (name, listed(row)))
+        .collect()
+}
+
+/// Asks the name's own shard, because in the middle of a move no list has a database as live.
+async fn is_gone(node: &Node, name: &str) -> bool {
+    let answer = node.get(&format!("{LIST}/migrations?name={name}")).await;
+    answer.is_ok_and(|(status, text)| status != 200 && text.contains("TIDEGATE_UNKNOWN_DATABASE"))
+}
+
 impl Sweep {
-    /// Returns the unvisited names of each shard.
-    fn queues(&self, list: &Value, report: &mut Report) -> Vec<VecDeque<String>> {
-        let mut shards = BTreeMap::new();
-        report.is_complete = list["current"] == true;
+    fn is_template(&self, name: &str) -> bool {
+        self.template.as_ref().is_some_and(|it| it.as_str() == name)
+    }
+
+    fn wants(&self, name: &str) -> bool {
+        self.database.is_empty()
+            || self.is_template(name)
+            || self
+                .database
+                .iter()
+                .any(|it| fits(&it.to_ascii_lowercase(), name))
+    }
+
+    fn has_given_up(&self, report: &Report) -> bool {
+        self.failures_max > 0
+            && (report.failed.len() >= self.failures_max
+                || report.failed.keys().any(|it| self.is_template(it)))
+    }
+
+    /// Returns the unvisited databases of each shard.
+    async fn queues(&self, node: &Node, list: &Value, report: &mut Report) -> Vec<Queue> {
+        let (live, mut queues) = (live(list), BTreeMap::<_, Queue>::new());
         report.suspended.clear();
-        for row in list["databases"].as_array().into_iter().flatten() {
-            let name = row["name"].as_str().unwrap_or_default();
-            let is_wanted = self.database.is_empty()
-                || self
-                    .database
-                    .iter()
-                    .any(|it| fits(&it.to_ascii_lowercase(), name));
-            if !is_wanted || report.done.contains_key(name) || report.failed.contains_key(name) {
+        for (name, listed) in live.iter().filter(|it| self.wants(it.0)) {
+            let name = (*name).to_owned();
+            if report
+                .ids
+                .insert(name.clone(), listed.id.clone())
+                .is_some_and(|id| id != listed.id)
+            {
+                report.done.remove(&name);
+            }
+            if report.has_visited(&name) {
                 continue;
             }
-            let is_suspended = matches!(row["access"].as_str(), Some("read_only" | "none"));
-            match row["state"].as_str() {
-                Some("live") if is_suspended && self.skips_suspended => {
-                    report.suspended.insert(name.to_owned());
-                }
-                Some("live") => {
-                    shards.insert(name, row["shard"].as_str());
-                }
-                Some("creating" | "incoming") => report.is_complete = false,
-                _ => {}
+            if listed.is_suspended && self.skips_suspended && !self.is_template(&name) {
+                report.suspended.insert(name);
+            } else {
+                queues
+                    .entry(&listed.shard)
+                    .or_default()
+                    .push_back((name, listed.clone()));
             }
         }
-        report.remaining = shards.len();
-        let mut queues = BTreeMap::<_, VecDeque<String>>::new();
-        for (name, shard) in shards {
-            queues.entry(shard).or_default().push_back(name.to_owned());
+        report.remaining = queues.values().map(Queue::len).sum();
+        report.is_complete = list["current"] == true;
+        for (name, row) in rows(list, &["creating", "incoming", "moved"]) {
+            let is_known = report.has_visited(name) && report.ids.get(name) == Some(&row["id"]);
+            if report.is_complete && self.wants(name) && !is_known {
+                report.is_complete = row["state"] == "moved"
+                    && (live.contains_key(name) || is_gone(node, name).await);
+            }
+        }
+        if report.is_complete {
+            let gone = report
+                .ids
+                .keys()
+                .filter(|it| !live.contains_key(it.as_str()) && !report.has_visited(it));
+            report.dropped = gone.cloned().collect();
         }
         queues.into_values().collect()
+    }
+
+    /// Tells whether a database was dropped, replaced, suspended or moved since it was listed.
+    async fn has_changed(&self, node: &Node, name: &str, before: &Listed) -> bool {
+        let list = node
+            .get_json(&format!("{LIST}?name={name}"))
+            .await
+            .unwrap_or_default();
+        match live(&list).get(name) {
+            Some(now) if self.may_repeat => now != before,
+            Some(now) => now.id != before.id || now.is_suspended && self.skips_suspended,
+            None => list["current"] == true && (self.may_repeat || is_gone(node, name).await),
+        }
+    }
+
+    /// Tells whether the next list should decide about a database whose visit has failed.
+    async fn excuses(
+        &self,
+        node: &Node,
+        (name, listed): &(String, Listed),
+        failure: &Failure,
+        report: &mut Report,
+    ) -> bool {
+        // A suspension or a drop may be over before it can be looked up.
+        let may_be_over = failure.message.contains("suspended")
+            || failure.message.contains("see `tidegate db list`");
+        self.has_changed(node, name, listed).await
+            || self.may_repeat && may_be_over && report.repeated.insert(name.clone())
+    }
+
+    async fn visit_all(
+        &self,
+        node: &Node,
+        mut queues: Vec<Queue>,
+        report: &mut Report,
+        meter: &mut Meter,
+        visit: &impl AsyncFn(String) -> Result<Value, Failure>,
+    ) {
+        let (mut running, mut busy) = (FuturesUnordered::new(), vec![0_u16; queues.len()]);
+        loop {
+            let is_proven = report.done.keys().any(|it| !self.is_template(it));
+            for (shard, queue) in queues.iter_mut().enumerate() {
+                while !self.has_given_up(report)
+                    && busy[shard] < self.jobs
+                    && (is_proven || running.is_empty())
+                    && let Some(next) = queue.pop_front()
+                {
+                    busy[shard] += 1;
+                    running.push(async move { (shard, visit(next.0.clone()).await, next) });
+                }
+            }
+            let Some((shard, outcome, database)) = running.next().await else {
+                return;
+            };
+            busy[shard] -= 1;
+            if let Err(failure) = &outcome
+                && self.excuses(node, &database, failure, report).await
+            {
+                continue;
+            }
+            report.note(database.0, outcome);
+            let visited = report.visited();
+            meter.show(&format!(
+                "{visited} of {} databases, {} failed",
+                visited + report.remaining,
+                report.failed.len()
+            ));
+        }
     }
 
     pub async fn run(
@@ -131,70 +302,51 @@ impl Sweep {
         visit: &impl AsyncFn(String) -> Result<Value, Failure>,
     ) -> Result<Report, Failure> {
         let (mut report, mut meter) = (Report::default(), Meter::new(output));
-        let mut list = node.get_json("/admin/v1/databases").await?;
+        let mut list = node.get_json(LIST).await?;
         if let Some(template) = &self.template {
+            self.queues(node, &list, &mut report).await;
             report.note(template.to_string(), visit(template.to_string()).await);
-            list = node.get_json("/admin/v1/databases").await?;
+            list = node.get_json(LIST).await.unwrap_or_default();
         }
-        let failures_max = match self.failures_max {
-            0 => usize::MAX,
-            _ if !report.failed.is_empty() => 1,
-            given => given,
-        };
-        let (mut since, mut is_proven) = (Instant::now(), false);
+        let mut since = Instant::now();
         loop {
-            let mut queues = self.queues(&list, &mut report);
-            if report.failed.len() >= failures_max || (queues.is_empty() && report.is_complete) {
+            let queues = self.queues(node, &list, &mut report).await;
+            if self.has_given_up(&report) || (queues.is_empty() && report.is_complete) {
                 break;
             }
-            if queues.is_empty() {
-                if since.elapsed() > PATIENCE {
-                    eprintln!(
-                        "A shard does not answer, or a database is still being created. Run the command again."
-                    );
-                    break;
-                }
+            if !queues.is_empty() {
+                self.visit_all(node, queues, &mut report, &mut meter, visit)
+                    .await;
+                since = Instant::now();
+            } else if since.elapsed() > PATIENCE {
+                eprintln!(
+                    "A shard does not answer, or a database is still being created. Run the command again."
+                );
+                break;
+            } else {
                 tokio::time::sleep(PAUSE).await;
             }
-            let (mut running, mut busy) = (FuturesUnordered::new(), vec![0_u16; queues.len()]);
-            loop {
-                for (shard, queue) in queues.iter_mut().enumerate() {
-                    while report.failed.len() < failures_max
-                        && busy[shard] < self.jobs
-                        && (is_proven || running.is_empty())
-                        && let Some(name) = queue.pop_front()
-                    {
-                        busy[shard] += 1;
-                        running.push(async move { (shard, visit(name.clone()).await, name) });
-                    }
-                }
-                let Some((shard, outcome, name)) = running.next().await else {
-                    break;
-                };
-                busy[shard] -= 1;
-                is_proven |= outcome.is_ok();
-                report.note(name, outcome);
-                since = Instant::now();
-                let visited = report.visited();
-                meter.show(&format!(
-                    "{visited} of {} databases, {} failed",
-                    visited + report.remaining,
-                    report.failed.len()
-                ));
-            }
-            if report.failed.len() >= failures_max {
+            if self.has_given_up(&report) {
                 break;
             }
-            list = node
-                .get_json("/admin/v1/databases")
-                .await
-                .unwrap_or_default();
+            list = node.get_json(LIST).await.unwrap_or_default();
         }
-        if report.is_complete && report.visited() == 0 && report.suspended.is_empty() {
+        if report.is_complete && report.visited() == 0 && report.ids.is_empty() {
             return Err(Failure::failed(
                 "no database matches; `tidegate db list` shows the names",
             ));
         }
+        let matches = |pattern: &str| {
+            report
+                .ids
+                .keys()
+                .any(|it| fits(&pattern.to_ascii_lowercase(), it))
+        };
+        let unmatched = self
+            .database
+            .iter()
+            .filter(|it| report.is_complete && !matches(it));
+        report.unmatched = unmatched.cloned().collect();
         Ok(report)
     }
 }

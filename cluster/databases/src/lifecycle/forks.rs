@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tidegate_backup::at::{At, Topic, described};
 use tidegate_backup::copy::off_thread;
@@ -19,7 +19,7 @@ use tidegate_node::mounted::EngineSlot;
 use tokio::sync::Semaphore;
 
 use super::creation::New;
-use super::{Extras, Lifecycle};
+use super::{Extras, Lifecycle, templates};
 use crate::archive::offline::{resolve, warnings};
 use crate::local::demand::Hold;
 use crate::model::account::Account;
@@ -68,14 +68,20 @@ impl Original {
         }
     }
 
+    /// Returns the engine of an original that may still change.
+    pub(super) fn slot(&self) -> Option<EngineSlot> {
+        match &self.content {
+            Content::Present(slot, _) => Some(slot.clone()),
+            Content::Archived(_) => None,
+        }
+    }
+
     /// Leaves a closed copy without a cluster id in `dir`.
     pub(super) async fn build(self, dir: PathBuf, progress: Arc<Progress>) -> Result<()> {
-        let _turn = COPYING.acquire().await;
         match self.content {
-            Content::Present(slot, _open) => {
-                Ok(blocking(move || copy(&slot, &dir, &progress)).await?)
-            }
+            Content::Present(slot, _open) => copy_between_migrations(slot, dir, progress).await,
             Content::Archived(source) => {
+                let _turn = COPYING.acquire().await;
                 let Source { folder, plan, .. } = *source;
                 let work = move || {
                     restore::in_node(&folder.shown_by(&progress), &plan, &dir, |copy| {
@@ -336,8 +342,27 @@ async fn wait_until_past(target: Target) -> Result<()> {
     Ok(())
 }
 
-/// Copies what is committed now, and compares the copy with the rows of the same view.
-fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_engine::Result<()> {
+async fn copy_between_migrations(
+    slot: EngineSlot,
+    dir: PathBuf,
+    progress: Arc<Progress>,
+) -> Result<()> {
+    let start = Instant::now();
+    while start.elapsed() < WAIT_MAX {
+        let (slot, dir, progress) = (slot.clone(), dir.clone(), progress.clone());
+        let turn = COPYING.acquire().await;
+        if blocking(move || copy(&slot, &dir, &progress)).await? {
+            return Ok(());
+        }
+        drop(turn);
+        tokio::time::sleep(templates::PAUSE).await;
+    }
+    Err(not_ready(templates::IS_MIGRATING).into())
+}
+
+/// Copies what is committed now, and compares the copy with the rows of the same view. In the middle of a migration, it
+/// copies nothing and returns false.
+fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_engine::Result<bool> {
     let (snapshot, holds) = {
         let (engine, stop) = (slot.get().ok_or(tidegate_engine::Error::Closed)?, || {
             slot.get().is_none()
@@ -345,6 +370,9 @@ fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_eng
         engine.require_confirmed()?;
         let mut connection = engine.store().reader()?;
         let mut view = ReadView::begin_long(&mut connection, engine.store().gate())?;
+        if templates::is_migrating(&mut view)? {
+            return Ok(false);
+        }
         (
             Snapshot::take_in(&mut view, engine.store(), &stop)?,
             Fingerprint::read(&mut view, &stop)?,
@@ -360,7 +388,8 @@ fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_eng
     let copy = installer.finish_restored(content)?;
     progress.begin(Step::Checking, 0);
     copy.prove(&holds)?;
-    copy.into_cluster(Seq::ZERO)?.install()
+    copy.into_cluster(Seq::ZERO)?.install()?;
+    Ok(true)
 }
 
 fn of_archive(error: Error) -> WireError {

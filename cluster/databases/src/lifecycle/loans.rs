@@ -6,11 +6,12 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use tidegate_engine::Value;
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_node::blocking::blocking;
 
-use super::Lifecycle;
 use super::creation::{Extras, New};
+use super::{Lifecycle, templates};
 use crate::host::files::Staged;
 use crate::model::error::{Result, not_ready, too_many};
 use crate::model::locks::lock;
@@ -21,6 +22,8 @@ use crate::peers::parcels::{Loan, Shelf};
 
 /// No copy is begun while so many wait to be fetched.
 const LOANS_MAX: usize = 64;
+/// A fork fails as retryable when migrations have outdated so many of its copies.
+const COPIES_MAX: usize = 3;
 /// A copy that nobody has read for so long is deleted.
 const IDLE_MAX: Duration = Duration::from_secs(300);
 
@@ -35,6 +38,28 @@ impl Lifecycle {
         if lock(&self.loans).len() >= LOANS_MAX {
             return Err(too_many());
         }
+        if at.is_some() {
+            return self.copy_for_loan(from, at).await;
+        }
+        // No list has the fork yet, so a migrator that passes the original meanwhile would miss it.
+        for _ in 0..COPIES_MAX {
+            let before = self.migrated(from).await?;
+            let loan = self.copy_for_loan(from, None).await?;
+            if self.migrated(from).await? == before {
+                return Ok(loan);
+            }
+            self.end_loans(Some(loan.id));
+        }
+        Err(not_ready(templates::IS_MIGRATING).into())
+    }
+
+    async fn migrated(&self, name: &Name) -> Result<Option<Vec<Vec<Value>>>> {
+        let original = self.original(name, None).await?;
+        let slot = original.slot();
+        Ok(blocking(move || slot.as_ref().map(templates::progress).transpose()).await?)
+    }
+
+    async fn copy_for_loan(&self, from: &Name, at: Option<String>) -> Result<Loan> {
         let (id, files) = (Id::random()?, self.host.files().clone());
         let staged = blocking(move || files.stage(id)).await?;
         let original = self.original(from, at).await?;

@@ -16,6 +16,7 @@ mod loans;
 mod reservations;
 mod settings;
 mod suspension;
+mod templates;
 mod tokens;
 pub(crate) mod uploads;
 

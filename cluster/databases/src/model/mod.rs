@@ -10,6 +10,8 @@ pub mod ledger;
 pub mod load;
 pub(crate) mod locks;
 pub mod map;
+#[doc(hidden)]
+pub mod migration_text;
 pub(crate) mod name;
 pub(crate) mod records;
 pub mod rules;

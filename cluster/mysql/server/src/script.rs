@@ -30,7 +30,7 @@ impl Script {
         Ok(all)
     }
 
-    /// Opens a session in a database of this shard.
+    /// Opens a session in a database of this shard. The session cannot write to any other.
     pub async fn open(
         server: Arc<MysqlServer>,
         who: Who,
@@ -45,6 +45,7 @@ impl Script {
             connection: 0,
         };
         let mut session = Box::new(Session::new(server, client));
+        session.selection.confined_to = Some(database.to_owned());
         session.identify()?;
         Box::pin(session.choose(database)).await?;
         Ok(Self(session))
@@ -71,6 +72,12 @@ impl Script {
             answer?;
         }
         Ok(())
+    }
+
+    /// Returns the value of `LAST_INSERT_ID()`.
+    #[doc(hidden)]
+    pub fn last_id(&self) -> i64 {
+        self.0.last_id
     }
 
     /// Tells whether everything that has run is committed.

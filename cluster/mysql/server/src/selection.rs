@@ -27,6 +27,8 @@ pub(super) struct Selection {
     pub scope: Scope,
     /// The token's role, which may be lower in one of them.
     pub role: Role,
+    /// A migration may write only to this database, whatever its token allows.
+    pub confined_to: Option<String>,
     /// The client has dropped the selected database. Its next statements are not meant for `default`.
     pub was_dropped: bool,
     /// Keeps a named database open: for one command, or for a transaction or a lock.
@@ -57,6 +59,7 @@ impl Selection {
         Self {
             scope: Scope::DEFAULT,
             role,
+            confined_to: None,
             was_dropped: false,
             hold: None,
             is_unbound: false,
@@ -74,7 +77,11 @@ impl Selection {
 
     /// What the token may do in a database.
     pub fn role_in(&self, name: &str) -> Option<Role> {
-        self.scope.role_in(name, self.role)
+        let role = match &self.confined_to {
+            Some(own) if !own.eq_ignore_ascii_case(name) => Role::Read,
+            _ => self.role,
+        };
+        self.scope.role_in(name, role)
     }
 }
 

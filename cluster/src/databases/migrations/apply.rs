@@ -4,9 +4,15 @@ use tidegate_front::error::WireError;
 use tidegate_front::session::Session;
 use tidegate_mysql_server::Script;
 
-use super::file::{File, Plan, checksum, first_words};
+use super::file::{File, Plan};
 use super::history::{CREATE, Record, query};
+use super::keys::{Trial, advised, execute, unproven};
+use super::resume::lost;
+use super::survey::Task;
 use super::{INDETERMINATE, Result, about, refused};
+
+/// A file's `state`, and the number of its statements that have run.
+type Progress = (&'static str, usize);
 
 /// The session in which the statements of one file run.
 pub(super) enum Worker {
@@ -15,21 +21,34 @@ pub(super) enum Worker {
 }
 
 impl Worker {
-    async fn run(&mut self, plan: &Plan, index: usize) -> Result<()> {
-        let sql = &plan.statements[index];
-        let outcome = match self {
-            Self::Sqlite(session) => execute(session, sql).await,
-            // Only these classes of SQLSTATE show that the statement had no effect.
-            Self::Mysql(script) => {
-                script
-                    .run(sql)
-                    .await
-                    .map_err(|error| match error.state.get(..2) {
-                        Some("21" | "22" | "23" | "42") => refused(error.message),
-                        _ => WireError::new(INDETERMINATE, error.message),
-                    })
-            }
+    async fn execute(&mut self, sql: &str) -> Result<()> {
+        let script = match self {
+            Self::Sqlite(session) => return execute(session, sql).await,
+            Self::Mysql(script) => script,
         };
+        // Only these classes of SQLSTATE show that the statement had no effect.
+        script
+            .run(sql)
+            .await
+            .map_err(|error| match error.state.get(..2) {
+                Some("42") if error.message.contains("the role `") => refused(format!(
+                    "a file may write only to its own database: remove the name of any other ({})",
+                    error.message
+                )),
+                Some("21" | "22" | "23" | "42") => refused(error.message),
+                _ => WireError::new(INDETERMINATE, error.message),
+            })
+    }
+
+    async fn run(&mut self, task: &Task<'_>, index: usize) -> Result<()> {
+        let last_id = match self {
+            Self::Sqlite(session) => session.state().values.last_insert_rowid,
+            Self::Mysql(script) => script.last_id(),
+        };
+        if last_id == 0 && task.resumption.readers_of_id.contains(&index) {
+            return Err(lost(index, "the last inserted id"));
+        }
+        let outcome = self.execute(&task.plan.statements[index]).await;
         outcome.map_err(|error| about(&format!("statement {}", index + 1), error))
     }
 
@@ -47,134 +66,107 @@ impl Worker {
         }
     }
 
+    async fn set_keys(&mut self, plan: &Plan) -> Result<()> {
+        match (plan.begins_with_keys, plan.is_mysql) {
+            (true, _) => Ok(()),
+            (false, true) => self.execute("SET foreign_key_checks = 0").await,
+            (false, false) => self.execute("PRAGMA foreign_keys = OFF").await,
+        }
+    }
+
+    /// Tries a file without a transaction inside one, if foreign keys may matter. The caller closes the session.
+    pub async fn rehearse(&mut self, task: &Task<'_>) -> Result<()> {
+        self.set_keys(&task.plan).await?;
+        if let Self::Sqlite(session) = self {
+            query(session, "BEGIN IMMEDIATE").await?;
+            let mut trial = Trial {
+                session,
+                plan: &task.plan,
+                start: task.resumption.done,
+            };
+            if trial.is_doubtful().await? {
+                trial.run().await.map_err(unproven)?;
+            }
+            query(session, "ROLLBACK").await?;
+        }
+        Ok(())
+    }
+
     pub async fn apply(
         &mut self,
         records: &mut Session,
-        file: &File,
-        plan: &Plan,
+        task: &Task<'_>,
         record: Option<&Record>,
     ) -> Result<()> {
-        if let Self::Sqlite(session) = self {
-            if plan.foreign_keys_off {
-                query(session, "PRAGMA foreign_keys = OFF").await?;
+        self.set_keys(&task.plan).await?;
+        match self {
+            Self::Sqlite(session) if task.plan.is_atomic => {
+                atomically(session, task.file, &task.plan).await
             }
-            if plan.is_atomic {
-                if record.is_some() {
-                    return Err(refused(
-                        "the file was begun without a transaction: finish it in the same way",
-                    ));
-                }
-                return atomically(session, file, plan).await;
-            }
+            _ => self.in_steps(records, task, record).await,
         }
-        self.in_steps(records, file, plan, record).await
     }
 
-    /// Records the start and the end of each statement, or of each of the file's own transactions.
     async fn in_steps(
         &mut self,
         records: &mut Session,
-        file: &File,
-        plan: &Plan,
+        task: &Task<'_>,
         record: Option<&Record>,
     ) -> Result<()> {
-        let all = &plan.statements;
-        let sum = |count: usize| checksum(&all[..count].join("\n"));
-        let mut done = 0;
-        if let Some(record) = record {
-            done = record
-                .statements
-                .saturating_add(usize::from(record.state == "ran"));
-            if done > all.len() || sum(record.statements) != record.checksum {
-                return Err(refused(
-                    "statements that have run have changed since: restore them",
-                ));
+        let mut done = task.resumption.done;
+        match record {
+            Some(it) if it.state == "ran" => {
+                advance(records, task, ("ran", it.statements), ("paused", done)).await?
             }
-            if record.state == "ran" {
-                advance(
-                    records,
-                    file,
-                    ("ran", record.statements),
-                    ("paused", done),
-                    &sum(done),
-                )
-                .await?;
-            }
-        } else {
-            query(records, CREATE).await?;
-            insert(records, file, ("paused", 0), &sum(0)).await?;
-        }
-        for (index, sql) in all[..done].iter().enumerate() {
-            let verb = first_words(sql).into_iter().next().unwrap_or_default();
-            if verb == "set" || verb == "pragma" {
-                self.run(plan, index).await?;
+            Some(_) => {}
+            None => {
+                query(records, CREATE).await?;
+                insert(records, task.file, ("paused", 0), &task.plan.checksum_of(0)).await?;
             }
         }
-        while done < all.len() {
-            let (start, before) = (done, sum(done));
-            advance(
-                records,
-                file,
-                ("paused", start),
-                ("running", start),
-                &before,
-            )
-            .await?;
-            while done == start || !self.is_committed() {
-                if done == all.len() {
-                    return Err(refused("the file ends inside a transaction: add COMMIT"));
+        for index in &task.resumption.repeated {
+            self.run(task, *index).await?;
+        }
+        while done < task.plan.statements.len() {
+            done = self.step(records, task, done).await?;
+        }
+        advance(records, task, ("paused", done), ("applied", done)).await
+    }
+
+    /// Runs one statement, or one of the file's own transactions, and records its start and its end.
+    async fn step(
+        &mut self,
+        records: &mut Session,
+        task: &Task<'_>,
+        start: usize,
+    ) -> Result<usize> {
+        advance(records, task, ("paused", start), ("running", start)).await?;
+        let mut done = start;
+        while done == start || !self.is_committed() {
+            if done == task.plan.statements.len() {
+                return Err(refused("the file ends inside a transaction: add COMMIT"));
+            }
+            if let Err(error) = self.run(task, done).await {
+                if done == start && error.code != INDETERMINATE && self.is_committed() {
+                    advance(records, task, ("running", start), ("paused", start)).await?;
                 }
-                if let Err(error) = self.run(plan, done).await {
-                    if done == start && error.code != INDETERMINATE && self.is_committed() {
-                        advance(
-                            records,
-                            file,
-                            ("running", start),
-                            ("paused", start),
-                            &before,
-                        )
-                        .await?;
-                    }
-                    return Err(error);
-                }
-                done += 1;
+                return Err(error);
             }
-            advance(
-                records,
-                file,
-                ("running", start),
-                ("paused", done),
-                &sum(done),
-            )
-            .await?;
+            done += 1;
         }
-        advance(
-            records,
-            file,
-            ("paused", done),
-            ("applied", done),
-            &file.checksum(),
-        )
-        .await
+        advance(records, task, ("running", start), ("paused", done)).await?;
+        Ok(done)
     }
 }
 
-/// Runs a statement of a file. A check of foreign keys reports its failures as rows.
-async fn execute(session: &mut Session, sql: &str) -> Result<()> {
-    let words = first_words(sql);
-    let is_check = words.first().is_some_and(|it| it == "pragma")
-        && words.iter().any(|it| it == "foreign_key_check");
-    if !is_check {
-        return Box::pin(session.execute_script(sql)).await;
+/// Records files as applied, all or none, without running them.
+pub(super) async fn record_baseline(session: &mut Session, files: &[&File]) -> Result<()> {
+    query(session, "BEGIN IMMEDIATE").await?;
+    query(session, CREATE).await?;
+    for file in files {
+        insert(session, file, ("applied", 0), &file.checksum()).await?;
     }
-    let rows = query(session, sql).await?;
-    let Some(row) = rows.first() else {
-        return Ok(());
-    };
-    Err(refused(format!(
-        "foreign_key_check found a row of `{}` without its parent: correct the file or the data",
-        row[0].as_text().unwrap_or_default()
-    )))
+    query(session, "COMMIT").await.map(drop)
 }
 
 /// The record comes first, so that its primary key excludes a second runner.
@@ -188,17 +180,23 @@ async fn atomically(session: &mut Session, file: &File, plan: &Plan) -> Result<(
         &file.checksum(),
     )
     .await?;
-    for (index, sql) in plan.statements.iter().enumerate() {
-        let outcome = execute(session, sql).await;
-        outcome.map_err(|error| about(&format!("statement {}", index + 1), error))?;
+    Trial {
+        session,
+        plan,
+        start: 0,
     }
-    query(session, "COMMIT").await.map(drop)
+    .run()
+    .await?;
+    match query(session, "COMMIT").await {
+        Err(error) if plan.keys != plan.keys_of_tool => Err(advised(error)),
+        outcome => outcome.map(drop),
+    }
 }
 
 async fn insert(
     session: &mut Session,
     file: &File,
-    (state, count): (&str, usize),
+    (state, count): Progress,
     checksum: &str,
 ) -> Result<()> {
     let sql = format!(
@@ -211,11 +209,15 @@ async fn insert(
 
 async fn advance(
     session: &mut Session,
-    file: &File,
-    (old_state, old_count): (&str, usize),
-    (state, count): (&str, usize),
-    checksum: &str,
+    task: &Task<'_>,
+    (old_state, old_count): Progress,
+    (state, count): Progress,
 ) -> Result<()> {
+    let file = task.file;
+    let checksum = match state {
+        "applied" => file.checksum(),
+        _ => task.plan.checksum_of(count),
+    };
     let sql = format!(
         "UPDATE tidegate_migrations SET state = '{state}', statements = {count}, checksum = '{checksum}', \
          at = datetime('now') WHERE name = '{}' AND state = '{old_state}' AND statements = {old_count} RETURNING 1",

@@ -1,10 +1,16 @@
 //! One migration file, and the statements that it stands for.
 
 use serde::Deserialize;
+use tidegate_databases::migration_text::markers::{Markers, UpPart};
+use tidegate_databases::migration_text::tokens::{on_one_line, tokens};
+use tidegate_databases::migration_text::{Format, digits_of};
 use tidegate_engine::statement_gate::{self, Limits};
 use tidegate_mysql_server::Script;
 
-use super::{Result, refused};
+use super::{Order, Result, refused};
+
+/// A dry run shows so many statements of a file, and counts the rest.
+const SHOWN_MAX: usize = 100;
 
 #[derive(Clone, Copy, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -21,16 +27,25 @@ pub(super) struct File {
     sql: String,
     /// Drizzle knows its files by this time, in milliseconds.
     pub drizzle_time: Option<i64>,
+    /// The caller vouches that a comment which resembles an undo marker is an ordinary one.
+    #[serde(default)]
+    plain: bool,
 }
 
 pub(super) struct Plan {
     pub statements: Vec<String>,
     pub is_atomic: bool,
-    pub foreign_keys_off: bool,
+    pub is_mysql: bool,
+    /// Foreign keys are on when the session begins.
+    pub begins_with_keys: bool,
+    /// This says for each statement whether foreign keys are on.
+    pub keys: Vec<bool>,
+    /// This says the same of the file's own tool. It equals `keys` when the caller has chosen a setting.
+    pub keys_of_tool: Vec<bool>,
 }
 
 /// Line ends do not count, because Git converts them.
-pub(super) fn checksum(text: &str) -> String {
+fn checksum(text: &str) -> String {
     digest(text.replace("\r\n", "\n").trim())
 }
 
@@ -63,11 +78,43 @@ pub(super) fn first_words(mut sql: &str) -> Vec<String> {
     words
 }
 
-fn directive(line: &str) -> Option<&str> {
-    line.trim_start()
-        .strip_prefix("--")?
-        .split_whitespace()
-        .next()
+pub(super) fn verb(sql: &str) -> String {
+    first_words(sql).into_iter().next().unwrap_or_default()
+}
+
+/// Returns the value to which a statement sets `PRAGMA foreign_keys`.
+fn keys_set_by(sql: &str) -> Option<bool> {
+    let words = first_words(sql);
+    match Vec::from_iter(words.iter().map(String::as_str).filter(|it| *it != "main"))[..] {
+        ["pragma", "foreign_keys", value] => Some(!matches!(value, "off" | "0" | "false" | "no")),
+        _ => None,
+    }
+}
+
+/// Tells for each statement whether it stands inside one of the file's own transactions.
+pub(super) fn in_transaction(statements: &[String]) -> impl Iterator<Item = bool> {
+    statements.iter().scan(false, |is_inside, sql| {
+        match verb(sql).as_str() {
+            "begin" => *is_inside = true,
+            "commit" | "end" => *is_inside = false,
+            _ => *is_inside &= !is_rollback(sql),
+        }
+        Some(*is_inside)
+    })
+}
+
+pub(super) fn is_rollback(sql: &str) -> bool {
+    verb(sql) == "rollback" && !first_words(sql).iter().any(|it| it == "to")
+}
+
+/// Returns the setting of each statement in a SQLite session that begins with `on`, and obeys the PRAGMAs.
+fn keys_in_sqlite(statements: &[String], mut on: bool) -> Vec<bool> {
+    let mut keys = Vec::new();
+    for (sql, is_inside) in statements.iter().zip(in_transaction(statements)) {
+        on = keys_set_by(sql).filter(|_| !is_inside).unwrap_or(on);
+        keys.push(on);
+    }
+    keys
 }
 
 impl File {
@@ -87,79 +134,155 @@ impl File {
 
     /// golang-migrate knows its files by their leading number.
     pub fn number(&self) -> Option<i64> {
-        self.name
-            .split(|it: char| !it.is_ascii_digit())
-            .next()?
-            .parse()
-            .ok()
+        digits_of(&self.name).parse().ok()
     }
 
     /// dbmate knows its files by their leading digits.
     pub fn dbmate_version(&self) -> Option<&str> {
-        let digits = self.name.split(|it: char| !it.is_ascii_digit()).next();
-        digits.filter(|_| {
-            self.text()
-                .lines()
-                .any(|it| directive(it) == Some("migrate:up"))
+        Markers::of(self.text(), Format::Dbmate)
+            .has_up
+            .then(|| digits_of(&self.name))
+    }
+
+    pub fn sets_user_version_up_to(&self, version: i64) -> bool {
+        let value = tokens(self.text(), false)
+            .skip_while(|it| it != "user_version")
+            .nth(2);
+        value.is_some_and(|it| it.parse::<i64>().is_ok_and(|it| it <= version))
+    }
+
+    /// Tells whether the file has anything to run, so that a record without statements shows a baseline.
+    pub fn has_statements(&self, format: Option<Format>) -> bool {
+        let up = UpPart::of(self.text(), format.unwrap_or(Format::Plain));
+        up.map_or(true, |up| {
+            tokens(&up.sql, false).any(|it| {
+                matches!(
+                    it.as_str(),
+                    "create" | "alter" | "drop" | "insert" | "update" | "delete"
+                )
+            })
         })
     }
 
-    pub fn plan(&self, dialect: Dialect, limits: &Limits) -> Result<Plan> {
-        let (mut up, mut is_up, mut is_atomic) = (String::new(), true, dialect == Dialect::Sqlite);
-        for line in self.text().split_inclusive('\n') {
-            match directive(line) {
-                Some("migrate:up") => {
-                    is_up = true;
-                    is_atomic &= !line.contains("transaction:false");
-                }
-                Some("migrate:down") => is_up = false,
-                Some("+goose" | "+migrate") => {
-                    return Err(refused(
-                        "this format is not supported: run its own tool with `tidegate db each`",
-                    ));
-                }
-                _ if is_up => up.push_str(line),
-                _ => {}
-            }
+    pub fn plan(&self, order: &Order, limits: &Limits) -> Result<Plan> {
+        let is_mysql = order.dialect == Dialect::Mysql;
+        let up = UpPart::of(self.text(), order.format.unwrap_or(Format::Plain)).map_err(refused)?;
+        if let Some(marker) = up.undo_marker(is_mysql).filter(|_| !self.plain) {
+            return Err(refused(format!(
+                "`{marker:.80}` looks like the start of an undo part, but is no marker of this folder's format: correct \
+                 it, or name the format with --format. If the statements after it are meant to run, pass --plain-file {}",
+                self.name
+            )));
+        }
+        let mut all = Vec::new();
+        for part in up.sql.split("--> statement-breakpoint") {
+            all.extend(match order.dialect {
+                Dialect::Sqlite => statement_gate::split(part, limits)?,
+                Dialect::Mysql => Script::split(part).map_err(|it| refused(it.message))?,
+            });
         }
         let mut plan = Plan {
             statements: Vec::new(),
-            is_atomic,
-            foreign_keys_off: dialect == Dialect::Sqlite && self.drizzle_time.is_some(),
+            is_atomic: up.wants_transaction && !is_mysql,
+            is_mysql,
+            begins_with_keys: order
+                .foreign_keys
+                .unwrap_or(is_mysql || self.drizzle_time.is_none()),
+            keys: Vec::new(),
+            keys_of_tool: Vec::new(),
         };
-        for part in up.split("--> statement-breakpoint") {
-            let statements = match dialect {
-                Dialect::Sqlite => statement_gate::split(part, limits)?,
-                Dialect::Mysql => Script::split(part).map_err(|it| refused(it.message))?,
-            };
-            for sql in statements {
-                plan.add(sql)?;
+        let keys = plan.keys_for(&all, order);
+        let keys_of_tool = self
+            .keys_of_tool(&all, order, &plan)
+            .unwrap_or_else(|| keys.clone());
+        for (index, sql) in all.into_iter().enumerate() {
+            if plan.keeps(&sql)? {
+                plan.statements.push(sql);
+                plan.keys.push(keys[index]);
+                plan.keys_of_tool.push(keys_of_tool[index]);
             }
         }
+        plan.begins_with_keys &= !plan.is_atomic || !plan.keys.contains(&false);
         Ok(plan)
+    }
+
+    fn keys_of_tool(&self, all: &[String], order: &Order, plan: &Plan) -> Option<Vec<bool>> {
+        match order
+            .format
+            .filter(|_| !plan.is_mysql && order.foreign_keys.is_none())?
+        {
+            // Prisma runs a file outside a transaction.
+            Format::Prisma => Some(keys_in_sqlite(all, true)),
+            Format::Drizzle => None,
+            Format::Plain if !Markers::of(self.text(), Format::Dbmate).has_down => None,
+            _ if plan.is_atomic => Some(vec![false; all.len()]),
+            _ => Some(keys_in_sqlite(all, false)),
+        }
     }
 }
 
 impl Plan {
-    fn add(&mut self, sql: String) -> Result<()> {
-        let words = first_words(&sql);
-        let words: Vec<&str> = words
-            .iter()
-            .map(String::as_str)
-            .filter(|it| *it != "main")
-            .collect();
-        match words[..] {
-            ["use", ..] => return Err(refused("USE would leave the database: remove it")),
-            _ if !self.is_atomic => self.statements.push(sql),
-            ["begin" | "commit" | "end", ..] => {}
-            ["rollback", ..] if !words.contains(&"to") => {
-                return Err(refused("ROLLBACK would undo the file's record: remove it"));
-            }
-            ["pragma", "foreign_keys", value] => {
-                self.foreign_keys_off |= matches!(value, "off" | "0" | "false" | "no");
-            }
-            _ => self.statements.push(sql),
+    fn keys_for(&self, all: &[String], order: &Order) -> Vec<bool> {
+        if !self.is_atomic {
+            return keys_in_sqlite(all, self.begins_with_keys);
         }
-        Ok(())
+        let settings = all.iter().map(|it| keys_set_by(it));
+        if order.foreign_keys != Some(true) {
+            return vec![self.begins_with_keys && settings.flatten().all(|on| on); all.len()];
+        }
+        // Drizzle switches the keys on again after the first of several rebuilds.
+        let stays_off = order.format == Some(Format::Drizzle);
+        let follow = |on: &mut bool, set: Option<bool>| {
+            *on = set.unwrap_or(*on) && (*on || !stays_off);
+            Some(*on)
+        };
+        settings.scan(true, follow).collect()
+    }
+
+    fn keeps(&self, sql: &str) -> Result<bool> {
+        match verb(sql).as_str() {
+            "use" => Err(refused("USE would leave the database: remove it")),
+            _ if !self.is_atomic => Ok(true),
+            "begin" | "commit" | "end" => Ok(false),
+            _ if is_rollback(sql) => {
+                Err(refused("ROLLBACK would undo the file's record: remove it"))
+            }
+            _ => Ok(keys_set_by(sql).is_none()),
+        }
+    }
+
+    /// Returns the checksum of the first `count` statements.
+    pub fn checksum_of(&self, count: usize) -> String {
+        checksum(&self.statements[..count].join("\n"))
+    }
+
+    /// Tells whether any statement has this word outside its strings and comments.
+    pub fn mentions(&self, word: &str) -> bool {
+        self.statements
+            .iter()
+            .flat_map(|it| tokens(it, self.is_mysql))
+            .any(|it| it == word)
+    }
+
+    /// Returns the beginnings of the statements that drop, delete or replace, after the first `done` ones.
+    pub fn destructive(&self, done: usize) -> Vec<String> {
+        let destroys = |sql: &&String| {
+            let all = Vec::from_iter(tokens(sql, self.is_mysql));
+            let has = |pair: [&str; 2]| all.windows(2).any(|it| it == pair);
+            match verb(sql).as_str() {
+                "drop" | "delete" | "truncate" | "replace" => true,
+                "alter" => all.iter().any(|it| it == "drop"),
+                "create" => has(["replace", "table"]),
+                _ => has(["or", "replace"]) || has(["replace", "into"]) || has([")", "delete"]),
+            }
+        };
+        let mut found = self.statements.iter().skip(done).filter(destroys);
+        let shown = found.by_ref().take(SHOWN_MAX);
+        let mut shown =
+            Vec::from_iter(shown.map(|it| format!("{:.200}", on_one_line(it, self.is_mysql))));
+        if let more @ 1.. = found.count() {
+            shown.push(format!("and {more} more"));
+        }
+        shown
     }
 }

@@ -1,11 +1,15 @@
 //! The files that a database has recorded, in Tidegate's table and in those of other tools.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
+use tidegate_databases::migration_text::{Format, digits_of};
+use tidegate_engine::names::quote;
 use tidegate_engine::{Params, Value};
 use tidegate_front::session::Session;
 
 use super::file::File;
-use super::{Result, refused};
+use super::{Order, Result, refused};
 
 pub(super) const CREATE: &str = "CREATE TABLE IF NOT EXISTS tidegate_migrations (name TEXT PRIMARY KEY, \
     checksum TEXT NOT NULL, state TEXT NOT NULL, statements INTEGER NOT NULL, at TEXT NOT NULL)";
@@ -24,7 +28,7 @@ const UNREADABLE: [&str; 8] = [
 
 #[derive(Serialize)]
 pub(super) struct Record {
-    name: String,
+    pub name: String,
     /// It covers the file once that is applied, and until then the statements that have run.
     pub checksum: String,
     pub state: String,
@@ -42,6 +46,16 @@ pub(super) struct History {
     golang: Option<i64>,
     dbmate: Vec<String>,
     prisma: Vec<String>,
+    /// npm's `sqlite` records a number and a title, which are joined here with a hyphen.
+    npm: Vec<String>,
+    /// This table of a known migrator has rows, and Tidegate has no records.
+    pub unreadable: Option<String>,
+    /// This table has rows, and is named like a history.
+    pub suspect: Option<String>,
+    pub user_version: i64,
+    pub has_tables: bool,
+    /// The texts of the stored programs and triggers are read only if a file is unfinished.
+    pub programs: String,
 }
 
 pub(super) async fn query(session: &mut Session, sql: &str) -> Result<Vec<Vec<Value>>> {
@@ -50,11 +64,11 @@ pub(super) async fn query(session: &mut Session, sql: &str) -> Result<Vec<Vec<Va
     Ok(result?.rows)
 }
 
-fn text(value: &Value) -> String {
+pub(super) fn text(value: &Value) -> String {
     value.as_text().unwrap_or_default().to_owned()
 }
 
-async fn texts(session: &mut Session, sql: &str) -> Result<Vec<String>> {
+pub(super) async fn texts(session: &mut Session, sql: &str) -> Result<Vec<String>> {
     Ok(query(session, sql)
         .await?
         .iter()
@@ -63,76 +77,177 @@ async fn texts(session: &mut Session, sql: &str) -> Result<Vec<String>> {
         .collect())
 }
 
+fn is_named_like_history(table: &str) -> bool {
+    let name = table.replace('_', "");
+    let endings = [
+        "migration",
+        "migrationhistory",
+        "migrationshistory",
+        "migrationlog",
+        "schemaversion",
+        "dbversion",
+        "evolution",
+    ];
+    endings
+        .iter()
+        .any(|it| name.trim_end_matches('s').ends_with(it))
+}
+
+/// Returns the name of a file in the form of [`History::npm`].
+fn npm_name(file: &File) -> Option<String> {
+    let title = String::from_iter(file.name.chars().skip(digits_of(&file.name).len() + 1));
+    Some(format!("{}-{title}", file.number()?))
+}
+
 impl History {
     pub async fn read(session: &mut Session, files: &[File]) -> Result<Self> {
         let mut history = Self::default();
-        let has_dbmate = files.iter().any(|it| it.dbmate_version().is_some());
-        let tables =
-            "SELECT lower(name), sql LIKE '%dirty%' FROM sqlite_schema WHERE type = 'table'";
-        let mut unreadable = None;
-        for found in query(session, tables).await? {
-            let (table, has_dirty) = (text(&found[0]), found[1].as_integer() == Some(1));
-            match table.as_str() {
-                "tidegate_migrations" => {
-                    let sql = "SELECT name, checksum, state, statements, at FROM tidegate_migrations ORDER BY rowid";
-                    for row in query(session, sql).await? {
-                        history.records.push(Record {
-                            name: text(&row[0]),
-                            checksum: text(&row[1]),
-                            state: text(&row[2]),
-                            statements: row[3].as_integer().unwrap_or(0) as usize,
-                            at: text(&row[4]),
-                        });
-                    }
-                }
-                "__drizzle_migrations" => {
-                    let sql = "SELECT CAST(created_at AS INTEGER), * FROM __drizzle_migrations";
-                    for row in query(session, sql).await? {
-                        let name = row.get(4).map(text).unwrap_or_default();
-                        history.drizzle_hashes.extend(row.get(2).map(text));
-                        history.drizzle.push((row[0].as_integer(), name));
-                    }
-                }
-                "schema_migrations" if has_dirty && !files.is_empty() => {
-                    let sql = "SELECT CAST(version AS INTEGER), dirty IN (0, '0', 'false') FROM schema_migrations";
-                    for row in query(session, sql).await? {
-                        if row[1].as_integer() != Some(1) {
-                            return Err(refused(
-                                "schema_migrations is dirty: repair the failed migration, then run golang-migrate's `force`",
-                            ));
-                        }
-                        history.golang = history.golang.max(row[0].as_integer());
-                    }
-                }
-                "schema_migrations" if has_dbmate => {
-                    history.dbmate = texts(
-                        session,
-                        "SELECT CAST(version AS TEXT) FROM schema_migrations",
-                    )
-                    .await?;
-                }
-                "_prisma_migrations" => {
-                    let sql = "SELECT migration_name FROM _prisma_migrations WHERE finished_at IS NOT NULL";
-                    history.prisma = texts(session, sql).await?;
-                }
-                name if name == "schema_migrations" || UNREADABLE.contains(&name) => {
-                    let sql = format!("SELECT 1 FROM {name} LIMIT 1");
-                    let rows = query(session, &sql).await?;
-                    unreadable = unreadable.or(rows.first().map(|_| name.to_owned()));
-                }
-                _ => {}
+        let tables = "SELECT lower(name) FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite!_%' ESCAPE '!'";
+        let tables = texts(session, tables).await?;
+        if tables.iter().any(|it| it == "tidegate_migrations") {
+            let sql = "SELECT name, checksum, state, statements, at FROM tidegate_migrations ORDER BY rowid";
+            for row in query(session, sql).await? {
+                history.records.push(Record {
+                    name: text(&row[0]),
+                    checksum: text(&row[1]),
+                    state: text(&row[2]),
+                    statements: row[3].as_integer().unwrap_or(0) as usize,
+                    at: text(&row[4]),
+                });
             }
         }
-        if let Some(table) = unreadable
-            && history.records.is_empty()
-            && !files.is_empty()
+        for table in tables
+            .iter()
+            .filter(|it| *it != "tidegate_migrations" && !files.is_empty())
         {
-            return Err(refused(format!(
-                "`{table}` holds another tool's history, so files could run twice: run that tool with \
-                 `tidegate db each`, or remove the applied files from the folder and rename the table"
-            )));
+            history.has_tables = true;
+            if is_named_like_history(table) || UNREADABLE.contains(&table.as_str()) {
+                history.read_other(session, table, files).await?;
+            }
+        }
+        if history.records.is_empty() && history.has_tables {
+            let version = query(session, "PRAGMA user_version").await?.concat();
+            history.user_version = version.first().and_then(Value::as_integer).unwrap_or(0);
+        }
+        if history.has_tables && history.records.iter().any(|it| it.state != "applied") {
+            let mut all = texts(
+                session,
+                "SELECT sql FROM sqlite_schema WHERE type = 'trigger'",
+            )
+            .await?;
+            if tables.iter().any(|it| it == "mysql_schema") {
+                all.extend(
+                    texts(
+                        session,
+                        "SELECT * FROM mysql_schema WHERE name LIKE 'sqlite_program %'",
+                    )
+                    .await?,
+                );
+            }
+            history.programs = all.join(";");
         }
         Ok(history)
+    }
+
+    async fn read_other(
+        &mut self,
+        session: &mut Session,
+        table: &str,
+        files: &[File],
+    ) -> Result<()> {
+        let name = quote(table);
+        let columns = query(session, &format!("PRAGMA table_info({name})")).await?;
+        let columns = Vec::from_iter(columns.iter().map(|it| text(&it[1]).to_lowercase()));
+        match table {
+            "__drizzle_migrations" => {
+                let sql = "SELECT CAST(created_at AS INTEGER), * FROM __drizzle_migrations";
+                for row in query(session, sql).await? {
+                    let name = row.get(4).map(text).unwrap_or_default();
+                    self.drizzle_hashes.extend(row.get(2).map(text));
+                    self.drizzle.push((row[0].as_integer(), name));
+                }
+            }
+            "schema_migrations" if columns.iter().any(|it| it == "dirty") => {
+                let sql = "SELECT CAST(version AS INTEGER), dirty IN (0, '0', 'false') FROM schema_migrations";
+                for row in query(session, sql).await? {
+                    if row[1].as_integer() != Some(1) {
+                        return Err(refused(
+                            "schema_migrations is dirty: repair the failed migration, then run golang-migrate's `force`",
+                        ));
+                    }
+                    self.golang = self.golang.max(row[0].as_integer());
+                }
+            }
+            "schema_migrations" if files.iter().any(|it| it.dbmate_version().is_some()) => {
+                self.dbmate = texts(
+                    session,
+                    "SELECT CAST(version AS TEXT) FROM schema_migrations",
+                )
+                .await?;
+            }
+            "_prisma_migrations" => {
+                let sql =
+                    "SELECT migration_name FROM _prisma_migrations WHERE finished_at IS NOT NULL";
+                self.prisma = texts(session, sql).await?;
+            }
+            _ if columns == ["id", "name", "up", "down"] => {
+                self.npm.extend(
+                    texts(session, &format!("SELECT id || '-' || name FROM {name}")).await?,
+                );
+            }
+            _ if !self.records.is_empty() => {}
+            _ => {
+                let is_known = table == "schema_migrations" || UNREADABLE.contains(&table);
+                let found = if is_known {
+                    &mut self.unreadable
+                } else {
+                    &mut self.suspect
+                };
+                if !query(session, &format!("SELECT 1 FROM {name} LIMIT 1"))
+                    .await?
+                    .is_empty()
+                {
+                    *found = Some(table.to_owned());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub fn has_drizzle(&self) -> bool {
+        !self.drizzle.is_empty()
+    }
+
+    /// Returns what other tools have recorded and the folder lacks. Once Tidegate has records, only the folder's tool counts.
+    pub fn missing_of_tools(&self, order: &Order) -> Vec<&str> {
+        let named = self
+            .drizzle
+            .iter()
+            .map(|it| &it.1)
+            .filter(|it| !it.is_empty());
+        let mut missing = Vec::new();
+        for (format, recorded) in [
+            (Format::Dbmate, Vec::from_iter(&self.dbmate)),
+            (Format::Prisma, Vec::from_iter(&self.prisma)),
+            (Format::NpmSqlite, Vec::from_iter(&self.npm)),
+            (Format::Drizzle, Vec::from_iter(named)),
+        ] {
+            if order.format == Some(format) || self.records.is_empty() {
+                let present =
+                    BTreeSet::from_iter(order.files.iter().filter_map(|file| match format {
+                        Format::Dbmate => file.dbmate_version().map(str::to_owned),
+                        Format::NpmSqlite => npm_name(file),
+                        _ => Some(file.name.clone()),
+                    }));
+                missing.extend(
+                    recorded
+                        .into_iter()
+                        .filter(|it| !present.contains(*it))
+                        .map(String::as_str),
+                );
+            }
+        }
+        missing
     }
 
     pub fn record(&self, file: &File) -> Option<&Record> {
@@ -203,6 +318,7 @@ impl History {
     fn is_applied_by_tool(&self, file: &File) -> bool {
         self.drizzle.iter().any(|it| it.1 == file.name)
             || file.number().is_some_and(|it| Some(it) <= self.golang)
+            || npm_name(file).is_some_and(|it| self.npm.contains(&it))
             || self.prisma.contains(&file.name)
             || file
                 .dbmate_version()

@@ -1,8 +1,12 @@
 //! The routes that apply SQL files to one named database, and list those that it has.
 
+mod agreement;
 mod apply;
 mod file;
 mod history;
+mod keys;
+mod resume;
+mod survey;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, Weak};
@@ -15,6 +19,7 @@ use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_access::auth::{Role, Scope, Who};
+use tidegate_databases::migration_text::Format;
 use tidegate_databases::{Databases, Name};
 use tidegate_engine::Freshness;
 use tidegate_front::authentication::{Selected, authorize_in, scope, sender};
@@ -28,6 +33,7 @@ use super::admin::{check_holds_data, parse};
 use apply::Worker;
 use file::{Dialect, File};
 use history::History;
+use survey::{Survey, Task};
 
 const FILES_MAX: usize = 5000;
 const NAME_BYTES_MAX: usize = 255;
@@ -54,6 +60,22 @@ struct Order {
     dialect: Dialect,
     #[serde(default)]
     dry_run: bool,
+    /// With a format, the files are a whole folder, and are compared with the whole history.
+    format: Option<Format>,
+    foreign_keys: Option<bool>,
+    /// This file and those before it are recorded without running.
+    baseline: Option<String>,
+    #[serde(default)]
+    accept_history: bool,
+}
+
+/// An order that is being carried out in its database.
+struct Run<'a> {
+    parts: &'a Parts,
+    frontend: &'a Frontend,
+    order: &'a Order,
+    who: &'a Who,
+    scope: &'a Scope,
 }
 
 pub(crate) fn router(databases: Arc<Databases>, gateway: Arc<Gateway>, mysql: MysqlSlot) -> Router {
@@ -117,8 +139,15 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
     let task = tokio::spawn(async move {
         let _kept = (held, pass, hold);
         let mut engine = database.frontend.engine.clone();
+        let run = Run {
+            parts: &parts,
+            frontend: &database.frontend,
+            order: &order,
+            who: &who,
+            scope: &scope,
+        };
         tokio::select! {
-            outcome = Box::pin(parts.run(&database.frontend, &order, &who, &scope)) => Some(outcome),
+            outcome = Box::pin(run.all()) => Some(outcome),
             () = engine.closed() => None,
         }
     });
@@ -145,7 +174,21 @@ async fn read_history(frontend: &Frontend, who: &Who, files: &[File]) -> Result<
 }
 
 impl Order {
+    fn baseline_length(&self) -> usize {
+        let last = self
+            .files
+            .iter()
+            .position(|it| Some(&it.name) == self.baseline.as_ref());
+        last.map_or(0, |index| index + 1)
+    }
+
     fn check(&self) -> Result<()> {
+        if self.baseline.is_some() && self.baseline_length() == 0 {
+            return Err(WireError::new(
+                "TIDEGATE_MALFORMED",
+                "`baseline` must be the name of one of the files",
+            ));
+        }
         let mut names = BTreeSet::new();
         let are_named = self.files.iter().all(|it| {
             (1..=NAME_BYTES_MAX).contains(&it.name.len())
@@ -170,60 +213,85 @@ impl Parts {
         request.extensions_mut().remove::<Selected>();
         self.gateway.dispatch(Some(name), request).await
     }
+}
 
-    async fn run(
-        &self,
-        frontend: &Frontend,
-        order: &Order,
-        who: &Who,
-        scope: &Scope,
-    ) -> Result<Value> {
-        let history = read_history(frontend, who, &order.files).await?;
-        let engine = frontend.engine.get().ok_or_else(closed)?;
-        let (mut plans, mut names, mut version) = (Vec::new(), Vec::new(), None);
-        for file in &order.files {
-            let named = |error| about(&file.name, error);
-            if history.has(file).map_err(named)? {
-                version = Some(&file.name);
-                continue;
-            }
-            history
-                .check_not_renamed(file, &order.files)
-                .map_err(named)?;
-            plans.push((
-                file,
-                file.plan(order.dialect, &engine.options().limits)
-                    .map_err(named)?,
-            ));
-            names.push(&file.name);
-        }
+impl Run<'_> {
+    async fn all(&self) -> Result<Value> {
+        let (order, who) = (self.order, self.who.name.as_deref());
+        let history = read_history(self.frontend, self.who, &order.files).await?;
+        let engine = self.frontend.engine.get().ok_or_else(closed)?;
+        let mut survey = Survey::of(order, &history, &engine.options().limits)?;
         if order.dry_run {
-            return Ok(
-                json!({"name": order.name, "applied": [], "pending": names, "version": version}),
-            );
+            return Ok(survey.answer(order));
         }
-        let mut records = frontend.open_session(who)?;
-        for (file, plan) in plans {
-            let mut worker = match order.dialect {
-                Dialect::Sqlite => Worker::Sqlite(Box::new(frontend.open_session(who)?)),
-                Dialect::Mysql => {
-                    let server = self.mysql.get().and_then(Weak::upgrade);
-                    let server = server.ok_or_else(|| {
-                        refused("this node does not serve MySQL: set listen.mysql")
-                    })?;
-                    let script =
-                        Script::open(server, who.clone(), scope.clone(), order.name.as_str()).await;
-                    Worker::Mysql(script.map_err(|it| refused(it.message))?)
-                }
-            };
-            let outcome = worker
-                .apply(&mut records, file, &plan, history.record(file))
-                .await;
+        if let Some(last) = survey.baseline.last() {
+            let mut session = self.frontend.open_session(self.who)?;
+            let outcome = apply::record_baseline(&mut session, &survey.baseline).await;
+            session.close().await;
+            outcome?;
+            tracing::info!(target: "audit", who, database = %order.name, file = %last.name, "recorded a baseline of migrations");
+        }
+        for task in &survey.tasks {
+            let file = &task.file.name;
+            let warnings = Box::pin(self.one(task, &history))
+                .await
+                .map_err(|mut error| {
+                    for warning in &survey.warnings {
+                        error.message += &format!("; warning: {warning}");
+                    }
+                    about(file, error)
+                })?;
+            tracing::info!(target: "audit", who, database = %order.name, %file, "applied a migration");
+            for warning in warnings {
+                tracing::warn!(database = %order.name, %file, "{warning}");
+                survey.warnings.push(format!("{file}: {warning}"));
+            }
+        }
+        Ok(survey.answer(order))
+    }
+
+    /// Applies a file, and returns the warnings about it.
+    async fn one(&self, task: &Task<'_>, history: &History) -> Result<Vec<String>> {
+        if !task.plan.is_atomic && task.plan.keys != task.plan.keys_of_tool {
+            let mut worker = self.worker().await?;
+            let outcome = worker.rehearse(task).await;
             worker.close().await;
-            outcome.map_err(|error| about(&file.name, error))?;
-            tracing::info!(target: "audit", who = who.name.as_deref(), database = %order.name, file = %file.name, "applied a migration");
+            outcome?;
         }
-        let version = order.files.last().map(|it| &it.name);
-        Ok(json!({"name": order.name, "applied": names, "pending": [], "version": version}))
+        let mut records = self.frontend.open_session(self.who)?;
+        let mut before = None;
+        if keys::may_leave_orphans(&task.plan) {
+            records.set_freshness(Freshness::WithinMs(0));
+            before = Some(keys::orphans(&mut records).await);
+        }
+        let mut worker = self.worker().await?;
+        let outcome = worker
+            .apply(&mut records, task, history.record(task.file))
+            .await;
+        worker.close().await;
+        outcome?;
+        Ok(match before {
+            Some(before) => keys::new_orphans(before, keys::orphans(&mut records).await),
+            None => Vec::new(),
+        })
+    }
+
+    async fn worker(&self) -> Result<Worker> {
+        if self.order.dialect == Dialect::Sqlite {
+            return Ok(Worker::Sqlite(Box::new(
+                self.frontend.open_session(self.who)?,
+            )));
+        }
+        let server = self.parts.mysql.get().and_then(Weak::upgrade);
+        let server =
+            server.ok_or_else(|| refused("this node does not serve MySQL: set listen.mysql"))?;
+        let script = Script::open(
+            server,
+            self.who.clone(),
+            self.scope.clone(),
+            self.order.name.as_str(),
+        )
+        .await;
+        Ok(Worker::Mysql(script.map_err(|it| refused(it.message))?))
     }
 }

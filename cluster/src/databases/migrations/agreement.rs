@@ -1,0 +1,177 @@
+//! Compares a database's history with a whole folder, before any file runs (ADR 410).
+
+use std::collections::BTreeMap;
+
+use tidegate_databases::migration_text::{Format, digits_of, padded, version_of};
+
+use super::file::File;
+use super::history::History;
+use super::{Order, Result, about, refused};
+
+pub(super) const WAYS_OUT: &str = "If the database already has a file's changes, record it with --baseline FILE. To run it, pass --accept-history";
+
+pub(super) struct Agreement<'a> {
+    order: &'a Order,
+    history: &'a History,
+    /// These files are applied, or are about to be recorded by a baseline.
+    applied: &'a [&'a File],
+    /// The history has these names, and the folder does not.
+    pub missing: Vec<&'a str>,
+}
+
+impl<'a> Agreement<'a> {
+    pub fn of(order: &'a Order, history: &'a History, applied: &'a [&'a File]) -> Self {
+        let files = BTreeMap::from_iter(order.files.iter().map(|it| (&it.name, it)));
+        let mut missing = history.missing_of_tools(order);
+        for record in &history.records {
+            match files.get(&record.name) {
+                None => missing.push(&record.name),
+                // A baseline stands for the missing files that were applied before it.
+                Some(file)
+                    if record.state == "applied"
+                        && record.statements == 0
+                        && file.has_statements(order.format) =>
+                {
+                    missing.clear()
+                }
+                Some(_) => {}
+            }
+        }
+        Self {
+            order,
+            history,
+            applied,
+            missing,
+        }
+    }
+
+    /// Fails unless the pending files continue the history.
+    pub fn check(&self, pending: &[&File]) -> Result<()> {
+        let records = &self.history.records;
+        if let Some(begun) = records
+            .iter()
+            .find(|it| it.state != "applied" && self.missing.contains(&it.name.as_str()))
+        {
+            return Err(refused(format!(
+                "`{}` was begun and not finished, and the folder lacks it: put it back, or pass --accept-history",
+                begun.name
+            )));
+        }
+        for file in pending
+            .iter()
+            .filter(|it| self.history.record(it).is_none())
+        {
+            let conflict = self
+                .missing
+                .iter()
+                .find_map(|it| self.conflict(&file.name, it));
+            if let Some(why) = conflict.or_else(|| self.doubt(file)) {
+                return Err(about(&file.name, refused(format!("{why}. {WAYS_OUT}"))));
+            }
+        }
+        Ok(())
+    }
+
+    fn version(&self, name: &str) -> Vec<u64> {
+        match self.order.format {
+            Some(Format::Plain) if !version_of(name).is_empty() => version_of(name),
+            _ => Vec::from_iter(digits_of(name).parse().ok()),
+        }
+    }
+
+    /// Says why a pending file may repeat an applied one that is missing.
+    fn conflict(&self, name: &str, missing: &str) -> Option<String> {
+        let (ours, theirs) = (self.version(name), self.version(missing));
+        let is_earlier = match (ours.is_empty(), theirs.is_empty()) {
+            (false, false) => ours < theirs,
+            // An unnumbered file sorts after all future versions, so its place says nothing among numbered ones.
+            (false, true) => self
+                .history
+                .records
+                .iter()
+                .all(|it| self.version(&it.name).is_empty()),
+            (true, false) => self.applied.is_empty(),
+            (true, true) => padded(&name.to_lowercase()) <= padded(&missing.to_lowercase()),
+        };
+        let relation = if !ours.is_empty() && ours == theirs {
+            "has the version of"
+        } else if is_earlier {
+            "does not come after"
+        } else if is_titled_alike(name, missing)
+            && !self.applied.is_empty()
+            && self
+                .applied
+                .iter()
+                .all(|it| self.version(&it.name) <= theirs || theirs.is_empty())
+        {
+            "is named like"
+        } else {
+            return None;
+        };
+        Some(format!(
+            "the file {relation} `{missing}`, which is applied but is not in the folder, so it could run twice"
+        ))
+    }
+
+    /// Says why another tool may have run a pending file, or would not run it.
+    fn doubt(&self, file: &File) -> Option<String> {
+        if self.order.format == Some(Format::NpmSqlite)
+            && let Some(later) = self.applied.iter().find(|it| it.number() > file.number())
+        {
+            return Some(format!(
+                "npm's sqlite would pass over the file, because `{}` is applied",
+                later.name
+            ));
+        }
+        if !self.applied.is_empty() || !self.history.records.is_empty() {
+            return None;
+        }
+        let version = self.history.user_version;
+        if version != 0
+            && (file.number().is_some_and(|it| it <= version)
+                || file.sets_user_version_up_to(version))
+        {
+            return Some(format!(
+                "PRAGMA user_version is {version}, so another tool may have applied the file"
+            ));
+        }
+        if self.history.has_drizzle() && file.number() == Some(0) {
+            return Some(
+                "__drizzle_migrations has none of the folder's files, so they could run twice"
+                    .to_owned(),
+            );
+        }
+        let table = self.history.suspect.as_ref()?;
+        Some(format!(
+            "`{table}` seems to hold another tool's history, so the file could run twice"
+        ))
+    }
+}
+
+/// dbmate and Prisma sort by characters, so that 10 precedes 2. The command sends that order only when it is told to.
+pub(super) fn check_order(format: Option<Format>, pending: &[&File]) -> Result<()> {
+    let (tool, ending) = match format {
+        Some(Format::Dbmate) => ("dbmate", ".sql"),
+        Some(Format::Prisma) => ("prisma", ""),
+        _ => return Ok(()),
+    };
+    let key = |file: &File| format!("{}{ending}", file.name);
+    match pending.windows(2).find(|it| key(it[0]) > key(it[1])) {
+        Some(pair) => Err(refused(format!(
+            "{tool} would run `{}` before `{}`: pass --format {tool} for that order, or --format plain to go by number",
+            pair[1].name, pair[0].name
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Tells whether two names are equal after their versions.
+fn is_titled_alike(one: &str, other: &str) -> bool {
+    let title = |name: &str| {
+        let rest = name
+            .trim_start_matches(['V', 'v'])
+            .trim_start_matches(|it: char| !it.is_alphabetic());
+        rest.trim_end_matches(".up").to_lowercase()
+    };
+    title(one) == title(other) && !matches!(title(one).as_str(), "" | "up")
+}

@@ -1,0 +1,174 @@
+//! Decides what an order means for one database. Whatever can be refused without running a statement is refused here.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use tidegate_databases::migration_text::version_of;
+use tidegate_engine::statement_gate::Limits;
+
+use super::agreement::{Agreement, WAYS_OUT, check_order};
+use super::file::{File, Plan};
+use super::history::History;
+use super::resume::Resumption;
+use super::{Order, Result, about, refused};
+
+/// A file that has to run.
+pub(super) struct Task<'a> {
+    pub file: &'a File,
+    pub plan: Plan,
+    pub resumption: Resumption,
+}
+
+#[derive(Default)]
+pub(super) struct Survey<'a> {
+    /// These files are recorded without running.
+    pub baseline: Vec<&'a File>,
+    pub tasks: Vec<Task<'a>>,
+    pub warnings: Vec<String>,
+    last_applied: Option<&'a str>,
+    missing: Vec<String>,
+}
+
+impl<'a> Survey<'a> {
+    pub fn of(order: &'a Order, history: &History, limits: &Limits) -> Result<Self> {
+        let (mut survey, mut applied, mut pending) = (Self::default(), Vec::new(), Vec::new());
+        let baseline = order.baseline_length();
+        if let Some(table) = history
+            .unreadable
+            .as_ref()
+            .filter(|_| baseline == 0 && !order.accept_history)
+        {
+            return Err(refused(format!(
+                "`{table}` holds another tool's history, so files could run twice: run that tool with \
+                 `tidegate db each`. {WAYS_OUT}"
+            )));
+        }
+        for (index, file) in order.files.iter().enumerate() {
+            if index < baseline && history.record(file).is_none() {
+                survey.baseline.push(file);
+                applied.push(file);
+            } else if history
+                .has(file)
+                .map_err(|error| about(&file.name, error))?
+            {
+                survey.last_applied = Some(&file.name);
+                applied.push(file);
+            } else if index < baseline {
+                return Err(about(
+                    &file.name,
+                    refused("the file was begun: finish it without --baseline"),
+                ));
+            } else {
+                history
+                    .check_not_renamed(file, &order.files)
+                    .map_err(|error| about(&file.name, error))?;
+                pending.push(file);
+            }
+        }
+        check_order(order.format, &pending)?;
+        if order.format.is_some() && survey.baseline.is_empty() {
+            let agreement = Agreement::of(order, history, &applied);
+            if !order.accept_history {
+                agreement.check(&pending)?;
+            }
+            survey.missing = agreement.missing.into_iter().map(str::to_owned).collect();
+        }
+        if history.has_tables
+            && history.records.is_empty()
+            && applied.is_empty()
+            && !pending.is_empty()
+        {
+            survey.warnings.push(
+                "the database has tables but no history, so all files count as new: see --baseline"
+                    .to_owned(),
+            );
+        }
+        if !history.has_tables && !survey.baseline.is_empty() {
+            survey
+                .warnings
+                .push("the database has no tables, and --baseline does not create them".to_owned());
+        }
+        for file in pending {
+            let task = Task::of(file, order, history, limits);
+            survey
+                .tasks
+                .push(task.map_err(|error| about(&file.name, error))?);
+        }
+        Ok(survey)
+    }
+
+    /// Returns the answer to a dry run, or to an order that has been carried out.
+    pub fn answer(&self, order: &Order) -> Value {
+        let recorded = Vec::from_iter(self.baseline.iter().map(|it| &it.name));
+        let names = Vec::from_iter(self.tasks.iter().map(|it| &it.file.name));
+        let (applied, pending, last) = match order.dry_run {
+            true => (
+                Vec::new(),
+                [&recorded[..], &names[..]].concat(),
+                self.last_applied,
+            ),
+            false => (
+                names,
+                Vec::new(),
+                order.files.last().map(|it| it.name.as_str()),
+            ),
+        };
+        let latest = self
+            .missing
+            .iter()
+            .map(String::as_str)
+            .max_by_key(|it| version_of(it));
+        let is_ahead = |name: &&str| {
+            order
+                .files
+                .iter()
+                .all(|it| version_of(&it.name) < version_of(name))
+        };
+        let version = latest.filter(is_ahead).or(last);
+        let mut answer =
+            json!({"name": order.name, "applied": applied, "pending": pending, "version": version});
+        let tasks = self.tasks.iter().filter(|_| order.dry_run);
+        let destructive = tasks.map(|it| (&it.file.name, it.plan.destructive(it.resumption.done)));
+        let destructive = BTreeMap::from_iter(destructive.filter(|it| !it.1.is_empty()));
+        for (key, value) in [
+            ("recorded", json!(recorded)),
+            ("missing", json!(self.missing)),
+            ("warnings", json!(self.warnings)),
+            ("destructive", json!(destructive)),
+        ] {
+            if value != json!([]) && value != json!({}) {
+                answer[key] = value;
+            }
+        }
+        answer
+    }
+}
+
+impl<'a> Task<'a> {
+    fn of(file: &'a File, order: &Order, history: &History, limits: &Limits) -> Result<Self> {
+        let (plan, mut done) = (file.plan(order, limits)?, 0);
+        if let Some(record) = history.record(file) {
+            if plan.is_atomic {
+                return Err(refused(
+                    "the file was begun without a transaction: finish it in the same way",
+                ));
+            }
+            done = record
+                .statements
+                .saturating_add(usize::from(record.state == "ran"));
+            if done > plan.statements.len()
+                || plan.checksum_of(record.statements) != record.checksum
+            {
+                return Err(refused(
+                    "statements that have run have changed since: restore them",
+                ));
+            }
+        }
+        let resumption = Resumption::of(&plan, done, &history.programs)?;
+        Ok(Self {
+            file,
+            plan,
+            resumption,
+        })
+    }
+}
