@@ -95,6 +95,7 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     streaming.bytes_max = streaming.bytes_max.or(config.sql.result_bytes_max);
     tidegate_engine::streaming::set_limits(streaming);
     tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
+    tidegate_engine::quotes::set_strict(extra.strict_quotes);
     tidegate_engine::damage::set_checksums(extra.checksums);
     tidegate_engine::rights::protect_migrations(extra.databases.protect_migrations);
     tidegate_engine::overlap::set(extra.overlap_syncs);

@@ -383,6 +383,11 @@ fn statements(out: &mut Out<'_>) -> Result<(), std::fmt::Error> {
         [(vec![], counts.slow)],
     )?;
     out.counters(
+        "statements_quoted_string",
+        "Statements that took a word in double quotes as a string; see sql.strict_quotes",
+        [(vec![], tidegate_engine::quotes::statements())],
+    )?;
+    out.counters(
         "statements_stopped",
         "Statements that were killed, or stopped at a time limit",
         [

@@ -52,6 +52,7 @@ mod partial_keys;
 mod percentiles;
 mod printf;
 pub(crate) mod program;
+mod quoted_strings;
 mod reads;
 pub(crate) mod recording;
 mod reindex;

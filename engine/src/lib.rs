@@ -10,7 +10,7 @@
 //! | module | what |
 //! |---|---|
 //! | `engine`, `session`, `ending`, `rights`, `options`, `result`, `error`, `cause`, `stats` | the public interface |
-//! | `statement_gate`, `preflight` | which statements may run, and how they are rewritten |
+//! | `statement_gate`, `preflight`, `quotes` | which statements may run, and how they are rewritten |
 //! | `threads`, `pool` | the threads that run them: one writer, readers, one for each open transaction |
 //! | `locking` | isolation levels, the lock table, and waits for locks |
 //! | `activity` | what each session is doing, kills, statement statistics and the slow query log |
@@ -73,6 +73,8 @@ pub mod overlap;
 pub mod pool;
 pub mod preflight;
 pub mod progress;
+#[doc(hidden)]
+pub mod quotes;
 pub mod reals;
 mod renewal;
 mod reserve;

@@ -30,9 +30,11 @@ use crate::change::Seq;
 use crate::ending::Ending;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
+use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::freshness::Freshness;
 use crate::locking::{CONFLICT, DEADLOCK, Isolation, is_lock_command};
 use crate::memory::Reservation;
+use crate::quotes;
 use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
@@ -47,7 +49,7 @@ use crate::threads::jobs::{ReadJob, Whole, WriteJob, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::{Class, Known};
 use crate::threads::read_queue::Waiting;
-use crate::threads::rebuilds::Wish;
+use crate::threads::rebuilds::{Wish, recent};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
@@ -487,6 +489,10 @@ impl Session {
                     self.open_transaction(sql, *kind, named).await,
                 )
             }
+            Kind::ForeignKeys(_) if sql == LOST_PRAGMA && self.rights == Rights::Schema => {
+                recent::note_lost_pragma(self.shared().store.dir());
+                (Asked::Read, Ok(ResultSet::default()))
+            }
             Kind::ForeignKeys(set) => (Asked::Read, Ok(self.foreign_keys(*set))),
             Kind::Commit => outside("cannot commit - no transaction is active"),
             Kind::Rollback => outside("cannot rollback - no transaction is active"),
@@ -524,6 +530,10 @@ impl Session {
         let cancel: Arc<Cancel> =
             (self.activity.as_ref()).map_or_else(Arc::default, Activity::new_cancel);
         cancel.scanned.get_or_init(|| self.scanned.clone());
+        if !cancel.is_translated && !self.is_internal {
+            let own = self.shared().tenant.as_ref().map(|it| it.quotes());
+            cancel.strict_quotes.get_or_init(|| quotes::is_strict(own));
+        }
         cancel
     }
 

@@ -11,6 +11,7 @@ use tokio::runtime::Handle;
 use crate::locking::manager::parking::Bequest;
 use crate::log::meta::ClusterId;
 use crate::metering::Meter;
+use crate::quotes::Strictness;
 
 /// The name of the span around the work of a named database, and of its one field.
 pub const SPAN: &str = "database";
@@ -40,6 +41,7 @@ pub struct Tenant {
     pub(crate) node_dir: PathBuf,
     size_limit: AtomicU64,
     meter: Meter,
+    quotes: Strictness,
     /// Until when its long statements have used up their processors.
     busy_until: Mutex<Instant>,
     /// Bytes that its results hold.
@@ -59,6 +61,7 @@ impl Tenant {
             size_limit: AtomicU64::new(u64::MAX),
             results: Arc::default(),
             meter: Meter::default(),
+            quotes: Strictness::default(),
             busy_until: Mutex::new(Instant::now()),
             may_overlap: true,
             locks: Bequest::default(),
@@ -117,6 +120,12 @@ impl Tenant {
     #[doc(hidden)]
     pub fn meter(&self) -> &Meter {
         &self.meter
+    }
+
+    /// Returns its choice about strings in double quotes.
+    #[doc(hidden)]
+    pub fn quotes(&self) -> &Strictness {
+        &self.quotes
     }
 
     /// Its id.

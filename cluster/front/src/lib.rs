@@ -214,6 +214,7 @@ impl Frontend {
             Found::Values(None) => stream.forget_values(),
             Found::Stream(_) => {}
         }
+        stream.take_settings_of(baton);
         Ok(stream)
     }
 

@@ -16,6 +16,7 @@
 //! transaction is gone, and the session refuses everything up to its ROLLBACK, so that the
 //! rest of the transaction does not run outside of it.
 
+mod early_close;
 mod forwarder;
 mod fresh;
 mod handover;
@@ -26,6 +27,7 @@ mod moment;
 mod place;
 mod samples;
 mod schema;
+mod settings;
 mod streaming;
 mod switches;
 mod temporary;
@@ -37,6 +39,7 @@ pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::{ends_with_takeover, is_of_takeover};
 #[doc(hidden)]
 pub use locks::Parked;
+pub(crate) use settings::Settings;
 pub use temporary::sweep_temporary;
 #[doc(hidden)]
 pub use tidegate_replica::wire::Step;
@@ -80,6 +83,8 @@ pub struct Session {
     forwarded: Forwarded,
     /// What ends that transaction for the client.
     ending: Ending,
+    /// See [`Self::abandon`].
+    abandoned: Option<Box<WireError>>,
     /// What the primary committed for this session and this node has not applied.
     pub awaited: Option<Seq>,
     /// Of the primary's last answer.
@@ -152,6 +157,7 @@ impl Session {
             forwarder,
             forwarded: Forwarded::None,
             ending: Ending::default(),
+            abandoned: None,
             awaited: None,
             answered_at: None,
             written_at: None,
@@ -380,7 +386,16 @@ impl Session {
                     return outcome.map_err(|error| self.failed_here(error));
                 }
             }
-            Forwarded::Lost => return Err(lost()),
+            // The native client describes its ROLLBACK before it sends it.
+            Forwarded::Lost
+                if self
+                    .local
+                    .classify(sql)
+                    .is_ok_and(|kind| self.ending.is(&kind)) =>
+            {
+                return Ok(self.local.open()?.describe(sql).await?);
+            }
+            Forwarded::Lost => return Err(self.why_lost()),
             Forwarded::None | Forwarded::Open(_) => {}
         }
         let call = Call::Describe(sql.to_owned());
@@ -509,14 +524,18 @@ impl Session {
 
     /// Nothing but the end of the lost transaction is taken, and a COMMIT did not commit.
     fn after_loss(&mut self, sql: &str) -> Result<ResultSet, WireError> {
-        let kind = self.local.classify(sql);
+        let (kind, why) = (self.local.classify(sql), self.why_lost());
         if kind.as_ref().is_ok_and(|kind| self.ending.is(kind)) {
-            self.forwarded = Forwarded::None;
+            (self.forwarded, self.abandoned) = (Forwarded::None, None);
         }
         match kind {
             Ok(Kind::Rollback) => Ok(ResultSet::default()),
-            _ => Err(lost()),
+            _ => Err(why),
         }
+    }
+
+    fn why_lost(&self) -> WireError {
+        self.abandoned.as_deref().cloned().unwrap_or_else(lost)
     }
 
     /// Runs a call on the primary. If this future is dropped half-way the forwarded stream is

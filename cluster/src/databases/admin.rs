@@ -146,25 +146,28 @@ async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> 
     databases.order(Order::Drop(name)).await.map(Json)
 }
 
-async fn set(State(databases): Shared, body: Bytes) -> Answer {
+async fn set(State(databases): Shared, body: Bytes) -> Answer<serde_json::Value> {
     let SetDatabase {
         name,
         size_limit,
         sync,
+        strict_quotes,
         ..
     } = parse(&body)?;
     if sync == Some(Some(true)) {
         tidegate_sync::check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;
     }
-    let order = match (size_limit, sync) {
-        (Some(limit), None) => Order::Limit(name, limit),
-        (None, Some(sync)) => Order::Sync(name, sync),
+    let order = match (size_limit, sync, strict_quotes) {
+        (Some(limit), None, None) => Order::Limit(name, limit),
+        (None, Some(sync), None) => Order::Sync(name, sync),
+        (None, None, Some(on)) => return databases.set_strict_quotes(name, on).await.map(Json),
         _ => {
             return Err(WireError::new(
                 "TIDEGATE_MALFORMED",
-                "invalid request body: give either `size_limit` or `sync`",
+                "invalid request body: give one of `size_limit`, `sync` and `strict_quotes`",
             ));
         }
     };
-    databases.order(order).await.map(Json)
+    let done = databases.order(order).await?;
+    Ok(Json(serde_json::json!(done)))
 }

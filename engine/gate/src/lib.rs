@@ -61,6 +61,7 @@ mod limits;
 pub mod loaded;
 mod maintenance;
 mod mending;
+mod mentions;
 mod mysql_columns;
 mod mysql_duties;
 mod new_forms;
@@ -116,6 +117,8 @@ pub use instead_of::{is_lowered as uses_view_tables, view_of_table};
 pub use last_row_id::RUNNING_ROW_ID;
 pub use limits::Limits;
 pub use mending::Mending;
+#[doc(hidden)]
+pub use mentions::Named;
 pub use new_forms::unsupported_by;
 pub use outline::{Count, Outline, Verb};
 pub use parameters::Parameters;
@@ -171,7 +174,7 @@ pub fn inspect_with_outline(
     let sql = recursive.unwrap_or(sql);
     let legacy = sql.strip_suffix(LEGACY_ALTER_TABLE);
     let sql = legacy.unwrap_or(sql);
-    check_length(sql, limits.sql_bytes_max)?;
+    check_length(sql, limits.sql_bytes_max, "sql.sql_bytes_max")?;
     let mut pieces = scan::pieces(sql, limits)?.into_iter();
     let Some(piece) = pieces.next() else {
         return Ok((
@@ -190,6 +193,11 @@ pub fn inspect_with_outline(
     };
     let outline = command.as_ref().map(|c| Outline::of(c, &inspected, facts));
     let mut outline = outline.unwrap_or_default();
+    if matches!(inspected.kind, Kind::Ddl(_)) && inspected.sql != piece.text && sql.contains('"') {
+        let (mut declared, _) = parse_piece(&piece)?;
+        let strings = texts::settled(rewrite::statement_of(&mut declared), facts)?;
+        outline.named.defined_string = strings.into_iter().next();
+    }
     if inspected.uses_session_values && outline.inserts() && !facts.searches.is_empty() {
         outline.is_for_one_row =
             last_row_id::is_stale(rewrite::statement_of(&mut parse_piece(&piece)?.0), facts)?;
@@ -216,7 +224,7 @@ pub fn inspect_script(
     limits: &Limits,
     mut each: impl FnMut(usize, &str, Result<Inspected>),
 ) -> Result<()> {
-    check_length(sql, limits.script_bytes_max)?;
+    check_length(sql, limits.script_bytes_max, "sql.script_bytes_max")?;
     for piece in scan::pieces(sql, limits)? {
         let judged = inspect_piece(&piece, facts, limits);
         if let Ok((_, Some(Cmd::Stmt(statement)))) = &judged {
@@ -230,14 +238,14 @@ pub fn inspect_script(
 
 /// Splits a script into its statements; trigger bodies stay whole.
 pub fn split(sql: &str, limits: &Limits) -> Result<Vec<String>> {
-    check_length(sql, limits.script_bytes_max)?;
+    check_length(sql, limits.script_bytes_max, "sql.script_bytes_max")?;
     let pieces = scan::pieces(sql, limits)?;
     Ok(pieces.into_iter().map(|p| p.text.to_owned()).collect())
 }
 
 /// The statement of a text that holds one, if parser and engine bear it.
 pub fn parse_checked(sql: &str, limits: &Limits) -> Option<Stmt> {
-    check_length(sql, limits.sql_bytes_max).ok()?;
+    check_length(sql, limits.sql_bytes_max, "sql.sql_bytes_max").ok()?;
     let pieces = scan::pieces(sql, limits).ok()?;
     let [piece] = pieces.as_slice() else {
         return None;
@@ -375,10 +383,10 @@ fn is_begin_read_only(lead: &[String]) -> bool {
     )
 }
 
-fn check_length(sql: &str, max: usize) -> Result<()> {
+fn check_length(sql: &str, max: usize, key: &str) -> Result<()> {
     if sql.len() > max {
         return Err(crate::error::Error::TooLarge(format!(
-            "the SQL text has {} bytes and {max} are allowed; pass large values as parameters",
+            "the SQL text has {} bytes and {max} are allowed; pass large values as parameters, or raise {key}",
             sql.len()
         )));
     }

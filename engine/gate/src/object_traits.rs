@@ -1,12 +1,15 @@
 //! What the schema's facts hold about the expressions of a trigger, a table or an index.
 
+use std::collections::BTreeSet;
+
 use turso_parser::ast::Expr;
 
 use super::buffers::Buffers;
 
 /// What the text of a trigger means for the statements that fire it.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct TriggerBody {
+    pub mentions: Mentions,
     /// Without the views that it reads.
     pub buffers: Buffers,
     /// It calls `total_changes()`.
@@ -23,6 +26,17 @@ pub(super) struct TriggerBody {
     pub depends_on_case: bool,
     /// It has an expression that the engine gets wrong for rare values, or beside an index on JSON.
     pub has_rare_form: bool,
+}
+
+/// The folded names in one text.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Mentions {
+    /// Tables, views and WITH tables.
+    pub sources: BTreeSet<String>,
+    /// Unqualified words in double quotes that stand for values.
+    pub quoted: BTreeSet<String>,
+    /// One source is a subquery or a function.
+    pub has_other_source: bool,
 }
 
 /// The guards of an index, or the need for them in a table's definition.

@@ -6,6 +6,7 @@ use turso_parser::ast::{Cmd, ResolveType, Stmt};
 
 use super::buffers::Buffers;
 use super::evictions::Watched;
+use super::mentions::Named;
 use super::mysql_duties::Skipped;
 use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, cascades};
 use super::steps::{self, Cause, Step};
@@ -44,6 +45,9 @@ pub struct Outline {
     pub tracing: Option<Tracing>,
     /// It renames a table, and `PRAGMA legacy_alter_table` can change the result.
     pub is_legacy_rename: bool,
+    /// What it names.
+    #[doc(hidden)]
+    pub named: Named,
     /// Each row after its first would get a wrong `last_insert_rowid()`.
     pub(super) is_for_one_row: bool,
     /// What only the MySQL listener could do for it.
@@ -95,6 +99,7 @@ impl Outline {
         let Some(write) = Command::of(statement) else {
             return Self {
                 skipped: Skipped::by_schema_change(statement, facts),
+                named: Named::by(statement, &[], facts),
                 ..plain(Verb::Other)
             };
         };
@@ -196,6 +201,7 @@ impl Outline {
             watched: Watched::of_steps(steps, None, facts),
             tracing: Tracing::of(write, steps, tallies, may_keep_rows, facts),
             is_legacy_rename: false,
+            named: Named::by(statement, &fired, facts),
             is_for_one_row: false,
             skipped: Skipped::by_write(statement, write, steps, facts),
         }

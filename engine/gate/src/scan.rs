@@ -141,7 +141,7 @@ impl Piece<'_> {
     pub fn check(&self, limits: &Limits) -> Result<()> {
         if self.text.len() > limits.sql_bytes_max {
             return Err(Error::TooLarge(format!(
-                "a statement may have {} bytes and this one has {}; pass large values as parameters",
+                "a statement may have {} bytes and this one has {}; pass large values as parameters, or raise sql.sql_bytes_max",
                 limits.sql_bytes_max,
                 self.text.len()
             )));

@@ -12,6 +12,11 @@ use crate::names;
 
 /// Writes such texts in single quotes. Says whether there were any.
 pub(super) fn settle(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
+    Ok(!settled(statement, facts)?.is_empty())
+}
+
+/// Does the same, and returns the texts.
+pub(super) fn settled(statement: &mut Stmt, facts: &SchemaFacts) -> Result<Vec<String>> {
     match statement {
         Stmt::CreateTable {
             body:
@@ -32,16 +37,16 @@ pub(super) fn settle(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> 
                     texts.check(expr, source)?;
                 }
             }
-            Ok(texts.changed)
+            Ok(texts.found)
         }
         Stmt::AlterTable(alter) => {
             let AlterTableBody::AddColumn(column) = &mut alter.body else {
-                return Ok(false);
+                return Ok(Vec::new());
             };
             let mut texts = Texts::of_table(alter.name.name.as_str(), facts);
             texts.columns.push(column.col_name.as_str().to_owned());
             texts.column(column)?;
-            Ok(texts.changed)
+            Ok(texts.found)
         }
         Stmt::CreateIndex {
             tbl_name,
@@ -50,9 +55,9 @@ pub(super) fn settle(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> 
         } => {
             let mut texts = Texts::of_table(tbl_name.as_str(), facts);
             walk::optional(where_clause, &mut texts)?;
-            Ok(texts.changed)
+            Ok(texts.found)
         }
-        _ => Ok(false),
+        _ => Ok(Vec::new()),
     }
 }
 
@@ -66,14 +71,14 @@ impl SchemaFacts {
 
 struct Texts {
     columns: Vec<String>,
-    changed: bool,
+    found: Vec<String>,
 }
 
 impl Texts {
     fn beside(columns: Vec<String>) -> Self {
         Self {
             columns,
-            changed: false,
+            found: Vec::new(),
         }
     }
 
@@ -95,12 +100,11 @@ impl Texts {
 
     /// The engine quotes `source` when the check fails.
     fn check(&mut self, expr: &mut Expr, source: &mut Option<String>) -> Result<()> {
-        let before = std::mem::take(&mut self.changed);
+        let before = self.found.len();
         walk::expr(expr, self)?;
-        if self.changed {
+        if self.found.len() > before {
             *source = None;
         }
-        self.changed |= before;
         Ok(())
     }
 }
@@ -114,8 +118,8 @@ impl Visitor for Texts {
         let is_column = names::is_rowid_alias(text)
             || self.columns.iter().any(|column| names::same(column, text));
         if name.quoted_with('"') && !is_column {
+            self.found.push(text.to_owned());
             *expr = Expr::Literal(Literal::String(names::literal(text)));
-            self.changed = true;
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use super::shape::{self, Dialect, Words};
 use super::statistics::Entry;
 use super::{Activity, Outcome, Scope, lock, millis};
 
@@ -116,6 +117,26 @@ pub(super) fn write_lock(activity: &Activity, held: Duration) {
         let message = "transaction held the write lock";
         write(activity, last.as_deref(), held, None, message);
     }
+}
+
+/// Reports a statement that has used a string in double quotes. The string may be a value, so only the shape is shown.
+pub(crate) fn quoted_string(activity: &Activity, sql: &str) {
+    static LINES: Mutex<Throttle> = Mutex::new(Throttle::new());
+    let Some(suppressed) = lock(&LINES).admit(Instant::now()) else {
+        return;
+    };
+    let (client, mut text) = (activity.client(), String::new());
+    shape::write(&mut text, (sql, Dialect::Sqlite), Words::All, &|_| false);
+    let text = shape::shortened(text);
+    tracing::warn!(
+        target: "quoted_string",
+        database = activity.database_name(),
+        client = client.address.map(display),
+        token = client.token.as_deref(),
+        shape = text.as_str(),
+        suppressed = (suppressed > 0).then_some(suppressed),
+        "a word in double quotes names no column, and was taken as a string; sql.strict_quotes makes that an error"
+    );
 }
 
 pub(super) fn kill(activity: &Activity, scope: Scope, by: &str) {

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::Session;
 use crate::error::{Error, Result};
+use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::metering::{Meter, PROBE, SUSPENDED};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
@@ -70,7 +71,10 @@ impl Session {
             scanned = 0;
         }
         self.rows_scanned += scanned;
-        if let Some(meter) = self.meter().filter(|_| !result.replayed && sql != PROBE) {
+        if let Some(meter) = self
+            .meter()
+            .filter(|_| !result.replayed && sql != PROBE && sql != LOST_PRAGMA)
+        {
             meter.count(sql != streaming::NEXT, scanned, result);
         }
     }

@@ -44,13 +44,15 @@ pub(crate) enum Reason {
 pub(crate) struct Cancel {
     state: Mutex<State>,
     /// Of its session.
-    activity: Option<Activity>,
+    pub(super) activity: Option<Activity>,
     /// The end of the time limit that its client set.
     deadline: Option<Instant>,
     /// A MySQL listener has translated it, here or on a replica.
     pub(crate) is_translated: bool,
     /// Its session reads here how many rows it has scanned.
     pub(crate) scanned: OnceLock<Arc<AtomicU64>>,
+    /// Whether a string in double quotes is an error. Nothing is checked or counted while this is unset.
+    pub(crate) strict_quotes: OnceLock<bool>,
 }
 
 #[derive(Default)]
@@ -88,6 +90,7 @@ impl Cancel {
             deadline,
             is_translated,
             scanned: OnceLock::new(),
+            strict_quotes: OnceLock::new(),
         }
     }
 

@@ -45,6 +45,8 @@ pub(crate) struct Known {
     pub(super) foreign_keys: Option<bool>,
     /// Whether a warning is an error, if its text asks for a [report](crate::mysql_report).
     pub(super) is_strict: Option<bool>,
+    /// The column that it lacks if double quotes make only names.
+    pub(super) missing_column: OnceLock<Option<String>>,
     /// What its tree says.
     pub(crate) outline: Outline,
     /// As the client's text numbers and names them. `None` for a text of our own.
@@ -88,6 +90,7 @@ impl Known {
             keyed: OnceLock::new(),
             emptied: OnceLock::new(),
             naming: OnceLock::new(),
+            missing_column: OnceLock::new(),
             foreign_keys: None,
             is_strict: None,
             parameters: None,

@@ -13,10 +13,12 @@
 
 mod children;
 pub(crate) mod lone_drops;
+pub(crate) mod recent;
 mod replaced;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
+use std::path::Path;
 
 use turso_parser::ast::{PragmaBody, RefAct, Stmt};
 use turso_parser::token::TokenType as T;
@@ -227,8 +229,13 @@ impl Rebuild {
     }
 
     /// Refuses a COMMIT that would lose the children of a rebuilt table.
-    pub(crate) fn check_children(&self, connection: &mut Connection, facts: &Facts) -> Result<()> {
-        self.history.check(connection, facts.of_gate())
+    pub(crate) fn check_children(
+        &self,
+        connection: &mut Connection,
+        facts: &Facts,
+        database: &Path,
+    ) -> Result<()> {
+        self.history.check(connection, facts.of_gate(), database)
     }
 
     /// True when checks were left to COMMIT without `PRAGMA defer_foreign_keys`.

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::activity::{KILLED, TIME_LIMIT};
+use crate::activity::{KILLED, TIME_LIMIT, slow_log};
 use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
 use crate::functions::report::Report;
@@ -15,8 +15,9 @@ use crate::functions::rules::{self, writing_anew};
 use crate::functions::stored;
 use crate::memory::Reservation;
 use crate::mysql_report;
+use crate::quotes;
 use crate::result::{Params, ResultSet};
-use crate::statement_gate::{KeyedWrite, Kind, SessionValues};
+use crate::statement_gate::{DdlInfo, KeyedWrite, Kind, SessionValues, Verb};
 use crate::streaming::NO_RESULT_MEMORY;
 use crate::supervision::{stop_at, supervise};
 use crate::threads::cancel::{Cancel, Reason};
@@ -121,7 +122,9 @@ pub(super) fn supervised(
         stop_at(deadline, statement.cancel.clone());
         rules::set_translated(statement.cancel.is_translated);
         let (result, report) = Report::of(statement.inspected.is_strict, || {
-            with_stored_functions(statement, || writing_anew(is_anew, || work(connection)))
+            with_stored_functions(statement, || {
+                writing_anew(is_anew, || minding_quotes(connection, statement, work))
+            })
         });
         rules::set_translated(false);
         result.map(|mut result| {
@@ -138,6 +141,53 @@ pub(super) fn supervised(
         }
         explain(error, stopped, time_max, started.elapsed())
     })
+}
+
+/// Lets `work` run a statement, which is refused or counted if it takes a word in double [`quotes`] as a string.
+pub(super) fn minding_quotes<T>(
+    connection: &mut Connection,
+    statement: &Statement,
+    work: impl FnOnce(&mut Connection) -> Result<T>,
+) -> Result<T> {
+    let (known, cancel) = (&*statement.inspected, &*statement.cancel);
+    let Some(&is_strict) = cancel
+        .strict_quotes
+        .get()
+        .filter(|_| known.parameters.is_some())
+    else {
+        return work(connection);
+    };
+    let (named, sql) = (&known.outline.named, statement.sql());
+    // The gate turns the subqueries of an upsert into strings, whose names it no longer sees.
+    let is_thorough = is_strict || known.outline.verb == Verb::Upsert && !named.reaches_quotes;
+    let missing = match (known.missing_column.get(), &known.kind) {
+        (Some(missing), _) => missing.clone(),
+        (_, Kind::Ddl(DdlInfo::Logged | DdlInfo::Trigger)) => named.defined_string.clone(),
+        // The engine applies a PRAGMA while it compiles it.
+        (_, Kind::HeaderPragma { .. }) => None,
+        _ if named.may_quote_string
+            || is_thorough && (named.reaches_quotes || sql.contains('"')) =>
+        {
+            connection.missing_column(sql, named.reaches_quotes)?
+        }
+        _ => return work(connection),
+    };
+    if let Some(name) = missing.as_ref().filter(|_| is_strict) {
+        return Err(Error::Sql {
+            code: "SQLITE_ERROR",
+            message: format!("no such column: {name}"),
+        });
+    }
+    // Only a statement that runs proves that no other mistake has decided the answer.
+    let (done, has_string) = (work(connection)?, missing.is_some());
+    let is_first = known.missing_column.set(missing).is_ok();
+    if has_string {
+        quotes::count_statement();
+        if let Some(activity) = cancel.activity.as_ref().filter(|_| is_first) {
+            slow_log::quoted_string(activity, sql);
+        }
+    }
+    Ok(done)
 }
 
 /// A query that lacks the results of stored functions fails with their list, so it locks none of the rows that it found.

@@ -47,7 +47,7 @@ use crate::threads::jobs::{LendJob, WriteLock, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::loan::{Lendable, Lent};
-use crate::threads::rebuilds::{Rebuild, Wish};
+use crate::threads::rebuilds::{Rebuild, Wish, recent};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::step::Request;
@@ -581,6 +581,7 @@ impl<'a> Transaction<'a> {
         }
         let kind = &statement.inspected.kind;
         self.state.changed_schema |= matches!(kind, Kind::Ddl(_));
+        recent::note(self.shared.store.dir(), self.facts.of_gate(), statement);
         ids::forget_if_reset(&self.shared.locks, &statement.inspected);
         let may_keep_rows = statement.inspected.outline.may_keep_rows;
         let outcome = match kind {

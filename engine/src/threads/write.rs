@@ -69,7 +69,8 @@ fn run_and_note(
         Kind::Ddl(_) => {
             Mark::before(connection, statement)?;
             recording::rewind();
-            supervise(|| change_schema(connection, gate, statement))?;
+            let change = |it: &mut Connection| change_schema(it, gate, statement);
+            supervise(|| statement::minding_quotes(connection, statement, change))?;
             (ResultSet::default(), statement.values)
         }
         // REINDEX, and the PRAGMAs of the header.

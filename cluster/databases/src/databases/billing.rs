@@ -1,4 +1,4 @@
-//! These public methods report usage, and suspend databases.
+//! These public methods report usage, and restrict what the clients of a database may do.
 
 use std::collections::BTreeMap;
 
@@ -28,6 +28,15 @@ impl Databases {
     #[doc(hidden)]
     pub async fn suspensions(&self, shard: Option<&Name>) -> Result<BTreeMap<Name, Value>> {
         self.reports.suspensions(shard).await.for_client()
+    }
+
+    /// Overrides `sql.strict_quotes` for one name, or follows it again. Check the caller's rights first.
+    #[doc(hidden)]
+    pub async fn set_strict_quotes(&self, name: Name, on: Option<bool>) -> Result<Value> {
+        self.orders
+            .order_tenant(name, TenantOrder::StrictQuotes(on))
+            .await
+            .for_client()
     }
 
     /// Sets the access to `full`, `read_only` or `none`. Check the caller's rights first.

@@ -107,5 +107,8 @@ fn restrict(view: &View, id: Id, tenant: &Tenant) {
         tenant
             .meter()
             .allow(access != Access::None, access == Access::Full);
+        tenant
+            .quotes()
+            .set(view.accounts.get(&row.name).and_then(|it| it.strict_quotes));
     }
 }

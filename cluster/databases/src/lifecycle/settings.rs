@@ -31,6 +31,21 @@ impl Lifecycle {
             .await
     }
 
+    pub(crate) async fn set_strict_quotes(
+        &self,
+        term: &Term,
+        name: Name,
+        on: Option<bool>,
+    ) -> Result<serde_json::Value> {
+        let what = match on {
+            Some(true) => "rejects strings in double quotes",
+            Some(false) => "accepts strings in double quotes",
+            None => "follows sql.strict_quotes",
+        };
+        self.change_account(term, name, what, move |it| it.strict_quotes = on)
+            .await
+    }
+
     /// Sets or removes the size limit of a live database.
     pub(crate) async fn set_limit(
         &self,

@@ -6,7 +6,7 @@ use tidegate_front::error::WireError;
 
 use super::Lifecycle;
 use crate::host::meters::access_of;
-use crate::model::account::Access;
+use crate::model::account::{Access, Account};
 use crate::model::entry::Entry;
 use crate::model::error::{Result, unknown};
 use crate::model::name::Name;
@@ -22,6 +22,23 @@ impl Lifecycle {
         name: Name,
         access: Access,
     ) -> Result<Value> {
+        let what = match access {
+            Access::Full => "serves reads and writes",
+            Access::ReadOnly => "is suspended for writes",
+            Access::None => "is suspended",
+        };
+        self.change_account(term, name, what, move |it| it.access = access)
+            .await
+    }
+
+    /// Commits a change that the sessions of a database obey. `what` describes the result.
+    pub(super) async fn change_account(
+        &self,
+        term: &Term,
+        name: Name,
+        what: &str,
+        edit: impl Fn(&mut Account) + Send + Sync + 'static,
+    ) -> Result<Value> {
         self.catalog.check_named(&name)?;
         self.replication.check_reads_entries().await?;
         let key = name.clone();
@@ -31,17 +48,12 @@ impl Lifecycle {
                 return Err(unknown(&key).into());
             }
             let mut account = view.accounts.get(&key).cloned().unwrap_or_default();
-            account.access = access;
+            edit(&mut account);
             Ok(vec![Entry::Account(key.clone(), account)])
         };
         self.catalog.enter(term, change).await?;
         // The reader may not have come to this yet, and the answer promises it.
         self.host.apply_access();
-        let what = match access {
-            Access::Full => "serves reads and writes",
-            Access::ReadOnly => "is suspended for writes",
-            Access::None => "is suspended",
-        };
         let message = format!("database `{name}` {what}");
         tracing::info!("{message}");
         let database = self.catalog.row(&name);

@@ -1,4 +1,4 @@
-//! An account says who may use the database of a name.
+//! An account says who may use the database of a name, and how.
 
 use serde::{Deserialize, Serialize};
 use tidegate_access::auth::tenants::Key;
@@ -13,6 +13,9 @@ pub(crate) struct Account {
     /// JWTs that were issued before this second since 1970 are refused.
     pub jwt_not_before: Option<i64>,
     pub access: Access,
+    /// Overrides `sql.strict_quotes`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub strict_quotes: Option<bool>,
 }
 
 /// A token gives access to one database.

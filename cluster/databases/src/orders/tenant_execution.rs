@@ -43,6 +43,7 @@ impl Orders {
             TenantOrder::Signup(signup) => Box::pin(self.sign_up(term, name, signup)).await,
             TenantOrder::Tokens(order) => self.lifecycle.obey_tokens(term, name, order).await,
             TenantOrder::Access(access) => self.lifecycle.set_access(term, name, access).await,
+            TenantOrder::StrictQuotes(on) => self.lifecycle.set_strict_quotes(term, name, on).await,
         }
     }
 }

@@ -20,6 +20,8 @@ pub(crate) enum TenantOrder {
     Release(Box<crate::model::records::Row>),
     /// Suspends or resumes the database.
     Access(crate::model::account::Access),
+    /// Overrides `sql.strict_quotes`, or follows it again. Release 0.4.0 does not know this order.
+    StrictQuotes(Option<bool>),
 }
 
 /// A database to create, and its first token.

@@ -77,6 +77,13 @@ pub struct SetDatabase {
         skip_serializing_if = "Option::is_none"
     )]
     pub sync: Option<Option<bool>>,
+    /// Whether a string in double quotes is an error.
+    #[serde(
+        default,
+        deserialize_with = "given",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub strict_quotes: Option<Option<bool>>,
 }
 
 impl SetDatabase {
@@ -86,6 +93,7 @@ impl SetDatabase {
             name,
             size_limit,
             sync,
+            strict_quotes: None,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Batons: tickets that name a stream between two HTTP requests.
 //!
 //! ```text
-//! base64url( kind | node 4 bytes | process 8 bytes | epoch 8 bytes | ticket 16 bytes | values )
+//! base64url( kind | node 4 bytes | process 8 bytes | epoch 8 bytes | ticket 16 bytes | values ) [ . settings ]
 //! ```
 //!
 //! The ticket is random and good for one use; the other fields only let a node say *why* it
@@ -9,11 +9,14 @@
 //! the present epoch: its transaction has ended, and [`super::lost`] decides what can be said of it. A baton of another node
 //! says nothing about its transaction. The kind tells whether there was anything to lose: a stream that
 //! held nothing goes on as a fresh one, on whichever node. What `last_insert_rowid()` and its kin answered
-//! goes with it as three numbers of 8 bytes, where it was known when the baton was given.
+//! goes with it as three numbers of 8 bytes, where it was known when the baton was given. So do its
+//! settings, if it has changed any.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use tidegate_engine::statement_gate::SessionValues;
+
+use crate::session::Settings;
 
 /// Of a stream that may hold something.
 const HOLDING: u8 = 1;
@@ -26,6 +29,9 @@ const WRITING: u8 = 3;
 pub(super) const IN_TRANSACTION: u64 = 1 << 63;
 const LENGTH: usize = 1 + 4 + 8 + 8 + 16;
 const VALUES: usize = 3 * 8;
+const SETTINGS_BYTES_MAX: usize = 32;
+/// No node reaches this epoch, so a baton that names it always opens a fresh stream.
+pub(super) const NO_EPOCH: u64 = !IN_TRANSACTION;
 
 /// Random, unguessable, used once.
 pub type Ticket = [u8; 16];
@@ -136,7 +142,7 @@ impl Issuer {
     pub(super) fn read_in(&self, baton: &str, epoch: Option<u64>) -> Reading {
         // A text of another length is no baton; this also bounds the decoding.
         let mut bytes = [0u8; LENGTH + VALUES + 2];
-        let length = URL_SAFE_NO_PAD.decode_slice(baton, &mut bytes);
+        let length = URL_SAFE_NO_PAD.decode_slice(split(baton).0, &mut bytes);
         let values = match (length, bytes[0]) {
             (Ok(LENGTH), HOLDING | WRITING) => None,
             (Ok(length), EMPTY) if length == LENGTH + VALUES => {
@@ -162,6 +168,25 @@ impl Issuer {
             (true, false) => Reading::Lost,
             (false, _) => Reading::Elsewhere,
         }
+    }
+}
+
+/// Adds a stream's settings to its baton. Earlier releases reject the result, so they never go on without them.
+pub(super) fn with_settings(baton: String, settings: Option<Settings>) -> String {
+    match settings {
+        Some(settings) => format!("{baton}.{settings}"),
+        None => baton,
+    }
+}
+
+/// Undoes [`with_settings`]. Unreadable settings stay in the baton, and make it garbage.
+pub(super) fn split(baton: &str) -> (&str, Option<Settings>) {
+    let parts = baton
+        .split_once('.')
+        .filter(|(_, text)| text.len() <= SETTINGS_BYTES_MAX);
+    match parts.map(|(plain, text)| (plain, Settings::parse(text))) {
+        Some(parts @ (_, Some(_))) => parts,
+        _ => (baton, None),
     }
 }
 

@@ -175,7 +175,8 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
         )
         .await
         .map_err(|error| lost::for_cursor(error, baton.as_deref(), &batch))?;
-    let reserved = frontend.streams.reserve(frontend.epoch())?;
+    let mut reserved = frontend.streams.reserve(frontend.epoch())?;
+    reserved.settings = stream.own_settings();
     let reading = Reading {
         frontend: frontend.clone(),
         ticket: reserved.ticket(),
@@ -308,6 +309,7 @@ impl Producer {
         let holds = self.leaves.is_some().then(|| stream.holds());
         if let Some(reserved) = &mut self.reserved {
             reserved.is_in_transaction = !stream.is_autocommit();
+            reserved.settings = stream.own_settings();
         }
         let last = self.take_piece(holds);
         // Before the end is sent: the client may use its baton as soon as it sees that.

@@ -9,9 +9,9 @@ use axum::http::Response;
 use tidegate_access::auth::Who;
 use tidegate_engine::Seq;
 
-use super::request::{Pipeline, Request};
-use super::response::write_quoted_number;
-use super::stream::Reply;
+use super::request::{Leaves, Pipeline, Request, Sql};
+use super::response::{write_failed, write_quoted_number};
+use super::stream::{Reply, Stream};
 use super::value::{write_integer, write_string};
 use super::{Dialect, lost};
 use crate::authentication::{address_of, sender};
@@ -59,7 +59,7 @@ async fn run(
 ) -> Result<Response<Body>, WireError> {
     let (parts, body) = request.into_parts();
     let body = frontend.bodies.read(&parts.headers, body).await?;
-    let mut pipeline = Pipeline::parse(&body)?;
+    let pipeline = Pipeline::parse(&body)?;
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
     let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend
@@ -73,28 +73,17 @@ async fn run(
     }
     let mut reply = Reply::new(dialect, frontend.reply_bytes_max);
     reply.out.extend_from_slice(br#"{"results":["#);
-    if pipeline.requests.len() > 2 {
-        // A stored text may change on the way, so only what comes before the first other request is looked at.
-        let statements = pipeline
-            .requests
-            .iter_mut()
-            .map_while(|request| match request {
-                Request::Execute(statement) => Some(statement),
-                _ => None,
-            });
-        stream.spare_conflicts(statements);
-    }
-    let mut closed = false;
-    for (index, request) in pipeline.requests.into_iter().enumerate() {
-        if index > 0 {
-            reply.out.push(b',');
-        }
-        closed = request == Request::Close;
-        stream.answer(request, &mut reply).await;
-    }
+    let last = closing_statement(&pipeline.requests);
+    let is_unasked = last.is_some();
+    let closed = if last.is_some_and(|sql| would_be_lost(&stream, sql)) {
+        Box::pin(refuse_close(&mut stream, &mut reply)).await;
+        false
+    } else {
+        answer_all(&mut stream, pipeline.requests, &mut reply).await
+    };
     let is_continued = !closed && !stream.is_stateless();
     let baton = if closed {
-        stream.close().await;
+        stream.close_as(is_unasked).await;
         None
     } else {
         keep(frontend, stream, frontend.epoch())
@@ -105,6 +94,63 @@ async fn run(
         response.extensions_mut().insert(crate::reply::Continued);
     }
     Ok(response)
+}
+
+/// Returns true if the last request closes the stream.
+async fn answer_all(stream: &mut Stream, mut requests: Vec<Request>, reply: &mut Reply) -> bool {
+    if requests.len() > 2 {
+        // A stored text may change on the way, so only what comes before the first other request is looked at.
+        let statements = requests.iter_mut().map_while(|request| match request {
+            Request::Execute(statement) => Some(statement),
+            _ => None,
+        });
+        stream.spare_conflicts(statements);
+    }
+    let mut closed = false;
+    for (index, request) in requests.into_iter().enumerate() {
+        if index > 0 {
+            reply.out.push(b',');
+        }
+        closed = request == Request::Close;
+        stream.answer(request, reply).await;
+    }
+    closed
+}
+
+/// Returns the statement of a request in the form that libSQL's native client gives one prepared outside a transaction.
+fn closing_statement(requests: &[Request]) -> Option<&Sql> {
+    let [first, Request::GetAutocommit, Request::Close] = requests else {
+        return None;
+    };
+    match first {
+        Request::Execute(statement) => Some(&statement.sql),
+        Request::Batch(batch) if batch.steps.len() == 1 => Some(&batch.steps[0].statement.sql),
+        _ => None,
+    }
+}
+
+/// True for a write that the end of the stream would roll back.
+fn would_be_lost(stream: &Stream, sql: &Sql) -> bool {
+    !stream.is_autocommit()
+        && stream.stored.resolve(sql).is_ok_and(|sql| {
+            (stream.session.is_write(sql)).unwrap_or_else(|| Leaves::of(sql) == Leaves::Values)
+        })
+}
+
+/// Fails such a write, and its transaction. The stream stays open, or the rest of the transaction would commit alone.
+async fn refuse_close(stream: &mut Stream, reply: &mut Reply) {
+    let error = WireError::new(
+        "TIDEGATE_REFUSED",
+        "a write could never commit, because its request also closes the stream. The `libsql` client does that with a \
+         statement that was prepared before BEGIN: prepare it inside the transaction. None of the transaction's \
+         statements took effect; end it with ROLLBACK",
+    );
+    stream.session.abandon(error.clone()).await;
+    write_failed(&mut reply.out, &error);
+    reply.out.push(b',');
+    stream.answer(Request::GetAutocommit, reply).await;
+    reply.out.push(b',');
+    write_failed(&mut reply.out, &error);
 }
 
 /// One statement, and otherwise nothing that runs any.
@@ -121,11 +167,12 @@ fn is_single(requests: &[Request]) -> bool {
 /// Keeps the stream for its next request. When the table is full, one without state may be
 /// closed silently; one with a transaction must not, or its client would go on outside of it. What
 /// the request has committed stays committed, so it is answered, and the next one is told.
-fn keep(frontend: &Frontend, stream: super::stream::Stream, epoch: u64) -> Option<String> {
-    let stateless = stream.is_stateless();
+fn keep(frontend: &Frontend, stream: Stream, epoch: u64) -> Option<String> {
+    let (stateless, holds, settings) =
+        (stream.is_stateless(), stream.holds(), stream.own_settings());
     match frontend.streams.put(stream, epoch) {
         Ok(baton) => Some(baton),
-        Err(_) if stateless => None,
+        Err(_) if stateless => settings.map(|it| frontend.streams.issue_unkept(holds, it)),
         Err(_) => Some(frontend.streams.issue_expired(epoch)),
     }
 }

@@ -15,7 +15,7 @@ use tidegate_engine::session::SessionState;
 use tidegate_engine::{Freshness, Rights, Seq, Value};
 use tidegate_replica::wire::Step as Ahead;
 
-use super::baton::Holds;
+use super::baton::{self, Holds};
 use super::condition::Condition;
 use super::push::{Exception, Push};
 use super::request::{Batch, Request, Sql, Statement, Step};
@@ -25,7 +25,7 @@ use crate::authentication::note_refused;
 use crate::error::WireError;
 use crate::position::Position;
 use crate::results;
-use crate::session::{Session, begins_with};
+use crate::session::{Session, Settings, begins_with};
 
 /// Most texts stored on one stream (one connection of a WebSocket).
 const STORED_SQL_MAX: usize = 1_024;
@@ -41,10 +41,10 @@ pub struct StoredSql {
 
 /// One client's line of requests.
 pub struct Stream {
-    session: Session,
+    pub(super) session: Session,
     /// Of a fresh session.
-    initial: SessionState,
-    stored: StoredSql,
+    initial: Settings,
+    pub(super) stored: StoredSql,
     /// The stream that it goes on for had values of its own, and they are lost.
     forgot_values: bool,
     /// Whose it is; nobody else's batons find it.
@@ -160,7 +160,7 @@ impl Stream {
     pub fn new(mut session: Session) -> Self {
         session.end_if_it_joins_databases();
         Self {
-            initial: session.state(),
+            initial: session.settings(),
             session,
             stored: StoredSql::default(),
             forgot_values: false,
@@ -218,15 +218,24 @@ impl Stream {
         self.forgot_values = true;
     }
 
-    /// What a fresh stream, on any node, would need to do as well.
+    /// What a fresh stream with the same settings, on any node, would need to do as well.
     pub fn holds(&self) -> Holds {
-        let (now, before) = (self.state(), self.initial);
-        let has_settings = (now.foreign_keys, now.begin_immediate)
-            != (before.foreign_keys, before.begin_immediate);
-        match (self.is_stateless(), has_settings) {
-            (true, false) if self.forgot_values => Holds::NewValues,
-            (true, false) => Holds::Values(now.values),
-            _ => Holds::State,
+        match self.is_stateless() {
+            true if self.forgot_values => Holds::NewValues,
+            true => Holds::Values(self.state().values),
+            false => Holds::State,
+        }
+    }
+
+    /// Returns its settings, unless they are those of a fresh stream.
+    pub(super) fn own_settings(&self) -> Option<Settings> {
+        Some(self.session.settings()).filter(|now| *now != self.initial)
+    }
+
+    /// Goes on with the settings that a baton carries.
+    pub(crate) fn take_settings_of(&mut self, baton: &str) {
+        if let (_, Some(settings)) = baton::split(baton) {
+            self.session.set_settings(settings);
         }
     }
 
@@ -242,7 +251,7 @@ impl Stream {
 
     /// True when nothing would be missed if the stream were closed between two requests.
     pub fn is_stateless(&self) -> bool {
-        self.is_autocommit() && self.stored.texts.is_empty() && !self.session.has_own_state()
+        self.is_autocommit() && self.stored.texts.is_empty() && !self.session.has_temporary_tables()
     }
 
     /// See [`Session::let_go`].
@@ -272,6 +281,19 @@ impl Stream {
 
     /// Rolls back what is open.
     pub async fn close(self) {
+        self.close_as(false).await;
+    }
+
+    /// The same. A close that the application has not asked for, or that precedes any change, loses its
+    /// `PRAGMA foreign_keys = OFF`.
+    pub(super) async fn close_as(mut self, is_unasked: bool) {
+        let now = self.state();
+        if self.initial.has_foreign_keys()
+            && !now.foreign_keys
+            && (is_unasked || now.values.total_changes == 0)
+        {
+            Box::pin(self.session.report_lost_pragma()).await;
+        }
         self.session.close().await;
     }
 

@@ -10,10 +10,11 @@ use std::collections::{BinaryHeap, HashMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::baton::{Holds, IN_TRANSACTION, Issuer, Reading, Ticket};
+use super::baton::{Holds, IN_TRANSACTION, Issuer, NO_EPOCH, Reading, Ticket, with_settings};
 use super::lost;
 use super::stream::Stream;
 use crate::error::WireError;
+use crate::session::Settings;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
 
@@ -44,6 +45,7 @@ pub struct Reserved {
     ticket: Ticket,
     pub(super) epoch: u64,
     pub(super) is_in_transaction: bool,
+    pub(super) settings: Option<Settings>,
 }
 
 impl Reserved {
@@ -61,6 +63,8 @@ struct Shelf {
     expired_order: VecDeque<Ticket>,
     /// The tickets that were unused when a change of the primary closed their streams.
     unused: VecDeque<Ticket>,
+    /// Streams were closed without a record.
+    was_cleared: bool,
     /// What the last search found to evict, the longest idle first. A search for each new stream would hold up the node.
     evictable: BinaryHeap<Reverse<(Instant, Ticket)>>,
 }
@@ -98,7 +102,14 @@ impl Streams {
     /// The same for a client of this name, who finds its own streams only.
     pub fn take_for(&self, who: Option<&str>, baton: &str, epoch: u64) -> Result<Found, WireError> {
         match self.issuer.read(baton, epoch) {
-            Reading::Ours(ticket) => self.take_ticket(ticket, who),
+            Reading::Ours(ticket) => self.take_ticket(ticket, who).or_else(|error| {
+                match self.issuer.read(baton, NO_EPOCH) {
+                    Reading::Empty(values) if self.lock().may_have_forgotten(&ticket) => {
+                        Ok(Found::Values(values))
+                    }
+                    _ => Err(error),
+                }
+            }),
             Reading::Empty(values) => Ok(Found::Values(values)),
             Reading::Lost => self.take_ticket(self.outlasting(who, baton, epoch)?, who),
             Reading::Elsewhere => Err(WireError::new(
@@ -114,6 +125,7 @@ impl Streams {
     pub fn put(&self, stream: Stream, epoch: u64) -> Result<String, WireError> {
         let mut reserved = self.reserve(epoch)?;
         reserved.is_in_transaction = !stream.is_autocommit();
+        reserved.settings = stream.own_settings();
         let baton = self.baton(&reserved, stream.holds());
         self.shelve(reserved, stream, Some(Instant::now()));
         Ok(baton)
@@ -135,8 +147,18 @@ impl Streams {
         } else {
             0
         };
-        self.issuer
-            .issue(reserved.ticket, reserved.epoch | mark, holds)
+        let baton = self
+            .issuer
+            .issue(reserved.ticket, reserved.epoch | mark, holds);
+        with_settings(baton, reserved.settings.filter(|_| holds != Holds::State))
+    }
+
+    /// Returns a baton that carries all of a stream for which there is no place.
+    pub(super) fn issue_unkept(&self, holds: Holds, settings: Settings) -> String {
+        with_settings(
+            self.issuer.issue(Issuer::ticket(), NO_EPOCH, holds),
+            Some(settings),
+        )
     }
 
     /// Keeps a place for a stream whose request is still running.
@@ -161,6 +183,7 @@ impl Streams {
             ticket,
             epoch,
             is_in_transaction: false,
+            settings: None,
         })
     }
 
@@ -210,7 +233,10 @@ impl Streams {
 
     /// Closes all of them.
     pub fn clear(&self) {
-        let slots = std::mem::take(&mut self.lock().slots);
+        let mut shelf = self.lock();
+        let slots = std::mem::take(&mut shelf.slots);
+        shelf.was_cleared |= !slots.is_empty();
+        drop(shelf);
         drop(slots);
     }
 
@@ -326,6 +352,14 @@ impl Streams {
 }
 
 impl Shelf {
+    /// True if the ticket may be that of a stream which this node has closed itself.
+    fn may_have_forgotten(&self, ticket: &Ticket) -> bool {
+        !self.slots.contains_key(ticket)
+            && (self.was_cleared
+                || self.expired_order.len() >= EXPIRED_MAX
+                || self.unused.contains(ticket))
+    }
+
     /// Past [`EXPIRED_MAX`] the oldest ticket is forgotten, and a COMMIT under it is called indeterminate.
     fn note_unused(&mut self, ticket: Ticket) {
         self.unused.truncate(EXPIRED_MAX - 1);

@@ -43,8 +43,8 @@ pub(super) const ALL: [Switch; 3] = [
 ];
 
 /// Which of [`ALL`] are on.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Switches([bool; ALL.len()]);
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Switches(pub(super) [bool; ALL.len()]);
 
 impl Switches {
     pub(super) fn any(self) -> bool {

@@ -20,13 +20,8 @@ const PRAGMA: &str = "tidegate_transactions";
 const FRESHNESS: &str = "tidegate_freshness";
 
 impl Session {
-    /// True when it has TEMP tables, or settings that a new stream would lack.
-    pub(crate) fn has_own_state(&self) -> bool {
-        let of_node = self.forwarder.as_ref().map(|way| way.transactions);
-        self.transactions != of_node.unwrap_or_default()
-            || !self.wish.own.is_any()
-            || self.switches.any()
-            || self.temporary.is_some()
+    pub(crate) fn has_temporary_tables(&self) -> bool {
+        self.temporary.is_some()
     }
 
     /// [`Self::execute`] for a statement of Hrana, which may name TEMP tables.

@@ -95,7 +95,7 @@ async fn a_request_that_may_have_committed_is_not_called_undone() {
         ("BEGIN", &[INSERT, "/* done */ end"], UNKNOWN),
         ("BEGIN", &["ROLLBACK", INSERT], UNKNOWN),
         ("SAVEPOINT s", &["RELEASE s"], UNKNOWN),
-        ("PRAGMA foreign_keys = OFF", &[INSERT], UNKNOWN),
+        ("CREATE TEMP TABLE own (v)", &[INSERT], UNKNOWN),
         ("BEGIN", &[INSERT, "SELECT 1"], "STREAM_LOST"),
         ("BEGIN", &["ROLLBACK"], "STREAM_LOST"),
     ] {
@@ -292,9 +292,15 @@ async fn a_stream_that_held_nothing_goes_on_after_a_pause_and_a_restart() {
     let after = node.pipeline(&after["baton"], insert).await;
     let after = node.pipeline(&after["baton"], asked).await;
     assert_eq!(value(&after), integer(4), "{after}");
-    // With a setting, a text or a transaction there is something to tell.
+    // A setting travels in the baton.
+    let baton = cursor(&Value::Null, &["PRAGMA foreign_keys = OFF"]).await;
+    let after = node
+        .pipeline(&baton, json!([execute("PRAGMA foreign_keys")]))
+        .await;
+    assert_eq!(value(&after), integer(0), "{after}");
+    // With a text or a transaction there is something to tell.
     for state in [
-        execute("PRAGMA foreign_keys = OFF"),
+        execute("BEGIN"),
         json!({"type": "store_sql", "sql_id": 1, "sql": "SELECT 1"}),
     ] {
         let held = node.pipeline(&Value::Null, json!([state])).await;

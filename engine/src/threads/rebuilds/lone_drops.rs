@@ -1,9 +1,13 @@
 //! A rebuild whose steps are separate statements outside a transaction (ADR 364).
 //!
-//! Its DROP TABLE would commit the ON DELETE actions before the rename shows that it is a rebuild. The new table is the only
-//! sign, so the statement is refused if another table looks like the replacement of the one that it drops.
+//! Its DROP TABLE would commit the ON DELETE actions before the rename shows that it is a rebuild. So the statement is
+//! refused if the [`recent`] steps of clients show one. A new primary has seen no steps, so it is also refused if another
+//! table looks like the replacement of the one that it drops.
+
+use std::path::Path;
 
 use super::children::{has_rows, reached_child};
+use super::recent;
 use crate::adapter::Connection;
 use crate::ddl::{DdlEffect, fold};
 use crate::error::{Error, Result};
@@ -13,14 +17,19 @@ use crate::threads::keys;
 use crate::threads::known::Known;
 
 /// Migrations add these words to the name of a table for its replacement.
-const NEW: &[&str] = &["new", "tmp", "temp", "temporary", "alembic"];
+const NEW: &[&str] = &["new", "tmp", "temp", "temporary", "alembic", "alter"];
 /// They add these if they rename the table first.
 const OLD: &[&str] = &["old", "tmp", "temp"];
 /// A copy with one of these words in its name replaces nothing.
 const KEPT: &[&str] = &["archive", "backup", "bak", "old"];
 
 /// Refuses a statement outside a transaction if it is the DROP TABLE of a rebuild, and would change rows of other tables.
-pub(crate) fn check(connection: &mut Connection, facts: &SchemaFacts, known: &Known) -> Result<()> {
+pub(crate) fn check(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    database: &Path,
+    known: &Known,
+) -> Result<()> {
     if !matches!(known.kind, Kind::Ddl(_)) || !connection.has_foreign_keys() {
         return Ok(());
     }
@@ -30,6 +39,7 @@ pub(crate) fn check(connection: &mut Connection, facts: &SchemaFacts, known: &Kn
     let Some(old) = facts.table(&name) else {
         return Ok(());
     };
+    check_recent(connection, facts, database, &name)?;
     let Some(child) = reached_child(connection, facts, &name)? else {
         return Ok(());
     };
@@ -53,6 +63,20 @@ pub(crate) fn check(connection: &mut Connection, facts: &SchemaFacts, known: &Kn
         }
     }
     Ok(())
+}
+
+/// Refuses the ON DELETE actions of a table that was copied by a client that has lost its PRAGMA.
+pub(super) fn check_recent(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    database: &Path,
+    parent: &str,
+) -> Result<()> {
+    let Some(copy) = recent::copy_of(database, facts, parent) else {
+        return Ok(());
+    };
+    reached_child(connection, facts, parent)?
+        .map_or(Ok(()), |child| Err(loss(parent, &copy, &child.name)))
 }
 
 /// True if a name consists of another and of some of these words, as `__new_author` does.
@@ -98,7 +122,8 @@ fn loss(parent: &str, copy: &str, child: &str) -> Error {
         message: format!(
             "this rebuild would lose data: {copy} seems to replace {parent}, and foreign keys are on, so DROP TABLE {parent} \
              would delete or change rows of {child}. Run the remaining steps in one transaction, with PRAGMA foreign_keys = OFF \
-             as its first statement. If the loss is intended, delete the rows of {parent} before dropping it"
+             as its first statement, or drop {copy} and run the whole migration in that way (see docs/clients.md). \
+             If the loss is intended, delete the rows of {parent} before dropping it"
         ),
     }
 }

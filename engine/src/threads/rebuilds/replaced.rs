@@ -7,9 +7,12 @@
 //!   actions, as SQLite would have.
 //! - Otherwise the actions run at once, and COMMIT is refused if a rebuild has lost rows or values by them.
 
+use std::path::Path;
+
 use turso_parser::token::TokenType as T;
 
 use super::children::{self, Child};
+use super::{lone_drops, recent};
 use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::ddl::{DdlEffect, fold};
@@ -189,12 +192,24 @@ impl History {
     }
 
     /// Fails if a rebuild has lost rows or values to the actions of a dropped table.
-    pub(super) fn check(&self, connection: &mut Connection, facts: &SchemaFacts) -> Result<()> {
+    pub(super) fn check(
+        &self,
+        connection: &mut Connection,
+        facts: &SchemaFacts,
+        database: &Path,
+    ) -> Result<()> {
+        for (at, parent, _) in self.spared() {
+            if !self.is_replaced(at, parent) {
+                lone_drops::check_recent(connection, facts, database, parent)?;
+            }
+        }
         for (at, event) in self.since(0).enumerate() {
             let Event::Dropped(parent, Fate::Changed(children)) = event else {
                 continue;
             };
-            if children.is_empty() || self.is_reset(connection, facts, at, parent)? {
+            // The other steps of the rebuild may lie outside this transaction.
+            let has_copy = recent::copy_of(database, facts, parent).is_some();
+            if children.is_empty() || !has_copy && self.is_reset(connection, facts, at, parent)? {
                 continue;
             }
             for child in children {
@@ -202,7 +217,7 @@ impl History {
                 let names = [name, child.table.as_str()];
                 let is_rebuild = match dropped {
                     Some(dropped) => names.iter().any(|it| self.is_copied(dropped, it)),
-                    None => self.is_replaced(at, parent),
+                    None => has_copy || self.is_replaced(at, parent),
                 };
                 let table = names.into_iter().find_map(|it| facts.table(it));
                 let Some(table) = table.filter(|_| is_rebuild) else {

@@ -37,7 +37,7 @@ impl Transaction<'_> {
     fn settle_children(&mut self, step: &Request, time_left: Duration) -> Result<()> {
         let facts = self.facts()?;
         let rebuild = &self.state.rebuild;
-        rebuild.check_children(&mut self.connection, &facts)?;
+        rebuild.check_children(&mut self.connection, &facts, self.shared.store.dir())?;
         let late = rebuild.late_actions(&mut self.connection, &facts)?;
         match late.writes.is_empty() {
             true => Ok(()),

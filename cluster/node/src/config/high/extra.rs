@@ -29,6 +29,8 @@ pub struct Extra {
     pub slow_statement: Duration,
     /// Queries are rewritten into faster equivalents.
     pub query_rewrites: bool,
+    /// Double quotes never make a string.
+    pub strict_quotes: bool,
     /// The limits of streamed results and dumps.
     pub streaming: streaming::Limits,
     /// What sessions begin with.
@@ -202,6 +204,7 @@ impl Extra {
             subscribers_max: read.size("changes.subscribers_max"),
             slow_statement: read.duration("log.slow_statement"),
             query_rewrites: read.flag("sql.query_rewrites"),
+            strict_quotes: read.flag("sql.strict_quotes"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
             mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
             is_ordinal: quiet.text("cluster.role") == "ordinal",

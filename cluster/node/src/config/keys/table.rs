@@ -375,6 +375,14 @@ pub const KEYS: &[Key] = &[
          rewrite causes a slow plan. See docs/performance.md.",
     ),
     node(
+        "sql.strict_quotes",
+        "strict-quotes",
+        Kind::Flag,
+        "false",
+        "A word in double quotes that names no column is an error, as in libSQL, and not a string, as in SQLite. \
+         `tidegate db set` overrides it for one database. Give all nodes the same value. See docs/clients.md.",
+    ),
+    node(
         "sql.transactions",
         "transactions",
         Kind::Choice(&["serial", "concurrent"]),

@@ -1,0 +1,61 @@
+//! libSQL's native client closes streams whose setting or transaction its application still relies on (ADR 415).
+
+use std::time::Duration;
+
+use tidegate_engine::Rights;
+use tidegate_engine::ending::Ending;
+use tidegate_engine::foreign_key_switch::LOST_PRAGMA;
+use tidegate_engine::result::Params;
+use tidegate_engine::statement_gate::Kind;
+use tidegate_replica::wire::Call;
+
+use super::place::Stake;
+use super::{Forwarded, Session};
+use crate::error::WireError;
+
+/// A stream closes after this time even if the primary has not heard of its PRAGMA.
+const REPORT_MAX: Duration = Duration::from_secs(5);
+
+impl Session {
+    /// True for a statement that changes rows or the schema. `None` if the committed schema cannot tell.
+    pub(crate) fn is_write(&self, sql: &str) -> Option<bool> {
+        let kind = self.local.classify(sql).ok()?;
+        Some(matches!(
+            kind,
+            Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. }
+        ))
+    }
+
+    /// Rolls the transaction back, and answers its further statements with this error until the client ends it.
+    pub(crate) async fn abandon(&mut self, why: WireError) {
+        self.roll_back().await;
+        (self.forwarded, self.ending) = (Forwarded::Lost, Ending::default());
+        self.abandoned = Some(Box::new(why));
+    }
+
+    /// Tells the primary that the client may go on in the belief that foreign keys are off.
+    pub(crate) async fn report_lost_pragma(&mut self) {
+        if self.rights != Rights::Schema || !self.is_autocommit() {
+            return;
+        }
+        // This node may be the primary by the time of the next step.
+        if let Ok(local) = self.local.open() {
+            local
+                .execute(LOST_PRAGMA, Params::default(), false)
+                .await
+                .ok();
+        }
+        if self.forwarder.as_ref().is_some_and(|way| way.is_needed()) {
+            let call = Call::Execute {
+                sql: LOST_PRAGMA.to_owned(),
+                params: Params::default(),
+                wants_rows: false,
+                key: None,
+            };
+            // A replica answers this PRAGMA without a primary, so a failure is not the client's.
+            tokio::time::timeout(REPORT_MAX, self.forward(call, Stake::Nothing))
+                .await
+                .ok();
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The tables that a statement reads, and the words in double quotes that it may be using as strings.
+
+use turso_parser::ast::{Expr, SelectTable, Stmt};
+
+use super::object_traits::Mentions;
+use super::schema_facts::{SchemaFacts, TableFacts, TriggerFacts, key};
+use super::walk::{self, Node, Reach, Tree};
+use crate::names;
+
+/// What a statement names, also through views and triggers.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Named {
+    /// The folded names of the tables that an INSERT or a CREATE TABLE AS reads.
+    pub copied: Vec<String>,
+    /// A word in double quotes is not plainly a column. Only the engine can tell.
+    pub may_quote_string: bool,
+    /// A view or a trigger within its reach has words in double quotes.
+    pub reaches_quotes: bool,
+    /// The first string in double quotes in the table or index that it defines.
+    pub defined_string: Option<String>,
+}
+
+impl Mentions {
+    pub(super) fn of(tree: &impl Tree) -> Self {
+        let mut found = Self::default();
+        walk::each_node(tree, Reach::Subqueries, |node| match node {
+            Node::Expr(Expr::Id(name)) if name.quoted_with('"') => {
+                found.quoted.insert(key(name.as_str()));
+            }
+            Node::Source(SelectTable::Table(name, ..)) => {
+                found.sources.insert(key(name.name.as_str()));
+            }
+            Node::Source(_) => found.has_other_source = true,
+            _ => {}
+        });
+        found
+    }
+
+    /// Adds another text, and the views that it reads.
+    fn reach(&mut self, other: &Self, facts: &SchemaFacts) {
+        self.quoted.extend(other.quoted.iter().cloned());
+        self.reach_sources(other, facts);
+    }
+
+    fn reach_sources(&mut self, other: &Self, facts: &SchemaFacts) {
+        let mut waiting = Vec::from_iter(other.sources.iter().cloned());
+        while let Some(name) = waiting.pop() {
+            let view = facts.views.get(&name);
+            if let (true, Some(view)) = (self.sources.insert(name), view) {
+                let inner = Self::of(&view.definition.select);
+                self.quoted.extend(inner.quoted);
+                waiting.extend(inner.sources);
+            }
+        }
+    }
+
+    /// True if each quoted word is a column of every source, so that its place in the text does not matter.
+    fn quotes_only_columns(&self, target: Option<&str>, facts: &SchemaFacts) -> bool {
+        let sources = self.sources.iter().map(String::as_str).chain(target);
+        let mut tables = sources.map(|name| facts.table(name)).peekable();
+        let has_all = |table: &TableFacts| self.quoted.iter().all(|it| has_column(table, it));
+        self.quoted.is_empty()
+            || !self.has_other_source
+                && tables.peek().is_some()
+                && tables.all(|it| it.is_some_and(has_all))
+    }
+}
+
+impl Named {
+    pub(super) fn by(statement: &Stmt, fired: &[&TriggerFacts], facts: &SchemaFacts) -> Self {
+        let (own, mut stored) = (Mentions::of(statement), Mentions::default());
+        stored.reach_sources(&own, facts);
+        let mut copied = Vec::new();
+        if matches!(statement, Stmt::Insert { .. } | Stmt::CreateTable { .. }) {
+            copied.extend(
+                stored
+                    .sources
+                    .iter()
+                    .filter(|it| facts.table(it).is_some())
+                    .cloned(),
+            );
+        }
+        for trigger in fired.iter().filter(|it| !names::is_auxiliary(&it.name)) {
+            stored.reach(&trigger.body.mentions, facts);
+        }
+        let target = match statement {
+            Stmt::Update(update) => Some(update.tbl_name.name.as_str()),
+            Stmt::Delete { tbl_name, .. } => Some(tbl_name.name.as_str()),
+            _ => None,
+        };
+        let is_unknown = |word: &String| !facts.tables().any(|it| has_column(it, word));
+        Self {
+            copied,
+            may_quote_string: !own.quotes_only_columns(target, facts)
+                || stored.quoted.iter().any(is_unknown),
+            reaches_quotes: !stored.quoted.is_empty(),
+            defined_string: None,
+        }
+    }
+}
+
+fn has_column(table: &TableFacts, name: &str) -> bool {
+    table.columns.iter().any(|it| names::same(it, name))
+}
