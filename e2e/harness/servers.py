@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any, Self
@@ -44,6 +44,9 @@ class Server:
 
     def __exit__(self, *_: object) -> None:
         self.kill()
+        # The directory may be kept, and a node's reserve of 32 MiB is no evidence.
+        with suppress(OSError):
+            (self.directory / "data/tidegate.db.reserve").unlink()
         self.resources.close()
 
     def start(self) -> None:

@@ -1,13 +1,11 @@
 //! Certificates for nodes that speak TLS with each other.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
 use crate::node::tidegate;
-
-const LIMIT: Duration = Duration::from_secs(30);
+use crate::waiting::DEADLINE;
 
 /// A CA for the cluster `tidegate`, as the default is, with a folder of files for each of these
 /// nodes; `*` makes the folder `all`, which serves every node. `client` is for clients that call 127.0.0.1.
@@ -19,7 +17,7 @@ pub async fn certificates(dir: &Path, nodes: &[&str]) -> Result<PathBuf> {
     for node in nodes {
         words.extend(["--node", node]);
     }
-    let (code, said) = tidegate(&words, LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(code == 0, "{said}");
     Ok(dir)
 }

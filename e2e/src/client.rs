@@ -9,6 +9,8 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 use reqwest::header::HeaderMap;
 use serde_json::{Value, json};
 
+use crate::waiting::DEADLINE;
+
 /// A client of one node.
 #[derive(Clone)]
 pub struct Client {
@@ -49,7 +51,7 @@ impl Client {
     /// A client of the node at this host with these client, peer and health ports.
     pub fn new(host: &str, ports: [u16; 3]) -> Self {
         Self {
-            http: http(HeaderMap::new(), Duration::from_secs(60)),
+            http: http(HeaderMap::new(), DEADLINE),
             host: host.to_owned(),
             ports,
             prefix: String::new(),
@@ -62,14 +64,14 @@ impl Client {
         let value = key.parse().expect("a printable key");
         headers.insert("tidegate-idempotency-key", value);
         Self {
-            http: http(headers, Duration::from_secs(60)),
+            http: http(headers, DEADLINE),
             ..self.clone()
         }
     }
 
     /// The same client, showing this token.
     pub fn with_token(&self, token: &str) -> Self {
-        self.with_token_and_patience(token, Duration::from_secs(60))
+        self.with_token_and_patience(token, DEADLINE)
     }
 
     /// The same client, showing this token and waiting for no answer longer than this.

@@ -1,7 +1,6 @@
 //! Nodes that list each other as peers, and what tests ask of them: a table `t`, a state, a role.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -11,10 +10,8 @@ use crate::client::{Client, Outcome, as_integer};
 use crate::dump;
 use crate::node::{Node, NodeOptions, tidegate};
 use crate::pair::READY_LIMIT;
-
-/// Longer than it takes to ask a peer, to be answered, and to draw conclusions, on a machine that is
-/// busy with other tests.
-pub const LIMIT: Duration = Duration::from_secs(60);
+pub use crate::waiting::DEADLINE as LIMIT;
+use crate::waiting::Wait;
 
 /// Nodes that list each other, the first of them the primary of an empty cluster.
 pub fn listed(dir: &Path, ids: &[&str]) -> Result<Vec<NodeOptions>> {
@@ -62,13 +59,15 @@ pub async fn run(node: &Node, sql: &str) -> Result<Vec<Vec<Value>>> {
 /// The same, once it is not refused any more: a new primary has to be found, and its replicas have
 /// to find it.
 pub async fn run_soon(node: &Node, sql: &str) -> Result<()> {
-    let (client, deadline) = (node.client(), Instant::now() + LIMIT);
+    let (client, wait) = (node.client(), Wait::new(sql));
     loop {
         match client.execute(sql, &[]).await {
-            Outcome::Failed(..) if Instant::now() < deadline => {}
+            Outcome::Failed(code, message) => wait
+                .pause()
+                .await
+                .with_context(|| format!("{code}: {message}"))?,
             outcome => return outcome.rows().map(drop).with_context(|| sql.to_owned()),
         }
-        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 
@@ -81,7 +80,7 @@ pub async fn count(node: &Node) -> Result<i64> {
 /// Waits until table `t` has so many rows.
 pub async fn wait_count(node: &mut Node, rows: i64) -> Result<()> {
     let client = node.client();
-    node.wait_for("to hold the rows", LIMIT, async || {
+    node.wait_for_rows("to hold the rows", LIMIT, async || {
         let found = client.execute("SELECT count(*) FROM t", &[]).await.rows();
         found.is_ok_and(|found| as_integer(&found[0][0]) == Some(rows))
     })

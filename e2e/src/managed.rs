@@ -16,6 +16,7 @@ use tokio::task::JoinSet;
 use crate::client::Client;
 use crate::listed::LIMIT;
 use crate::node::{Node, NodeOptions, signal};
+use crate::waiting::{Wait, in_time};
 
 /// The members of a managed cluster.
 pub struct Managed {
@@ -43,6 +44,8 @@ impl Managed {
             let words = ["--mode", "managed"].iter().chain(extra);
             let words = words.map(|word| word.replace("{node}", &options.id));
             options.extra.splice(0..0, words);
+            // Tests of failovers run with the shipped lease, and keep the other shipped limits too.
+            options.has_shipped_limits |= !options.extra.iter().any(|it| it.starts_with("--lease"));
         }
         let known = all.clone();
         let mut nodes = Vec::new();
@@ -66,7 +69,7 @@ impl Managed {
 
     /// The same, of a node other than the one that was lost.
     pub async fn successor(&self, lost: Option<usize>) -> Result<usize> {
-        let deadline = Instant::now() + LIMIT;
+        let wait = Wait::new("a primary");
         let with_rows = || self.nodes[..self.with_rows].iter().enumerate();
         loop {
             for (index, node) in with_rows().filter(|(index, _)| Some(*index) != lost) {
@@ -74,24 +77,26 @@ impl Managed {
                     return Ok(index);
                 }
             }
-            if Instant::now() > deadline {
-                bail!("nobody leads\n{}", self.account().await);
+            if let Err(expired) = wait.pause().await {
+                bail!("{expired}\n{}", self.account().await);
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
 
     /// Waits until every member is ready.
     pub async fn wait_ready(&mut self) -> Result<()> {
         for node in &mut self.nodes {
-            node.wait_well(LIMIT * 3).await?;
+            node.wait_well(LIMIT).await?;
         }
         Ok(())
     }
 
     /// Waits until so many members are in sync, as this one knows.
     pub async fn wait_in_sync(&self, node: usize, count: usize) -> Result<()> {
-        let (node, deadline) = (&self.nodes[node], Instant::now() + LIMIT);
+        let (node, wait) = (
+            &self.nodes[node],
+            Wait::new(format!("{count} members in sync")),
+        );
         loop {
             let status = node.client().health_json("/status").await?;
             let members = status["control"]["members"].as_array().cloned();
@@ -100,12 +105,9 @@ impl Managed {
             if in_sync.count() == count {
                 return Ok(());
             }
-            ensure!(
-                Instant::now() < deadline,
-                "{members:#?}\n{}",
-                node.log_tail()
-            );
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            wait.pause()
+                .await
+                .with_context(|| format!("{members:#?}\n{}", node.log_tail()))?;
         }
     }
 
@@ -135,9 +137,9 @@ impl Managed {
                 }
             });
         }
-        match tokio::time::timeout(LIMIT * 2, trying.join_next()).await {
+        match in_time("a node that takes writes", trying.join_next()).await {
             Ok(first) => Ok(first.context("nodes to ask")??),
-            Err(_) => bail!("nobody takes writes\n{}", self.account().await),
+            Err(expired) => bail!("{expired}\n{}", self.account().await),
         }
     }
 

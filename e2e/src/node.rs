@@ -7,16 +7,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::checker::stored::DATABASE_FILE;
 use crate::client::Client;
 use crate::place::Place;
+use crate::waiting::{DEADLINE, Wait};
 
-/// Limit for `tidegate converge` on a quiet pair.
-const CONVERGE_LIMIT: Duration = Duration::from_secs(120);
 /// Where daemons under test listen. Tests that run at the same time each have a part of them.
 const PORTS: Range<u16> = 10_000..32_000;
 /// Ports of one test.
@@ -26,6 +25,11 @@ const FOUND_MAX: Duration = Duration::from_secs(10);
 /// Resident pages of the release build's program file. An unoptimized one has over twice as many, which `node.memory`
 /// does not count, because the kernel can drop them.
 const PROGRAM_KIB: u64 = 28 << 10;
+
+/// These variables keep a busy machine from ending statements and transactions.
+const LONG_LIMITS: &str = include_str!("../harness/long-limits");
+/// Released daemons would warn about these variables.
+const TEST_VARIABLES: [&str; 3] = ["TIDEGATE_BIN", "TIDEGATE_SEED", "TIDEGATE_SIZE"];
 
 /// How a node is started.
 #[derive(Debug, Clone)]
@@ -48,6 +52,8 @@ pub struct NodeOptions {
     pub place: Place,
     /// Another daemon than the one built beside this test.
     pub program: Option<PathBuf>,
+    /// The node keeps the shipped time limits of statements and transactions. Otherwise they are long, unless a flag sets them.
+    pub has_shipped_limits: bool,
 }
 
 /// A running daemon; killed when dropped.
@@ -70,6 +76,7 @@ impl NodeOptions {
             env: Vec::new(),
             place: Place::Loopback,
             program: None,
+            has_shipped_limits: false,
         })
     }
 
@@ -85,6 +92,7 @@ impl NodeOptions {
             env: Vec::new(),
             place,
             program: None,
+            has_shipped_limits: true,
         }
     }
 
@@ -151,6 +159,12 @@ impl Node {
         if let Some(primary) = &options.primary {
             command.args(["--primary", primary]);
         }
+        for name in TEST_VARIABLES {
+            command.env_remove(name);
+        }
+        if !options.has_shipped_limits {
+            command.envs(LONG_LIMITS.lines().filter_map(|line| line.split_once('=')));
+        }
         command
             .args(&options.extra)
             .envs(options.env.iter().cloned());
@@ -210,21 +224,16 @@ impl Node {
             return Ok(None);
         };
         signal(child.id(), "TERM")?;
-        let deadline = Instant::now() + Duration::from_secs(30);
+        let wait = Wait::new(format!("{} to stop", self.options.id));
         loop {
             if let Some(status) = child.try_wait()? {
                 return Ok(status.code());
             }
-            if Instant::now() > deadline {
+            if let Err(expired) = wait.pause_thread() {
                 child.kill()?;
                 child.wait()?;
-                bail!(
-                    "{} did not stop within 30 s\n{}",
-                    self.options.id,
-                    self.log_tail()
-                );
+                bail!("{expired}\n{}", self.log_tail());
             }
-            std::thread::sleep(Duration::from_millis(10));
         }
     }
 
@@ -260,31 +269,46 @@ impl Node {
     }
 
     /// Waits until `condition` holds; on a time-out the error holds the node's own account.
-    pub async fn wait_for<F>(
+    pub async fn wait_for<F: Future<Output = bool>>(
         &mut self,
         what: &str,
         limit: Duration,
+        condition: impl FnMut() -> F,
+    ) -> Result<()> {
+        let wait = Wait::new(format!("{} {what}", self.options.id));
+        self.watch(wait.within(limit), what, condition).await
+    }
+
+    /// Does the same for rows that must arrive. Their absence is never put down to a busy machine.
+    pub async fn wait_for_rows<F: Future<Output = bool>>(
+        &mut self,
+        what: &str,
+        limit: Duration,
+        condition: impl FnMut() -> F,
+    ) -> Result<()> {
+        let wait = Wait::for_rows(format!("{} {what}", self.options.id));
+        self.watch(wait.within(limit), what, condition).await
+    }
+
+    async fn watch<F: Future<Output = bool>>(
+        &mut self,
+        wait: Wait,
+        what: &str,
         mut condition: impl FnMut() -> F,
-    ) -> Result<()>
-    where
-        F: Future<Output = bool>,
-    {
-        let deadline = Instant::now() + limit;
-        loop {
-            if condition().await {
-                return Ok(());
-            }
-            let running = self.is_running();
-            if Instant::now() > deadline || !running {
+    ) -> Result<()> {
+        while !condition().await {
+            ensure!(
+                self.is_running(),
+                "waited for {} {what}, but it has ended\n{}",
+                self.options.id,
+                self.log_tail()
+            );
+            if let Err(expired) = wait.pause().await {
                 let account = self.client().readyz_verbose().await;
-                bail!(
-                    "waited for {} {what} (running: {running})\n{account}\n{}",
-                    self.options.id,
-                    self.log_tail()
-                );
+                bail!("{expired}\n{account}\n{}", self.log_tail());
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
         }
+        Ok(())
     }
 
     /// The last lines the process wrote.
@@ -340,6 +364,10 @@ impl Node {
 impl Drop for Node {
     fn drop(&mut self) {
         self.kill().ok();
+        // The directory may be kept, and the reserve of 32 MiB is no evidence. In a lab it belongs to the state of a disk.
+        if self.options.place == Place::Loopback {
+            std::fs::remove_file(self.database().with_extension("db.reserve")).ok();
+        }
     }
 }
 
@@ -357,14 +385,12 @@ pub fn signal(pid: u32, name: &str) -> Result<()> {
 /// Runs `tidegate converge` against a node: exit code and what it said. A primary that was started
 /// again is ready before its replicas have found it, so they get some time.
 pub async fn converge(node: &Node, more: &[&str]) -> Result<(i32, String)> {
-    let (client, deadline) = (node.client(), Instant::now() + FOUND_MAX);
-    while Instant::now() < deadline && !has_all_replicas(&client).await {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let (client, wait) = (node.client(), Wait::new("the replicas").within(FOUND_MAX));
+    while !has_all_replicas(&client).await && wait.pause().await.is_ok() {}
     let url = node.client().url();
     let mut arguments = vec!["converge", "--url", &url];
     arguments.extend(more);
-    tidegate(&arguments, CONVERGE_LIMIT).await
+    tidegate(&arguments, DEADLINE).await
 }
 
 async fn has_all_replicas(client: &Client) -> bool {
@@ -380,7 +406,10 @@ pub async fn tidegate(arguments: &[&str], limit: Duration) -> Result<(i32, Strin
     command.stdin(Stdio::null()).stdout(Stdio::piped());
     let child = command.stderr(Stdio::piped()).spawn()?;
     let Ok(output) = tokio::time::timeout(limit, child.wait_with_output()).await else {
-        bail!("`tidegate {}` took over {limit:?}", arguments.join(" "));
+        bail!(
+            "missed deadline: `tidegate {}` took over {limit:?}",
+            arguments.join(" ")
+        );
     };
     let output = output?;
     let text = [output.stdout, output.stderr].concat();

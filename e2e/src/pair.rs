@@ -7,9 +7,7 @@ use tempfile::TempDir;
 
 use crate::dump::{self, Comparison};
 use crate::node::{Node, NodeOptions};
-
-/// How long a node of a small pair may take to be ready while other tests keep the machine busy.
-pub const READY_LIMIT: Duration = Duration::from_secs(90);
+pub use crate::waiting::DEADLINE as READY_LIMIT;
 
 /// Two daemons in one temporary directory.
 pub struct Pair {
@@ -68,7 +66,7 @@ impl Pair {
         let client = self.replica.client();
         let what = format!("to answer {query:?} with {wanted:?}");
         self.replica
-            .wait_for(&what, limit, async || {
+            .wait_for_rows(&what, limit, async || {
                 let found = client.execute(query, &[]).await.rows();
                 found.is_ok_and(|found| found == wanted)
             })

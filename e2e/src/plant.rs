@@ -83,7 +83,13 @@ impl Plant {
         }
         connection
             .execute_batch(self.sql())
-            .with_context(|| format!("planting {self:?}"))
+            .with_context(|| format!("planting {self:?}"))?;
+        let changes_rows = !matches!(self, Self::IndexDropped | Self::UserVersion);
+        ensure!(
+            !changes_rows || connection.changes() == 1,
+            "{self:?} was not planted"
+        );
+        Ok(())
     }
 
     /// Makes the difference in the files of a running node, which does not notice if it keeps no checksums. Its log must
@@ -131,6 +137,7 @@ impl Plant {
 
 /// Writes the changed pages over a file's. Its node may have checkpointed others meanwhile.
 fn overwrite_pages(file: &Path, before: &[u8], wanted: &[u8]) -> Result<()> {
+    ensure!(before != wanted, "no page differs, so nothing is planted");
     let file = std::fs::OpenOptions::new().write(true).open(file)?;
     for (number, page) in wanted.chunks(PAGE_BYTES).enumerate() {
         let place = number * PAGE_BYTES;

@@ -342,10 +342,9 @@ mod tests {
             ..Conditions::default()
         });
         stream.write_all(b"heard, not answered").await?;
-        let deadline = Instant::now() + Duration::from_secs(5);
-        while proxy.bytes().0 < 19 && Instant::now() < deadline {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        crate::waiting::Wait::new("the bytes")
+            .until(async || proxy.bytes().0 >= 19)
+            .await?;
         assert_eq!(proxy.bytes(), (19, 0));
         Ok(())
     }

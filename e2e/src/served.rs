@@ -8,10 +8,10 @@ use anyhow::Result;
 use tidegate_engine::engine::Engine;
 use tidegate_engine::error::Error;
 use tidegate_engine::log::openings::NextEpoch;
-use tidegate_engine::options::Options;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::Session;
 use tidegate_engine::store::{Store, Synchronous};
+use tidegate_engine::testing::patient_options;
 use tokio::runtime::Runtime;
 
 /// A primary with one session.
@@ -35,7 +35,7 @@ impl Served {
     }
 
     fn open_in(dir: &Path, epoch: NextEpoch) -> Result<Self> {
-        let mut options = Options::new(dir);
+        let mut options = patient_options(dir);
         options.synchronous = Synchronous::Normal;
         options.readers = 1;
         let engine = Engine::open(options)?;

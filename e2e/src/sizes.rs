@@ -1,11 +1,11 @@
-//! Sizes and seeds that the tiers of `e2e/test` set (`e2e/tiers`).
+//! This module has the seeds and sizes of `tidegate-testing`, and reads the switches for debugging.
 
 pub use tidegate_testing::sizes::*;
 
-/// The number in an environment variable, or `default` without one.
+/// Returns the number in a switch for debugging, or `default` if the variable is not set.
 ///
 /// # Panics
-/// If it is no number, because the test would run at another size than was asked for.
+/// If it is no number, because the test would run something else than was asked for.
 pub fn number(variable: &str, default: u64) -> u64 {
     match std::env::var(variable) {
         Ok(text) => text

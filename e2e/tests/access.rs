@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -12,6 +12,7 @@ use tidegate_e2e::certs::{self, certificates};
 use tidegate_e2e::client::{Client, text};
 use tidegate_e2e::node::{binary, signal, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::{DEADLINE, Wait};
 use tidegate_e2e::{Node, NodeOptions, Outcome};
 
 #[path = "access/definitions.rs"]
@@ -21,7 +22,6 @@ mod files;
 #[path = "access/tls.rs"]
 mod tls;
 
-const COMMAND_LIMIT: Duration = Duration::from_secs(30);
 const ROLES: [&str; 4] = ["read", "write", "schema", "admin"];
 /// What `docs/security.md` says of nobody's token.
 const NOTHING: &str = "nothing";
@@ -32,7 +32,7 @@ fn root() -> PathBuf {
 
 /// Runs a command that must succeed; what it printed.
 async fn command(words: &[&str]) -> Result<String> {
-    let (code, said) = tidegate(words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(words, DEADLINE).await?;
     ensure!(code == 0, "{words:?}: {code}: {said}");
     Ok(said)
 }
@@ -373,10 +373,9 @@ async fn a_node_stops_in_order_when_its_terminal_is_closed() -> Result<()> {
     ensure!(socket.exists(), "it is open");
     // The terminal, not the node.
     node.kill()?;
-    let deadline = Instant::now() + READY_LIMIT;
+    let wait = Wait::new("the socket to be closed");
     while socket.exists() {
-        ensure!(Instant::now() < deadline, "it was not closed in order");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause().await?;
     }
     Ok(())
 }

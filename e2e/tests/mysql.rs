@@ -32,6 +32,7 @@ use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::free_port;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::wire::{self, login};
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -104,15 +105,14 @@ impl Server {
     /// The stored names of temporary tables, as soon as there are so many.
     async fn wait_for_temporary(&self, count: usize) -> Result<Vec<String>> {
         let sql = "SELECT name FROM sqlite_schema WHERE name LIKE 'mysql_temporary%'";
-        let since = Instant::now();
+        let wait = Wait::new(format!("{count} temporary tables"));
         loop {
             let rows = self.node.client().execute(sql, &[]).await.rows()?;
             if rows.len() == count {
                 let names = rows.iter().filter_map(|row| row[0]["value"].as_str());
                 return Ok(names.map(str::to_owned).collect());
             }
-            ensure!(since.elapsed() < READY_LIMIT, "not {count}: {rows:?}");
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            wait.pause().await.with_context(|| format!("{rows:?}"))?;
         }
     }
 

@@ -6,7 +6,7 @@ mod calls;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::certs::{self, certificates};
@@ -15,16 +15,13 @@ use tidegate_e2e::listed::{count, run, run_soon, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIRST, Release, SECOND};
+use tidegate_e2e::released::{FIFTH, FIRST, Release, SECOND};
+use tidegate_e2e::waiting::{DEADLINE, Wait};
 use tidegate_e2e::{Node, NodeOptions, Outcome};
 use tidegate_replica::dial;
 use tokio::sync::RwLock;
 
 use calls::{asking, settings, stranger};
-
-const COMMAND_LIMIT: Duration = Duration::from_secs(30);
-/// Connections are judged every 10 s, and cut within a minute.
-const CUT_LIMIT: Duration = Duration::from_secs(120);
 
 /// The flags that make a node speak TLS with others.
 fn flags(certs: &Path, node: &str, mode: &str) -> Vec<String> {
@@ -119,7 +116,7 @@ async fn new_certificates_are_taken_while_the_nodes_run() -> Result<()> {
     let mut node = Node::start(options)?;
     node.wait_ready(READY_LIMIT).await?;
     let at = certs.to_str().context("UTF-8")?;
-    let (code, said) = tidegate(&["certs", "renew", at], COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&["certs", "renew", at], DEADLINE).await?;
     ensure!(code == 0, "{said}");
     let client = node.client();
     let taken = async || {
@@ -225,12 +222,13 @@ async fn restart_with(
                 .clone();
             let url = cluster.nodes[primary].client().url();
             let words = ["switchover", "--to", &next, &url, "--token-file", token];
-            let began = Instant::now();
-            while let (code, said) = tidegate(&words, COMMAND_LIMIT).await?
+            let wait = Wait::new("a switchover");
+            while let (code, said) = tidegate(&words, DEADLINE).await?
                 && code != 0
             {
                 // Releases do not wait for the election of a coordinator, nor repeat a vote that was voided.
-                ensure!(is_release && began.elapsed() < READY_LIMIT, "{said}");
+                ensure!(is_release, "{said}");
+                wait.check().context(said)?;
                 if cluster.primary().await? != primary {
                     break;
                 }
@@ -261,6 +259,11 @@ async fn a_cluster_under_load_goes_to_tls_and_tokens_and_back_without_a_failed_w
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_of_the_first_release_is_upgraded_to_tls_and_tokens_under_load() -> Result<()> {
     goes_to_tls_and_back(FIRST).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_of_the_fifth_release_is_upgraded_to_tls_and_tokens_under_load() -> Result<()> {
+    goes_to_tls_and_back(FIFTH).await
 }
 
 /// The first restart of each node upgrades it from this release.
@@ -334,7 +337,7 @@ async fn goes_to_tls_and_back(commit: &'static str) -> Result<()> {
             "-c",
             "SELECT 1",
         ];
-        let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+        let (code, said) = tidegate(&words, DEADLINE).await?;
         ensure!(code == 0, "{said}");
     }
     restart_with(&mut cluster, secured("prefer"), &plain, &token_file, &out).await?;
@@ -366,11 +369,10 @@ async fn exchange(
             std::fs::rename(new, used)?;
         }
     }
-    let deadline = Instant::now() + READY_LIMIT;
+    let wait = Wait::new("the certificates to be reloaded");
     for node in &cluster.nodes {
         while counted(&node.client(), "reloads", "taken").await? < taken {
-            ensure!(Instant::now() < deadline, "{}", node.log_tail());
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            wait.pause().await.with_context(|| node.log_tail())?;
         }
     }
     Ok(())
@@ -423,18 +425,18 @@ async fn an_authority_is_exchanged_under_load_and_a_thief_is_cut_off_without_a_r
     exchange(&cluster, &both, &used, &["ca.crt"], 1).await?;
     exchange(&cluster, &new, &used, &["tls.crt", "tls.key"], 2).await?;
     exchange(&cluster, &new, &used, &["ca.crt"], 3).await?;
-    let deadline = Instant::now() + CUT_LIMIT;
+    let wait = Wait::new("the old connections to be cut");
     for client in &mut stolen {
         while client.describe(dial::request(asking("n2"))).await.is_ok() {
-            ensure!(Instant::now() < deadline, "the peer is still answered");
-            tokio::time::sleep(Duration::from_millis(100)).await;
+            wait.pause().await?;
         }
     }
     // And both replicas have come back with their new ones.
     let cut = |node: &Node| node.log().matches("closing a peer connection").count();
     while cluster.nodes.iter().map(cut).sum::<usize>() < stolen.len() + 2 {
-        ensure!(Instant::now() < deadline, "{}", cluster.nodes[0].log_tail());
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        wait.pause()
+            .await
+            .with_context(|| cluster.nodes[0].log_tail())?;
     }
     run_soon(&cluster.nodes[0], "INSERT INTO t VALUES (0)").await?;
     stop.store(true, Ordering::Release);

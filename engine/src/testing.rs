@@ -318,6 +318,21 @@ pub fn rejoin(dir: &Path, source: &Store, fork: Seq) -> Result<Applied> {
     rejoin::install(&options, &batch.spool, fork)
 }
 
+/// Returns the default options, but with time limits that a busy machine does not reach. A test of a limit sets its own.
+pub fn patient_options(dir: impl AsRef<Path>) -> Options {
+    let long = std::time::Duration::from_secs(600);
+    Options {
+        read_wait_max: long,
+        statement_time_max: long,
+        write_time_max: long,
+        permit_wait_max: long,
+        transaction_idle_max: long,
+        transaction_permit_idle_max: long,
+        transaction_time_max: long,
+        ..Options::new(dir.as_ref())
+    }
+}
+
 /// Has `DELETE FROM t` clear tables from so many rows on, in this whole process.
 pub fn clear_tables_from(rows: u32) {
     crate::threads::clearing::ROWS_MIN.store(rows, std::sync::atomic::Ordering::Relaxed);

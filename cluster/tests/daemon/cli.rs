@@ -3,7 +3,8 @@
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+
+use tidegate_testing::waiting::Wait;
 
 fn tidegate(args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_tidegate"));
@@ -64,14 +65,12 @@ impl Node {
     }
 
     fn wait_ready(&mut self) {
-        let deadline = Instant::now() + Duration::from_secs(60);
+        let wait = Wait::new("the node to be ready");
         while tidegate(&["health", &self.health]).status.code() != Some(0) {
             let ended = self.child.try_wait().expect("asks");
-            assert!(
-                ended.is_none() && Instant::now() < deadline,
-                "{}",
-                self.log()
-            );
+            assert!(ended.is_none(), "{}", self.log());
+            wait.pause_thread()
+                .unwrap_or_else(|expired| panic!("{expired}\n{}", self.log()));
         }
     }
 

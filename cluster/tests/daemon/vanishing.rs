@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use tidegate_testing::waiting::in_time;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -12,11 +13,6 @@ use crate::support::{Node, execute, websocket};
 
 const ENDLESS: &str =
     "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
-const PROMPT: Duration = Duration::from_secs(10);
-
-async fn without_time_limit() -> Node {
-    Node::start_with(|_, options| options.statement_time_max = Duration::from_secs(600)).await
-}
 
 async fn connect(node: &Node) -> TcpStream {
     let address = node.url.strip_prefix("http://").expect("an address");
@@ -32,13 +28,14 @@ async fn vanish(node: &Node, client: TcpStream, route: &str) {
     };
     until_running(1).await;
     drop(client);
-    let stopped = tokio::time::timeout(PROMPT, until_running(0)).await;
-    assert!(stopped.is_ok(), "{route}: the query goes on for nobody");
+    in_time("the query to stop", until_running(0))
+        .await
+        .expect(route);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_query_of_a_vanished_client_stops_behind_each_http_route() {
-    let node = without_time_limit().await;
+    let node = Node::start().await;
     let stmt = json!({"sql": ENDLESS});
     let batch = json!({"steps": [{"stmt": stmt}]});
     for (path, body) in [
@@ -82,7 +79,7 @@ async fn a_client_that_only_stays_does_not_keep_the_database_open() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_query_of_a_vanished_websocket_stops_too() {
-    let node = without_time_limit().await;
+    let node = Node::start().await;
     let client = websocket::begin(&node, ENDLESS).await;
     vanish(&node, client, "WebSocket").await;
 }

@@ -12,11 +12,11 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use tokio::task::JoinHandle;
 
 use crate::client::{Client, Outcome, as_integer, integer};
-use crate::listed::LIMIT;
+use crate::waiting::in_time;
 
 /// Pause between writes through one node, and between looks at it.
 const PERIOD: Duration = Duration::from_millis(5);
@@ -70,8 +70,7 @@ impl Clock {
                 tokio::time::sleep(PERIOD).await;
             }
         };
-        let reached = tokio::time::timeout(LIMIT * 2, reached).await;
-        reached.context("nobody takes writes")
+        Ok(in_time("a node that takes writes", reached).await?)
     }
 
     /// The longest time without a write since the last one before `moment`.

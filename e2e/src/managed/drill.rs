@@ -22,6 +22,7 @@ use crate::node::Node;
 use crate::rng::Rng;
 use crate::scenario::matrix::{self, Row};
 use crate::scenario::{self, Load, freshness};
+use crate::sizes::{first_seed, sized};
 use crate::workload::{self, Mix};
 
 /// Clients of each node.
@@ -103,10 +104,11 @@ impl Drill {
     }
 
     async fn play(self, cluster: Managed, machines: Option<Machines>) -> Result<()> {
-        let rounds = match std::env::var("TIDEGATE_FAILOVERS") {
-            Ok(text) => text.parse()?,
-            Err(_) => self.faults.len(),
-        };
+        let rounds = sized(
+            self.faults.len(),
+            self.faults.len(),
+            self.faults.len().max(20),
+        );
         let mut stage = Stage::open(self, cluster, machines).await?;
         let mut faults = Vec::new();
         for _ in 0..rounds {
@@ -145,7 +147,7 @@ impl Stage {
             goes_on: drill.goes_on,
             losses,
             load,
-            rng: Rng::new(crate::sizes::number("TIDEGATE_E2E_SEED", drill.seed)),
+            rng: Rng::new(first_seed(drill.seed)),
             gaps: Gaps::default(),
             row: Row::of(drill.name),
             cluster,

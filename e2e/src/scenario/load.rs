@@ -14,13 +14,11 @@ use tokio::task::JoinSet;
 use crate::client::Client;
 use crate::fleet::{Fleet, Worker};
 use crate::history::Tally;
+use crate::waiting::in_time;
 use crate::workload::{Ledgers, Mix, Mixed};
 
 /// Pause of a client between two operations.
 const PAUSE: Duration = Duration::from_millis(20);
-/// Longest time for the last requests to be answered: a forwarded one whose primary was cut
-/// off is given up by pings.
-const LAST_ANSWERS: Duration = Duration::from_secs(60);
 
 /// The clients of a cluster.
 pub struct Load {
@@ -69,7 +67,7 @@ impl Load {
                 ended.expect("a client does not panic");
             }
         };
-        tokio::time::timeout(LAST_ANSWERS, all)
+        in_time("the last answers", all)
             .await
             .context("requests that are never answered")
     }

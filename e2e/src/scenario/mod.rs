@@ -25,14 +25,13 @@ use crate::client::Client;
 use crate::lab::{self, Disk, Entered, Family, Lab};
 use crate::node::{self, Node, NodeOptions};
 use crate::readiness::Sampler;
+use crate::sizes::sized;
+pub use crate::waiting::DEADLINE as LIMIT;
+use crate::waiting::Wait;
 use crate::workload::{self, Mix};
 use availability::Availability;
 use freshness::Freshness;
 use matrix::Row;
-
-/// Longest time to notice that something is wrong, or that it is well again: a few times the
-/// silence that ends a stream, and the longest wait before the next dial.
-pub const LIMIT: Duration = Duration::from_secs(60);
 
 /// What a scenario begins with.
 #[derive(Debug, Clone)]
@@ -178,13 +177,9 @@ impl Scene {
         Ok(())
     }
 
-    /// Lets time pass while things are as they are: `TIDEGATE_FAULT_SECONDS`, or two.
+    /// Lets time pass while things are as they are.
     pub async fn hold(&self) -> Result<()> {
-        let seconds = match std::env::var("TIDEGATE_FAULT_SECONDS") {
-            Ok(text) => text.parse().context("TIDEGATE_FAULT_SECONDS")?,
-            Err(_) => 2.0,
-        };
-        tokio::time::sleep(Duration::from_secs_f64(seconds)).await;
+        tokio::time::sleep(Duration::from_secs(sized(2, 2, 30))).await;
         Ok(())
     }
 
@@ -309,15 +304,14 @@ impl Scene {
 
 /// `tidegate converge` finds all equal, as this node sees them.
 pub(crate) async fn all_equal(node: &Node) -> Result<()> {
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("a comparison");
     loop {
         match node::converge(node, &[]).await? {
             (0, _) => return Ok(()),
             // A stream that is just being replaced has nothing to compare.
-            (2, _) if Instant::now() < deadline => {}
+            (2, said) => wait.pause().await.context(said)?,
             (code, said) => bail!("converge exits with {code}: {said}"),
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }
 

@@ -6,15 +6,14 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 
 use super::Storm;
 use crate::history::Tally;
 use crate::node::signal;
 use crate::rng::Rng;
+use crate::waiting::Wait;
 
-/// How long to try to catch a node with enough unanswered requests.
-const CATCH_LIMIT: Duration = Duration::from_secs(30);
 /// Time for answers that had left a node before it was stopped to be read by the clients.
 const ANSWERS_ARRIVE: Duration = Duration::from_millis(20);
 /// Longest time for which a killed node stays down.
@@ -54,9 +53,16 @@ impl Storm {
         Ok(())
     }
 
-    /// Waits until so many statements were sent.
+    /// Waits until so many statements were sent. It fails if no request is acknowledged until the deadline.
     pub(super) async fn reach(&mut self, statements: u64) -> Result<()> {
+        let progress = || Wait::new("an acknowledged request");
+        let (mut wait, mut acknowledged) = (progress(), self.fleet.tally().acknowledged);
         while self.fleet.statements() < statements {
+            if let Err(expired) = wait.check() {
+                let now = self.fleet.tally().acknowledged;
+                ensure!(now > acknowledged, expired);
+                (wait, acknowledged) = (progress(), now);
+            }
             if self.fleet.is_stopping() {
                 bail!("stopped at {} statements", self.fleet.statements());
             }
@@ -95,8 +101,12 @@ impl Storm {
     /// Stops the node at a moment when enough requests are unanswered, and leaves it stopped.
     async fn catch(&mut self, node: usize) -> Result<(Instant, usize)> {
         let wanted = self.options.unanswered;
-        let deadline = Instant::now() + CATCH_LIMIT;
-        while Instant::now() < deadline {
+        let wait = Wait::new(format!(
+            "{} to have {wanted} unanswered requests",
+            self.nodes[node].options().id
+        ));
+        loop {
+            wait.check()?;
             if self.fleet.in_flight(node) < wanted {
                 tokio::time::sleep(Duration::from_micros(200)).await;
                 continue;
@@ -117,9 +127,5 @@ impl Storm {
             signal(pid, "CONT")?;
             tokio::time::sleep(ANSWERS_ARRIVE).await;
         }
-        bail!(
-            "{} never had {wanted} unanswered requests",
-            self.nodes[node].options().id
-        )
     }
 }

@@ -28,10 +28,8 @@ use crate::dump;
 use crate::fleet::Fleet;
 use crate::node::{self, Node, NodeOptions};
 use crate::readiness::Sampler;
+use crate::waiting::{DEADLINE, in_time};
 use crate::workload::{self, Ledgers, Mix, Plan};
-
-/// Requests under way when the load is stopped are answered within this time.
-const LAST_ANSWERS_MAX: Duration = Duration::from_secs(60);
 
 /// How hard the storm blows.
 #[derive(Debug, Clone)]
@@ -52,7 +50,7 @@ pub struct Options {
     pub writes_everywhere: bool,
     /// Shares of the workloads.
     pub mix: Mix,
-    /// Limit for the load, kills included.
+    /// This is a distant limit for the load and the kills. The storm fails sooner if its progress stops.
     pub load_limit: Duration,
     /// Limit for a node to become ready.
     pub ready_limit: Duration,
@@ -74,7 +72,7 @@ impl Default for Options {
             writes_everywhere: true,
             mix: Mix::default(),
             load_limit: Duration::from_secs(1_800),
-            ready_limit: Duration::from_secs(60),
+            ready_limit: DEADLINE,
             keep_in: None,
             extra: Vec::new(),
         }
@@ -97,11 +95,22 @@ pub async fn run(options: Options) -> Result<Report> {
     let started = Instant::now();
     let mut storm = Storm::rise(options).await?;
     // Whatever goes wrong from here on is part of the verdict.
-    let outcome = storm.blow().await;
-    storm.report.note("under load", outcome);
-    let outcome = storm.calm().await;
-    storm.report.note("afterwards", outcome);
+    let outcomes = [
+        ("under load", storm.blow().await),
+        ("afterwards", storm.calm().await),
+    ];
     storm.settle().await;
+    // The runner must not take a storm with wrong rows for one that the machine starved.
+    let has_right_rows = storm.report.has_right_rows();
+    for (when, outcome) in outcomes {
+        let reword = |error: anyhow::Error| match has_right_rows {
+            true => error,
+            false => {
+                anyhow::Error::msg(format!("{error:#}").replace("missed deadline", "too late"))
+            }
+        };
+        storm.report.note(when, outcome.map_err(reword));
+    }
     storm.report.elapsed = started.elapsed();
     Ok(storm.report)
 }
@@ -158,10 +167,10 @@ impl Storm {
         let kills = tokio::time::timeout_at(limit, kills).await;
         self.fleet.focus(None);
         self.fleet.stop();
-        let load = tokio::time::timeout_at(limit + LAST_ANSWERS_MAX, load).await;
+        let load = in_time("the last answers", load).await;
         self.report.load = started.elapsed();
-        kills.context("kills and load took too long")??;
-        load.context("the load took too long")??;
+        kills.context("missed deadline: kills and load took too long")??;
+        load??;
         Ok(())
     }
 
@@ -222,10 +231,12 @@ fn judge(ledgers: &Ledgers, data_dir: &Path) -> Result<(String, Vec<checker::Rep
 fn start_nodes(options: &Options, base: &Path) -> Result<Vec<Node>> {
     let mut first = NodeOptions::primary("n1", &base.join("n1"))?;
     first.extra.clone_from(&options.extra);
+    first.has_shipped_limits = true;
     let mut nodes = vec![Node::start(first.clone())?];
     if options.nodes > 1 {
         let mut second = NodeOptions::replica_of(&first, "n2", &base.join("n2"))?;
         second.extra.clone_from(&options.extra);
+        second.has_shipped_limits = true;
         nodes.push(Node::start(second)?);
     }
     Ok(nodes)

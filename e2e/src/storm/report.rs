@@ -120,6 +120,15 @@ impl Report {
         all
     }
 
+    /// Tells whether every node passed its checks, and the files of the nodes are equal.
+    pub(super) fn has_right_rows(&self) -> bool {
+        let are_equal = self
+            .compared
+            .iter()
+            .all(|it| it.as_ref().is_ok_and(Comparison::is_equal));
+        are_equal && self.nodes.iter().all(|node| node.objections().is_empty())
+    }
+
     /// Lost acknowledged writes, false readies, and so on: nothing?
     pub fn passed(&self) -> bool {
         self.objections().is_empty()

@@ -43,6 +43,11 @@ pub fn seeds(default: u64, count: u64) -> Seeds {
     }
 }
 
+/// Tells whether a generator must have produced each of its rare cases. A few new seeds can miss one by chance.
+pub fn expects_rare_cases() -> bool {
+    given_seed().is_none() || sized(false, false, true)
+}
+
 /// Names a seed and says how to repeat it.
 pub fn repeat(seed: u64) -> String {
     let size = sized("small", "usual", "large");

@@ -34,10 +34,10 @@ impl Wait {
         }
     }
 
-    /// Begins to wait for rows that must arrive.
+    /// Begins to wait for rows that must arrive, or for a check that may concern rows.
     pub fn for_rows(what: impl Display) -> Self {
         Self {
-            verdict: "wrong or missing rows",
+            verdict: "wrong or missing result",
             ..Self::new(what)
         }
     }
@@ -53,6 +53,14 @@ impl Wait {
             return Ok(());
         }
         Err(self.expired())
+    }
+
+    /// Waits until the condition holds.
+    pub async fn until(self, mut holds: impl AsyncFnMut() -> bool) -> Result<(), Expired> {
+        while !holds().await {
+            self.pause().await?;
+        }
+        Ok(())
     }
 
     /// Pauses before the next attempt, or fails if the limit has passed.
@@ -77,15 +85,6 @@ impl Wait {
             self.verdict, self.limit, self.what
         ))
     }
-}
-
-/// Waits until the condition holds.
-pub async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) -> Result<(), Expired> {
-    let wait = Wait::new(what);
-    while !holds().await {
-        wait.pause().await?;
-    }
-    Ok(())
 }
 
 /// Waits until the future is complete.

@@ -6,9 +6,10 @@ use tidegate_e2e::certs::certificates;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions};
 
-use super::{COMMAND_LIMIT, command};
+use super::command;
 
 #[tokio::test]
 async fn clients_speak_tls_and_plaintext_clients_are_told() -> Result<()> {
@@ -42,8 +43,7 @@ async fn clients_speak_tls_and_plaintext_clients_are_told() -> Result<()> {
     let ca = certs.join("ca.crt").display().to_string();
     let said = command(&["sql", "--url", &secure, "--ca", &ca, "-c", "SELECT 40 + 2"]).await?;
     ensure!(said.contains("42"), "{said}");
-    let (code, said) =
-        tidegate(&["sql", "--url", &secure, "-c", "SELECT 1"], COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&["sql", "--url", &secure, "-c", "SELECT 1"], DEADLINE).await?;
     ensure!(code == 3 && said.contains("--ca"), "{code}: {said}");
     let (status, told) = node
         .client()
@@ -70,7 +70,7 @@ async fn clients_speak_tls_and_plaintext_clients_are_told() -> Result<()> {
     node.spawn()?;
     node.wait_ready(READY_LIMIT).await?;
     let words = ["sql", "--url", &secure, "--ca", &ca, "-c", "SELECT 1"];
-    ensure!(tidegate(&words, COMMAND_LIMIT).await?.0 == 3);
+    ensure!(tidegate(&words, DEADLINE).await?.0 == 3);
     ensure!(
         node.log()
             .contains("tried TLS, but this port has no certificate")
@@ -104,7 +104,7 @@ async fn a_node_that_wants_certificates_of_clients_lets_commands_in_that_show_on
     let ca = file("ca.crt");
     let ask = async |more: &[&str]| {
         let words = ["sql", "--url", &url, "--ca", &ca, "-c", "SELECT 40 + 2"];
-        tidegate(&[&words[..], more].concat(), COMMAND_LIMIT).await
+        tidegate(&[&words[..], more].concat(), DEADLINE).await
     };
     let (cert, key) = (file("ops.user/tls.crt"), file("ops.user/tls.key"));
     let (code, said) = ask(&["--cert", &cert, "--key", &key]).await?;

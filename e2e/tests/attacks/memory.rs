@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use tidegate_e2e::client::text;
 use tidegate_e2e::node::free_port;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::in_time;
 use tidegate_e2e::{Node, NodeOptions, Outcome};
 use tokio::task::JoinSet;
 
@@ -147,7 +148,7 @@ async fn clients_that_stop_reading_keep_neither_small_nor_large_results_from_oth
             .is_ok()
     };
     let until_served = async { while !is_served().await {} };
-    tokio::time::timeout(READY_LIMIT, until_served).await?;
+    in_time("an answer", until_served).await?;
     ensure!(server.node.log().contains("stopped reading its result"));
     Ok(())
 }

@@ -8,9 +8,10 @@ use tidegate_e2e::listed::{
 };
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, Pair};
 
-use crate::{COMMAND_LIMIT, answer, text};
+use crate::{answer, text};
 
 #[tokio::test]
 async fn a_restored_copy_in_the_place_of_a_peer_neither_stops_its_original_nor_feeds_it()
@@ -39,7 +40,7 @@ async fn a_restored_copy_in_the_place_of_a_peer_neither_stops_its_original_nor_f
         ),
     )?;
     let words = ["restore", text(&folder)?, "--config", text(&file)?];
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(
         code == 1 && said.contains("n1 at") && !restored.exists(),
         "{code}: {said}"

@@ -14,11 +14,13 @@ use tempfile::TempDir;
 use tidegate_e2e::lab::{self, Entered};
 use tidegate_e2e::listed::{LIMIT, run};
 use tidegate_e2e::node::{converge, tidegate};
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions, Pair};
 use tidegate_engine::compaction::{Limits, Step};
-use tidegate_engine::{Engine, Options, Params, Session, Store};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params, Session, Store};
 
-use super::{COMMAND_LIMIT, DATABASE, answer, archiving, files, restore, text, wait_archived};
+use super::{DATABASE, answer, archiving, files, restore, text, wait_archived};
 
 /// A loaded machine must not make a compaction give up.
 const PATIENT: Limits = Limits {
@@ -57,7 +59,7 @@ impl Bed {
         std::fs::create_dir(dir)?;
         let form = format!("PRAGMA page_size = {page_bytes}; PRAGMA journal_mode = WAL");
         Connection::open(dir.join(DATABASE))?.execute_batch(&form)?;
-        let engine = Engine::open(Options::new(dir))?;
+        let engine = Engine::open(patient_options(dir))?;
         engine.start_primary("n1", "test")?;
         let bed = Self {
             session: RefCell::new(engine.session()),
@@ -292,7 +294,7 @@ fn a_replica_that_is_promoted_at_any_step_of_a_compaction_keeps_its_writes() -> 
         .into_iter()
         .chain([(Step::Swapping, 1), (Step::Swapping, 2)]);
     for (round, (step, skipped)) in points.enumerate() {
-        let engine = Engine::open(Options::new(&data))?;
+        let engine = Engine::open(patient_options(&data))?;
         drop(engine.start_replica()?);
         let write = format!("INSERT INTO late VALUES ('promoted {round}')");
         let promote = || {
@@ -427,7 +429,7 @@ async fn both_nodes_are_compacted_under_writes_and_stay_equal() -> Result<()> {
     let mut pair = Pair::start(&FRAGMENTED.map(str::to_owned), &[]).await?;
     let (client, url) = (pair.primary.client(), pair.primary.client().url());
     let advises = async || {
-        let said = tidegate(&["status", &url], COMMAND_LIMIT).await;
+        let said = tidegate(&["status", &url], DEADLINE).await;
         said.is_ok_and(|(_, said)| said.contains("`tidegate compact` would return"))
     };
     pair.primary
@@ -529,7 +531,7 @@ fn a_full_disk_is_ready_after_a_drop_and_gets_its_space_back() -> Result<()> {
             .await?;
         }
         node.wait_unready(LIMIT).await?;
-        let (code, said) = tidegate(&["compact", &node.client().url()], COMMAND_LIMIT).await?;
+        let (code, said) = tidegate(&["compact", &node.client().url()], DEADLINE).await?;
         ensure!(code == 1 && said.contains("enlarge the volume"), "{said}");
         run(&node, "DROP TABLE t").await?;
         disk.fill()?;

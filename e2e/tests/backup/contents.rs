@@ -6,10 +6,9 @@ use tidegate_e2e::Pair;
 use tidegate_e2e::certs::{self, certificates};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
+use tidegate_e2e::waiting::DEADLINE;
 
-use super::{
-    COMMAND_LIMIT, DATABASE, answer, archiving, files, restore, setup, text, wait_archived,
-};
+use super::{DATABASE, answer, archiving, files, restore, setup, text, wait_archived};
 
 #[tokio::test]
 async fn changes_of_more_pages_than_a_cache_holds_come_back() -> Result<()> {
@@ -92,7 +91,7 @@ async fn a_whole_backup_that_differs_from_what_was_live_is_not_restored() -> Res
     base.holds.tables[0].rows += 1;
     std::fs::write(head, serde_json::to_vec(&base.sealed())?)?;
     let words = ["restore", text(&folder)?, "--data-dir", text(&back)?];
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(
         code == 1 && said.contains("does not match the live database"),
         "{code}: {said}"

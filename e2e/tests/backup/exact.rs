@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{binary, signal, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::process::{Child, Command};
 
-use super::{COMMAND_LIMIT, DATABASE, answer, text};
+use super::{DATABASE, answer, text};
 
 async fn started(dir: &Path, statements: &[&str]) -> Result<Node> {
     let mut node = Node::start(NodeOptions::primary("n1", &dir.join("n1"))?)?;
@@ -65,7 +66,7 @@ async fn every_real_keeps_its_bits_in_a_restored_table_and_in_a_dump() -> Result
         vec!["(?)"; reals.len()].join(",")
     );
     node.client().execute(&insert, &bound).await.rows()?;
-    let (_, dump) = tidegate(&["sql", &url, "-c", ".dump"], COMMAND_LIMIT).await?;
+    let (_, dump) = tidegate(&["sql", &url, "-c", ".dump"], DEADLINE).await?;
     answer(&["backup", &url, "--to", text(&folder)?]).await?;
 
     let restored = answer(&[
@@ -87,7 +88,7 @@ async fn every_real_keeps_its_bits_in_a_restored_table_and_in_a_dump() -> Result
     run(&node, "DROP TABLE r").await?;
     let (code, said) = tidegate(
         &["sql", &url, "-c", &format!(".read {}", text(&script)?)],
-        COMMAND_LIMIT,
+        DEADLINE,
     )
     .await?;
     let count = changed(&node, &bound).await?;
@@ -161,7 +162,7 @@ async fn a_restored_table_fits_the_tables_around_it_or_warns() -> Result<()> {
             .all(|at| told["tables"][at]["verified"] == true),
         "{told}"
     );
-    let (code, said) = tidegate(&with("bodies"), COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&with("bodies"), DEADLINE).await?;
     ensure!(code == 1 && said.contains("CREATE VIEW bodies"), "{said}");
     run(&node, "DELETE FROM note").await?;
     run(&node, "DROP TABLE doc").await?;
@@ -176,7 +177,7 @@ async fn a_restored_table_fits_the_tables_around_it_or_warns() -> Result<()> {
         .await?;
     ensure!(piped.status.success() && piped.stdout.starts_with(b"SQLite format 3\0"));
     ensure!(piped.stdout.len() % 512 == 0 && !dir.path().join("-").exists());
-    let (code, said) = tidegate(&["kill", "999999", &url], COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&["kill", "999999", &url], DEADLINE).await?;
     ensure!(code == 1, "{said}");
     Ok(())
 }

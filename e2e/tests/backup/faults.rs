@@ -5,7 +5,7 @@
 //! that the archive claims is read back whole, unless the turn failed or raised the alarm; at the end the alarm is off,
 //! and every state has been restored and compared.
 //!
-//! An ordinary run takes a seeded sample. `FAULTS=all` runs every case, `FAULTS_SEED=7` another sample.
+//! An ordinary run takes a seeded sample. The large size runs every case.
 
 use std::ops::Range;
 use std::path::Path;
@@ -26,6 +26,7 @@ use tidegate::backup::survey::survey;
 use tidegate::backup::{restore, retention};
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::served::Served;
+use tidegate_e2e::sizes::{first_seed, sized};
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::log::meta;
 use tidegate_engine::testing::Replica;
@@ -338,10 +339,10 @@ fn cases() -> Result<Vec<Case>> {
             fault,
         }));
     }
-    if std::env::var("FAULTS").is_ok_and(|which| which == "all") {
+    if sized(false, false, true) {
         return Ok(cases);
     }
-    let mut rng = Rng::new(std::env::var("FAULTS_SEED").map_or(Ok(1), |seed| seed.parse())?);
+    let mut rng = Rng::new(first_seed(1));
     Ok((0..SAMPLE)
         .filter_map(|_| rng.choose(&cases).copied())
         .collect())

@@ -1,6 +1,7 @@
 //! The archive has every acknowledged write, or the node says so.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use tidegate_e2e::lab::{self, Disk, Family, Lab};
@@ -42,7 +43,7 @@ fn log_segments_and_base_backups_go_on_without_room_for_a_copy() -> Result<()> {
             run(node, "INSERT INTO t VALUES (1)").await?;
             rows += 1;
             ensure!(rows < 30, "no base backup is taken\n{}", node.log_tail());
-            tokio::time::timeout(LIMIT / 4, wait_archived(node)).await??;
+            tokio::time::timeout(Duration::from_secs(15), wait_archived(node)).await??;
         }
         node.kill()?;
         ensure!(archived_rows(&folder, dir).await? == rows);
@@ -63,7 +64,7 @@ async fn a_primary_whose_replica_is_away_archives_while_it_is_drained_and_when_i
     // Longer than the turns of two uploaders overlap.
     tokio::time::sleep(std::time::Duration::from_secs(6)).await;
     run(&nodes[0], "INSERT INTO t VALUES (1)").await?;
-    tokio::time::timeout(LIMIT / 4, wait_archived(&mut nodes[0])).await??;
+    tokio::time::timeout(Duration::from_secs(15), wait_archived(&mut nodes[0])).await??;
     run(&nodes[0], "INSERT INTO t VALUES (2)").await?;
     nodes[0].stop_in_order()?;
     ensure!(
@@ -100,7 +101,7 @@ async fn overlapping_starts_are_reported_and_earlier_clusters_expire_on_request(
     };
     old.wait_for(
         "to say that its commits are not carried over",
-        LIMIT / 6,
+        Duration::from_secs(10),
         has_alarm,
     )
     .await?;

@@ -24,15 +24,15 @@ use tidegate_e2e::listed::{LIMIT, count, listed, run, status, wait_count};
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::paths::{files, text};
+use tidegate_e2e::waiting::{DEADLINE, in_time};
 use tidegate_e2e::{Node, NodeOptions, Pair};
 
-const COMMAND_LIMIT: Duration = Duration::from_secs(60);
 const DATABASE: &str = "tidegate.db";
 
 /// Runs a command with `--output json` that must succeed.
 async fn answer(words: &[&str]) -> Result<Value> {
     let words = [words, &["--output", "json"]].concat();
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(code == 0, "{words:?}: {code}: {said}");
     serde_json::from_str(said.trim()).with_context(|| said.clone())
 }
@@ -71,7 +71,7 @@ async fn a_backup_comes_back_as_it_was_with_a_history_of_its_own() -> Result<()>
     let at = first["position"].to_string();
     let words = ["restore", text(&folder)?, "--data-dir", text(&restored)?];
     answer(&[&words[..], &["--at", &at]].concat()).await?;
-    let again = tidegate(&words, COMMAND_LIMIT).await?;
+    let again = tidegate(&words, DEADLINE).await?;
     ensure!(again.0 == 3 && again.1.contains("already"), "{again:?}");
     let mut copy = Node::start(NodeOptions::primary("r1", &restored)?)?;
     copy.wait_ready(READY_LIMIT).await?;
@@ -121,7 +121,7 @@ async fn a_node_puts_a_backup_where_it_archives_itself_on_request() -> Result<()
     // One that archives itself nowhere says so.
     let alone = Pair::start(&[], &[]).await?;
     let words = ["backup", &alone.primary.client().url()];
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(code == 1 && said.contains("backup.to"), "{code}: {said}");
     Ok(())
 }
@@ -135,7 +135,7 @@ async fn a_backup_becomes_a_plain_file_that_sqlite_reads_and_writes() -> Result<
     answer(&["backup", &replica, "--to", text(&folder)?]).await?;
     let words = ["restore", text(&folder)?, "--file", text(&file)?];
     answer(&words).await?;
-    let again = tidegate(&words, COMMAND_LIMIT).await?;
+    let again = tidegate(&words, DEADLINE).await?;
     ensure!(again.0 == 3 && again.1.contains("already"), "{again:?}");
     let left: Vec<_> = std::fs::read_dir(dir.path())?.collect();
     ensure!(left.len() == 2, "{left:?}");
@@ -190,7 +190,7 @@ async fn restore_verifications_are_repeated_also_at_an_interval_under_an_hour() 
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    let waited = tokio::time::timeout(LIMIT, repeated).await;
+    let waited = in_time("the order to succeed", repeated).await;
     waited.with_context(|| nodes[0].log_tail())
 }
 
@@ -211,7 +211,7 @@ async fn wait_writes(node: &mut Node, writes: bool) -> Result<()> {
 
 /// Runs a restore. On a busy machine there may be no digests of the last second.
 async fn restore(words: &[&str]) -> Result<()> {
-    let (code, said) = tidegate(words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(words, DEADLINE).await?;
     ensure!(
         code == 0 || code == 2 && said.contains("unproven"),
         "{words:?}: {code}: {said}"
@@ -378,7 +378,7 @@ async fn a_damaged_backup_is_named_and_nothing_is_restored() -> Result<()> {
         for damaged in [flipped, whole[..middle].to_vec(), Vec::new()] {
             std::fs::write(&path, damaged)?;
             let words = ["restore", text(&folder)?, "--data-dir", text(&target)?];
-            let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+            let (code, said) = tidegate(&words, DEADLINE).await?;
             ensure!(code != 0, "{}: {said}", path.display());
             ensure!(
                 !target.join(DATABASE).exists(),
@@ -437,7 +437,7 @@ async fn a_replica_from_an_encrypted_archive_follows_the_running_primary() -> Re
         ensure!(!found, "{} can be read", path.display());
     }
     let verify = ["backup", "verify", "--deep", text(&folder)?];
-    let (code, said) = tidegate(&verify, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&verify, DEADLINE).await?;
     ensure!(code == 1 && said.contains("wrong_key"), "{code}: {said}");
     let key = ["--backup-key-file", text(&key)?];
     answer(&[&verify[..], &key].concat()).await?;

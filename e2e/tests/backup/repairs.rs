@@ -8,11 +8,9 @@ use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, listed, run, wait_count};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 
-use super::{
-    COMMAND_LIMIT, answer, archiving, backup_of, files, now, restore, text, wait_archived,
-    wait_writes,
-};
+use super::{answer, archiving, backup_of, files, now, restore, text, wait_archived, wait_writes};
 
 /// Waits until the alarm `backup` has these words.
 pub async fn wait_alarm(node: &mut Node, words: &str) -> Result<()> {
@@ -132,7 +130,7 @@ async fn a_lost_log_segment_is_named_and_the_advice_can_be_followed() -> Result<
     std::fs::remove_file(&lost)?;
     wait_alarm(&mut nodes[0], "archive_repaired").await?;
     ensure!(restored_rows(place, &[]).await? == 3);
-    let (code, said) = tidegate(&["backup", "verify", place], COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&["backup", "verify", place], DEADLINE).await?;
     ensure!(
         code == 1 && said.matches("is missing").count() == 1 && said.contains(text(&lost)?),
         "{said}"
@@ -146,11 +144,8 @@ async fn a_lost_log_segment_is_named_and_the_advice_can_be_followed() -> Result<
         .as_u64()
         .context("a position")?;
     let inside = (end - 1).to_string();
-    let (code, said) = tidegate(
-        &["restore", place, "--dry-run", "--at", &inside],
-        COMMAND_LIMIT,
-    )
-    .await?;
+    let (code, said) =
+        tidegate(&["restore", place, "--dry-run", "--at", &inside], DEADLINE).await?;
     ensure!(
         code == 1 && said.contains(&format!("from position {end} on")),
         "{said}"
@@ -165,7 +160,7 @@ async fn a_log_segment_that_was_lost_while_the_node_was_down_leaves_a_clean_arch
     insert(&mut nodes[0], 3).await?;
     nodes[0].stop_in_order()?;
     std::fs::remove_file(middle_link(&folder)?)?;
-    let (code, said) = tidegate(&["restore", text(&folder)?, "--dry-run"], COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&["restore", text(&folder)?, "--dry-run"], DEADLINE).await?;
     ensure!(
         code == 1 && !said.contains("a state from position"),
         "{said}"

@@ -59,6 +59,11 @@ async fn the_archive_keeps_the_commits_of_a_damaged_log_as_its_latest_until_the_
     ensure!(held["results"][1]["type"] == "ok", "{held}");
     let lost = archive_more(node).await?;
     node.kill()?;
+    let stored = std::fs::read(node.database())?;
+    ensure!(
+        !stored.windows(5).any(|it| it == b"alost"),
+        "the fault cannot be planted, because a checkpoint has copied the rows"
+    );
     let log = node.options().data_dir.join("tidegate.db-wal");
     let mut bytes = std::fs::read(&log)?;
     let at = bytes
@@ -74,11 +79,13 @@ async fn the_archive_keeps_the_commits_of_a_damaged_log_as_its_latest_until_the_
         status["damage"]["kind"] == "lost_commits" && status["role"] == "primary"
     };
     node.spawn()?;
-    node.wait_for("to tell the loss", LIMIT, is_told).await?;
+    node.wait_for_rows("to tell the loss", LIMIT, is_told)
+        .await?;
     node.stop_in_order()?;
     ensure!(objects(&folder, "-e1")? == before && restored_iban(&folder, &[]).await?.0 == "lost");
     node.spawn()?;
-    node.wait_for("to tell the loss", LIMIT, is_told).await?;
+    node.wait_for_rows("to tell the loss", LIMIT, is_told)
+        .await?;
     accept(node, &[]).await?;
     follows_and_keeps(node, &folder, &lost).await
 }

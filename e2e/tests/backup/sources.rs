@@ -63,7 +63,8 @@ fn both_copies(dir: &Path) -> Result<Vec<PathBuf>> {
 fn edit(dir: &Path) -> Result<()> {
     for copy in both_copies(dir)? {
         let sqlite = rusqlite::Connection::open(copy.join(DATABASE))?;
-        sqlite.execute_batch("UPDATE account SET iban = 'edited' WHERE id = 700")?;
+        let rows = sqlite.execute("UPDATE account SET iban = 'edited' WHERE id = 700", [])?;
+        ensure!(rows == 1, "the edit was not planted");
     }
     Ok(())
 }
@@ -77,14 +78,17 @@ pub async fn accept(node: &Node, more: &[&str]) -> Result<()> {
 
 /// Calls `change` with each page of this kind that holds the word, and the place of the word's last byte.
 fn change_pages(file: &mut [u8], kind: u8, word: &str, change: fn(&mut [u8], usize)) {
+    let mut is_planted = false;
     for page in file.chunks_mut(PAGE_BYTES).filter(|page| page[0] == kind) {
         while let Some(at) = page
             .windows(word.len())
             .position(|it| it == word.as_bytes())
         {
             change(page, at + word.len() - 1);
+            is_planted = true;
         }
     }
+    assert!(is_planted, "no page of kind {kind} holds {word}");
 }
 
 /// Turns an `a` into a `c`.
@@ -145,7 +149,7 @@ pub async fn wait_iban(node: &mut Node, folder: &Path, more: &[&str], iban: &str
             .await
             .is_ok_and(|it| it.0 == iban)
     };
-    node.wait_for(&format!("to archive {iban}"), LIMIT, has_it)
+    node.wait_for_rows(&format!("to archive {iban}"), LIMIT, has_it)
         .await
 }
 
@@ -233,7 +237,7 @@ async fn a_base_backup_whose_rows_break_a_rule_restores_and_they_hide_no_bad_ind
     let from = text(&folder)?;
     let has_it = async || restored_rows(from, &[]).await.is_ok_and(|it| it == 1);
     nodes[0]
-        .wait_for("to archive the edit", LIMIT, has_it)
+        .wait_for_rows("to archive the edit", LIMIT, has_it)
         .await?;
     nodes[0].stop_in_order()?;
     ensure!(verify(&folder).await?.0 == 0);
@@ -322,7 +326,7 @@ async fn the_archive_follows_a_repair_from_a_replica() -> Result<()> {
     nodes[1].spawn()?;
     let client = nodes[1].client();
     let differs = async || status(&client, "state").await == "diverged";
-    nodes[1].wait_for("to differ", LIMIT, differs).await?;
+    nodes[1].wait_for_rows("to differ", LIMIT, differs).await?;
     let (code, said) = converge(&nodes[0], &["--repair", "--from", "n2"]).await?;
     ensure!(code == 0, "{said}");
     wait_iban(&mut nodes[1], &folder, &[], "DE700c").await?;

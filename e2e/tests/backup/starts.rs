@@ -3,15 +3,16 @@
 use std::ffi::OsString;
 use std::fs::DirEntry;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, count, order, run, status};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::{DEADLINE, Wait};
 
-use super::{COMMAND_LIMIT, archiving, text, wait_archived};
+use super::{archiving, text, wait_archived};
 
 const OPTION: &str = "--backup-restore-if-empty";
 const WARNING: &str = "started a new, empty database";
@@ -61,14 +62,14 @@ async fn a_node_that_lost_its_data_restores_it_or_warns() -> Result<()> {
     for flag in ["--client-addr", "--peer-addr", "--health-addr"] {
         words.extend([flag, "127.0.0.1:0"]);
     }
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(
         code == 1 && said.contains("restore --cluster"),
         "{code}: {said}"
     );
 
     words.extend(["--peer", "n2=http://127.0.0.1:1"]);
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(
         code == 3 && said.contains("without peers"),
         "{code}: {said}"
@@ -109,10 +110,9 @@ async fn a_first_base_backup_that_broke_off_does_not_hide_the_archive_before_it(
     let refuses = async || {
         std::fs::read_to_string(&log).is_ok_and(|log| log.contains("with `tidegate restore`"))
     };
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("a refusal");
     while !refuses().await {
-        ensure!(Instant::now() < deadline, "{}", node.log_tail());
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        wait.pause().await.with_context(|| node.log_tail())?;
     }
     Ok(())
 }

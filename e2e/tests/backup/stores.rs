@@ -8,10 +8,11 @@ use anyhow::{Context, Result, ensure};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions};
 
 use super::repairs::{restored_rows, wait_alarm};
-use super::{COMMAND_LIMIT, text, wait_archived};
+use super::{text, wait_archived};
 use tidegate_e2e::s3::{Fault, PLACE, Request, Store};
 
 async fn start(dir: &Path, store: &Store, more: &[&str]) -> Result<Node> {
@@ -170,7 +171,7 @@ async fn an_endpoint_beside_a_folder_raises_the_alarm_and_the_folder_is_written(
     wait_archived(&mut node).await?;
     wait_alarm(&mut node, "is a local directory").await?;
     let words = [&["backup", "list", text(&folder)?], &flags[..]].concat();
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(
         code == 0
             && said.contains("point-in-time recovery")

@@ -5,13 +5,14 @@ use std::cell::Cell;
 use anyhow::{Context, Result, bail, ensure};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{converge, tidegate};
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, Pair};
 
-use super::{COMMAND_LIMIT, answer, archiving, restore, setup, text, wait_archived};
+use super::{answer, archiving, restore, setup, text, wait_archived};
 
 async fn dump(node: &Node, table: &str) -> Result<String> {
     let words = ["sql", &node.client().url(), "-c", &format!(".dump {table}")];
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(code == 0, "{said}");
     Ok(said)
 }
@@ -57,7 +58,7 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
     let with = |more: &[&'static str]| [&words[..], more, &["--at", &at]].concat();
     let (code, _) = converge(&nodes[0], &[]).await?;
     ensure!(code == 0);
-    let (code, said) = tidegate(&with(&["Item", "--table", "none"]), COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&with(&["Item", "--table", "none"]), DEADLINE).await?;
     ensure!(code == 1 && said.contains("no table none"), "{said}");
     restore(&with(&["item"])).await?;
     ensure!(dump(&nodes[0], "Item").await? == before && dump(&nodes[0], "log").await? == logged);
@@ -71,7 +72,7 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
     }
     let (code, _) = converge(&nodes[0], &[]).await?;
     ensure!(code == 0);
-    let (code, said) = tidegate(&with(&["Item"]), COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&with(&["Item"]), DEADLINE).await?;
     ensure!(code == 3 && said.contains("--replace"), "{said}");
     ensure!(
         said.contains("CREATE TABLE old AS SELECT") && !said.contains("rename"),
@@ -87,7 +88,7 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
     }
     let seventh = "SELECT rowid FROM search('seventh')";
     ensure!(run(&nodes[0], seventh).await?.len() == 1);
-    let (_, said) = tidegate(&with(&["Item", "--replace", "--in-steps"]), COMMAND_LIMIT).await?;
+    let (_, said) = tidegate(&with(&["Item", "--replace", "--in-steps"]), DEADLINE).await?;
     let listed = ["is back", "added_column", "CREATE INDEX added_index"];
     ensure!(
         listed.iter().all(|part| said.contains(part)) && !said.contains("item_v"),
@@ -135,7 +136,7 @@ async fn a_restore_in_steps_never_replaces_a_row_that_a_client_wrote_between_the
         run(&pair.primary, "DROP TABLE t").await?;
         let is_over = Cell::new(false);
         let restoring = async {
-            let outcome = tidegate(&words, COMMAND_LIMIT).await;
+            let outcome = tidegate(&words, DEADLINE).await;
             is_over.set(true);
             outcome
         };
@@ -186,11 +187,11 @@ async fn writing_a_file_removes_nothing_beside_it() -> Result<()> {
 async fn a_running_node_gives_a_plain_file_that_import_takes_back() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let mut pair = Pair::start(&setup(), &[]).await?;
-    pair.wait_same("SELECT * FROM log", COMMAND_LIMIT).await?;
+    pair.wait_same("SELECT * FROM log", DEADLINE).await?;
     let (file, url) = (dir.path().join("plain.db"), pair.replica.client().url());
     let words = ["backup", &url, "--file", text(&file)?];
     answer(&words).await?;
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(code == 3 && said.contains("already exists"), "{said}");
     ensure!(std::fs::read_dir(dir.path())?.count() == 1);
     let sqlite = rusqlite::Connection::open(&file)?;

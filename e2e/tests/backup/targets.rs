@@ -13,10 +13,11 @@ use tidegate::backup::plan::{Plan, Target};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions};
 
 use super::repairs::{insert, piece, restored_rows};
-use super::{COMMAND_LIMIT, add_base, answer, archiving, now, text};
+use super::{add_base, answer, archiving, now, text};
 
 /// An archive with one row that nothing writes any more, and a copy of its last state.
 async fn archive() -> Result<(TempDir, PathBuf, String)> {
@@ -32,7 +33,7 @@ async fn archive() -> Result<(TempDir, PathBuf, String)> {
 }
 
 async fn plan(place: &str, at: &str) -> Result<(i32, String)> {
-    tidegate(&["restore", place, "--dry-run", "--at", at], COMMAND_LIMIT).await
+    tidegate(&["restore", place, "--dry-run", "--at", at], DEADLINE).await
 }
 
 #[tokio::test]
@@ -87,7 +88,7 @@ async fn a_time_past_the_end_is_a_warning_in_text_and_in_json() -> Result<()> {
 async fn the_times_that_commands_print_are_accepted() -> Result<()> {
     let (_dir, folder, _) = archive().await?;
     let place = text(&folder)?;
-    let (_, listed) = tidegate(&["backup", "list", place], COMMAND_LIMIT).await?;
+    let (_, listed) = tidegate(&["backup", "list", place], DEADLINE).await?;
     let end = listed
         .split(" to ")
         .nth(1)
@@ -117,7 +118,7 @@ async fn one_backup_that_is_later_than_asked_or_of_another_cluster_is_refused() 
     let (code, said) = plan(&copy, "2020-01-01T00:00:00Z").await?;
     ensure!(code == 1 && said.contains("later than --at"), "{said}");
     let words = ["restore", &copy, "--dry-run", "--cluster", &"0".repeat(32)];
-    ensure!(tidegate(&words, COMMAND_LIMIT).await?.0 == 3);
+    ensure!(tidegate(&words, DEADLINE).await?.0 == 3);
     Ok(())
 }
 
@@ -164,7 +165,7 @@ async fn a_file_is_not_restored_beside_the_journal_of_another_database() -> Resu
     let words = ["restore", &copy, "--file", text(&file)?];
     for name in ["y.db-wal", "y.db-journal"] {
         std::fs::write(dir.path().join(name), "left by a crash")?;
-        let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+        let (code, said) = tidegate(&words, DEADLINE).await?;
         ensure!(code == 3 && said.contains(name) && !file.exists(), "{said}");
         // An empty one holds nothing to apply.
         std::fs::write(dir.path().join(name), "")?;

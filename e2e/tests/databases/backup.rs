@@ -11,6 +11,7 @@ use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, tidegate};
 use tidegate_e2e::s3::Store;
+use tidegate_e2e::sizes::sized;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::sleep;
@@ -192,10 +193,9 @@ async fn a_backup_waits_a_moment_for_the_one_before() -> Result<()> {
     Ok(())
 }
 
-/// `TIDEGATE_TEST_RESTORES` sets how many seconds are restored.
 #[tokio::test]
 async fn chosen_seconds_are_restored_under_load() -> Result<()> {
-    let count: u64 = std::env::var("TIDEGATE_TEST_RESTORES").map_or(Ok(4), |it| it.parse())?;
+    let count: u64 = sized(4, 4, 40);
     let place = Place::new()?;
     let (node, _dir) = lone(&place.flags("--backup-every 2s --backup-base-every 10s")).await?;
     let client = create(&node.client(), "a").await?;

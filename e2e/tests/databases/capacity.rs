@@ -6,9 +6,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use tempfile::TempDir;
 use tidegate_e2e::node::{Node, NodeOptions, binary};
+use tidegate_e2e::waiting::in_time;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixStream};
-use tokio::time::timeout;
 
 use crate::{LIMIT, create, eventually, order, run};
 
@@ -31,7 +31,7 @@ async fn limited(dir: &TempDir) -> Result<Node> {
 
 async fn hear(socket: &mut (impl AsyncReadExt + Unpin)) -> Result<String> {
     let mut heard = Vec::with_capacity(4096);
-    timeout(LIMIT, socket.read_buf(&mut heard))
+    in_time("an answer", socket.read_buf(&mut heard))
         .await
         .context("no answer")??;
     Ok(String::from_utf8_lossy(&heard).into_owned())

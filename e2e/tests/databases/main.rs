@@ -26,17 +26,17 @@ mod upgrade;
 mod watch;
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tidegate_e2e::client::{Client, as_integer};
+use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{Node, NodeOptions};
 use tidegate_e2e::pair::Pair;
-
-const LIMIT: Duration = Duration::from_secs(60);
+use tidegate_e2e::waiting::Wait;
 
 /// A node with named databases.
 async fn lone(extra: &[&str]) -> Result<(Node, TempDir)> {
@@ -129,12 +129,13 @@ async fn wait_closed(client: &Client, name: &str) -> Result<()> {
 
 /// The first success, or the last failure.
 async fn eventually<T>(attempt: impl AsyncFn() -> Result<T>) -> Result<T> {
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::for_rows("a check to pass");
     loop {
         match attempt().await {
-            Err(_) if Instant::now() < deadline => {
-                tokio::time::sleep(Duration::from_millis(50)).await
-            }
+            Err(error) => wait
+                .pause()
+                .await
+                .map_err(|expired| error.context(expired))?,
             outcome => return outcome,
         }
     }

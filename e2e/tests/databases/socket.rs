@@ -4,11 +4,9 @@ use anyhow::{Context, Result, ensure};
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use tidegate_e2e::client::Client;
+use tidegate_e2e::waiting::in_time;
 use tokio::net::TcpStream;
-use tokio::time::timeout;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream};
-
-use crate::LIMIT;
 
 /// A WebSocket with one stream.
 pub struct Socket(pub WebSocketStream<MaybeTlsStream<TcpStream>>);
@@ -40,7 +38,7 @@ impl Socket {
     }
 
     pub async fn hear(&mut self) -> Result<String> {
-        let text = timeout(LIMIT, self.0.next())
+        let text = in_time("a message", self.0.next())
             .await?
             .context("closed")??
             .to_string();

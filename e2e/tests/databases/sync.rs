@@ -107,14 +107,18 @@ fn statement(rng: &mut Rng) -> String {
 #[tokio::test]
 async fn local_files_equal_the_database_under_generated_writes_and_schema_changes() -> Result<()> {
     let (node, _dir) = lone(&[ON]).await?;
-    let (client, mut replicas, mut rng) = (node.client(), Embedded::both()?, Rng::new(56));
+    let (client, mut replicas, mut rng) = (
+        node.client(),
+        Embedded::both()?,
+        Rng::new(sizes::first_seed(56)),
+    );
     run(
         &client,
         "CREATE TABLE counted (k INTEGER PRIMARY KEY AUTOINCREMENT, u, v)",
     )
     .await?;
     let tables = "SELECT name FROM sqlite_schema WHERE type = 'table' AND name != 'sqlite_sequence' ORDER BY 1";
-    for _ in 0..sizes::number("TIDEGATE_SYNC_ROUNDS", 60) {
+    for _ in 0..sizes::sized(60, 60, 1_500) {
         for _ in 0..=rng.below(6) {
             let script = json!({"requests": [{"type": "sequence", "sql": statement(&mut rng)}, {"type": "close"}]});
             client.post("/v3/pipeline", &script).await?;

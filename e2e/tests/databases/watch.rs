@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, converge, tidegate};
 use tidegate_e2e::pair::Pair;
+use tidegate_e2e::waiting::in_time;
 use tidegate_engine::disk::DATABASE_FILE;
 
 use super::{
@@ -142,7 +143,7 @@ async fn a_restarted_replica_is_not_ready_before_all_are_verified() -> Result<()
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(LIMIT, watch).await?;
+    in_time("the verdict", watch).await?;
     let (code, text) = replica.health("/convergence").await?;
     assert!(code == 409 && text.contains("blog"), "{code} {text}");
     assert_eq!(

@@ -2,19 +2,17 @@
 //! frozen, killed and rolled back, and every clock runs up to a tenth too fast or too slow. What
 //! decides is the daemon's own code; the consensus is taken to keep its word. See [`world`].
 //!
-//! ```sh
-//! TIDEGATE_SIM_SEEDS=5000 bash e2e/test -E 'binary(election)' --no-capture   # more seeds
-//! TIDEGATE_SIM_SEED=31 bash e2e/test -E 'binary(election)' --no-capture      # one again
-//! ```
+//! With `TIDEGATE_TEST_TRACE=1`, a seed that passes prints its story too.
 
 mod invariants;
 mod member;
 mod world;
 
+use tidegate_e2e::sizes::{expects_rare_cases, seeds, sized};
 use world::{Flaw, Tally, World};
 
-/// Seeds at every change: a few seconds.
-const SEEDS: u64 = 200;
+/// A planted fault must be noticed within so many seeds.
+const SEARCH_SEEDS: u64 = 200;
 
 #[test]
 fn members_with_wrong_clocks_choose_one_primary_at_a_time_that_holds_what_was_answered() {
@@ -42,7 +40,7 @@ fn the_simulation_notices_planted_faults() {
         (Flaw::ReadReplicasAcknowledge, "without Answer"),
         (Flaw::FormerVoters, "all speak for the cluster"),
     ] {
-        let noticed = (0..SEEDS).find_map(|seed| {
+        let noticed = (0..SEARCH_SEEDS).find_map(|seed| {
             let mut world = World::changing(seed);
             world.flaw = Some(flaw);
             let problem = world.run().err()?;
@@ -53,21 +51,20 @@ fn the_simulation_notices_planted_faults() {
     }
 }
 
-/// The sum of all seeds, unless only one is asked for.
+/// Returns the sum of all seeds, if they are enough to produce every event.
 fn run_all(world: fn(u64) -> World) -> Option<Tally> {
-    if let Some(seed) = number("TIDEGATE_SIM_SEED") {
-        println!("seed {seed}: {:?}", run(world(seed), seed, true));
-        return None;
-    }
-    let seeds = number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS);
+    let count = sized(16, 200, 2_000);
+    let tells = std::env::var_os("TIDEGATE_TEST_TRACE").is_some();
     let mut all = Tally::default();
-    let first = number("TIDEGATE_SIM_FIRST").unwrap_or(0);
-    for seed in first..first + seeds {
-        all.add(&run(world(seed), seed, false));
+    for seed in seeds(0, count) {
+        all.add(&run(world(seed), seed, tells));
     }
     let hours = all.seconds as f64 / 3_600.0;
-    println!("{seeds} schedules, {hours:.1} simulated hours: {all:?}");
-    assert!(all.answered > 0 && all.epochs > seeds && all.in_sync_changes > 0);
+    println!("{count} schedules, {hours:.1} simulated hours: {all:?}");
+    if !sized(expects_rare_cases(), true, true) {
+        return None;
+    }
+    assert!(all.answered > 0 && all.epochs > count && all.in_sync_changes > 0);
     assert!(all.alone > 0 && all.alone < all.answered);
     assert!(all.cuts > 0 && all.crashes > 0 && all.freezes > 0);
     Some(all)
@@ -82,18 +79,10 @@ fn run(mut world: World, seed: u64, tells: bool) -> Tally {
         }
     }
     if let Err(problem) = outcome {
-        panic!(
-            "seed {seed}, {} ms: {problem}\nagain: TIDEGATE_SIM_SEED={seed} bash e2e/test -E \
-             'binary(election)' --no-capture",
-            world.now_ms
-        );
+        panic!("seed {seed}, {} ms: {problem}", world.now_ms);
     }
     Tally {
         seconds: world.now_ms / 1_000,
         ..world.tally
     }
-}
-
-fn number(variable: &str) -> Option<u64> {
-    std::env::var(variable).ok()?.parse().ok()
 }

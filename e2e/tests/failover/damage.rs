@@ -12,6 +12,7 @@ use tidegate_e2e::listed::{
 };
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::skipped::skip;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 use tidegate_proto::peer::v1::SnapshotRequest;
 use tidegate_replica::dial;
@@ -278,7 +279,9 @@ async fn a_replica_goes_on_following_a_primary_that_is_damaged_too() -> Result<(
             .rows();
         rows.is_ok_and(|rows| as_integer(&rows[0][0]) == Some(7))
     };
-    nodes[1].wait_for("to apply the write", LIMIT, has_it).await
+    nodes[1]
+        .wait_for_rows("to apply the write", LIMIT, has_it)
+        .await
 }
 
 #[tokio::test]
@@ -298,6 +301,10 @@ async fn a_lone_node_tells_of_a_damaged_log_and_refuses_writes_until_that_is_acc
         run(&node, &format!("INSERT INTO t VALUES ('{value}')")).await?;
     }
     node.kill()?;
+    ensure!(
+        places(&node.database(), NEEDLE)?.is_empty(),
+        "the fault cannot be planted, because a checkpoint has copied the row"
+    );
     Harm::Bit.strike(&node.database().with_extension("db-wal"))?;
     node.spawn()?;
     wait_told(&mut node, "started", "true").await?;
@@ -364,14 +371,9 @@ async fn a_checkpoint_that_cannot_read_does_not_end_the_node() -> Result<()> {
         return Ok(());
     };
     reader.execute("ROLLBACK", &[]).await;
-    let deadline = std::time::Instant::now() + LIMIT;
+    let wait = Wait::new("a checkpoint");
     while !node.log().contains("a checkpoint ") {
-        ensure!(
-            std::time::Instant::now() < deadline,
-            "no checkpoint: {}",
-            node.log()
-        );
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        wait.pause().await.with_context(|| node.log())?;
     }
     drop(tracer);
     wait_told(&mut node, "damage", "unreadable").await?;

@@ -321,7 +321,7 @@ async fn a_reply_lost_on_its_way_is_indeterminate_and_not_repeated() -> Result<(
     };
     let primary = pair.primary.client();
     pair.primary
-        .wait_for("to carry the insert out", READY_LIMIT, async || {
+        .wait_for_rows("to carry the insert out", READY_LIMIT, async || {
             number(&primary, "SELECT count(*) FROM t")
                 .await
                 .is_ok_and(|n| n == 2)

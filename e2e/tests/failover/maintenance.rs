@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -13,6 +13,7 @@ use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{free_port, tidegate};
 use tidegate_e2e::proxy::{Conditions, Proxy};
 use tidegate_e2e::released::Release;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -20,15 +21,6 @@ use tokio::sync::watch;
 
 const NAMES: [&str; 3] = ["n1", "n2", "n3"];
 const INSERT: &str = "INSERT INTO t VALUES (1)";
-
-async fn until(what: &str, holds: impl AsyncFn() -> bool) -> Result<()> {
-    let deadline = Instant::now() + LIMIT;
-    while !holds().await {
-        ensure!(Instant::now() < deadline, "waited in vain for {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    Ok(())
-}
 
 async fn command(via: &Node, words: &[&str]) -> Result<String> {
     let (code, said) = tidegate(&[words, &["--url", &via.client().url()]].concat(), LIMIT).await?;
@@ -63,10 +55,9 @@ async fn add_shop(nodes: &[Node]) -> Result<()> {
         .await
         .rows()?;
     for node in nodes {
-        until("the table", async || {
-            rows(&shop(node)).await.is_some() && passes(node, "/readyz").await
-        })
-        .await?;
+        Wait::new("the table")
+            .until(async || rows(&shop(node)).await.is_some() && passes(node, "/readyz").await)
+            .await?;
     }
     Ok(())
 }
@@ -151,10 +142,9 @@ async fn roll(mut cluster: Managed, prefix: &'static str, reader: Client) -> Res
     let all_write = async || {
         for (done, writer) in &writers {
             let goal = done.load(Ordering::Relaxed) + 2;
-            until("writes", async || {
-                writer.is_finished() || done.load(Ordering::Relaxed) >= goal
-            })
-            .await?;
+            Wait::new("writes")
+                .until(async || writer.is_finished() || done.load(Ordering::Relaxed) >= goal)
+                .await?;
         }
         anyhow::Ok(())
     };
@@ -166,7 +156,9 @@ async fn roll(mut cluster: Managed, prefix: &'static str, reader: Client) -> Res
         all_write().await?;
         node.stop_in_order()?;
         node.spawn()?;
-        until("readiness", async || passes(node, "/readyz?service").await).await?;
+        Wait::new("readiness")
+            .until(async || passes(node, "/readyz?service").await)
+            .await?;
         ports.send_replace(all.clone());
     }
     ports.send_replace(Vec::new());
@@ -175,10 +167,10 @@ async fn roll(mut cluster: Managed, prefix: &'static str, reader: Client) -> Res
         writer.await??;
         written += done.load(Ordering::Relaxed);
     }
-    until("every row, once", async || {
-        rows(&reader).await == Some(written)
-    })
-    .await
+    Wait::for_rows("every row, once")
+        .until(async || rows(&reader).await == Some(written))
+        .await?;
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -282,15 +274,16 @@ async fn a_pairs_replica_stays_in_service_without_its_primary() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &NAMES[..2]).await?;
     add_shop(&nodes).await?;
-    until("a switchover", async || {
-        command(&nodes[0], &["switchover"]).await.is_ok()
-    })
-    .await?;
+    Wait::new("a switchover")
+        .until(async || command(&nodes[0], &["switchover"]).await.is_ok())
+        .await?;
     nodes[0].wait_ready(LIMIT).await?;
     nodes[1].kill()?;
     let (replica, client) = (&nodes[0], nodes[0].client());
     for check in ["/readyz/link", "/readyz/lag", "/readyz/databases"] {
-        until(check, async || !passes(replica, check).await).await?;
+        Wait::new(check)
+            .until(async || !passes(replica, check).await)
+            .await?;
         let (code, said) = client.health("/readyz?service").await?;
         ensure!(code == 200, "{said}");
     }
@@ -333,10 +326,9 @@ async fn the_preferred_member_leads_again_unless_it_is_drained_or_failover_is_pa
     .await?;
     add_shop(&cluster.nodes).await?;
     cluster.nodes[1].kill()?;
-    until("n3 to lead", async || {
-        passes(&cluster.nodes[2], "/primary").await
-    })
-    .await?;
+    Wait::new("n3 to lead")
+        .until(async || passes(&cluster.nodes[2], "/primary").await)
+        .await?;
     command(&cluster.nodes[2], &["members", "pause"]).await?;
     cluster.nodes[1].spawn()?;
     cluster.wait_ready().await?;
@@ -356,7 +348,9 @@ async fn the_preferred_member_leads_again_unless_it_is_drained_or_failover_is_pa
     command(preferred, &["members", "resume"]).await?;
     stays().await?;
     command(preferred, &["drain", "--off"]).await?;
-    until("n2 to lead", async || passes(preferred, "/primary").await).await?;
+    Wait::new("n2 to lead")
+        .until(async || passes(preferred, "/primary").await)
+        .await?;
     ensure!(rows(&preferred.client().in_database("shop")).await == Some(1));
     let said = command(preferred, &["status"]).await?;
     ensure!(said.contains("priorities: n2=9, n3=5"), "{said}");
@@ -424,7 +418,9 @@ async fn a_primary_hands_over_to_each_release() -> Result<()> {
         node.stop_in_order()?;
         ensure!(node.log().contains("handed over"), "{}", node.log_tail());
         node.spawn()?;
-        until("readiness", async || passes(node, "/readyz?service").await).await?;
+        Wait::new("readiness")
+            .until(async || passes(node, "/readyz?service").await)
+            .await?;
         wait_count(node, 1).await?;
     }
     Ok(())
@@ -447,7 +443,9 @@ async fn compact_in_turns(nodes: &[Node]) -> Result<()> {
         }
     }
     for client in nodes.iter().flat_map(both) {
-        until("the row", async || rows(&client).await == Some(1)).await?;
+        Wait::for_rows("the row")
+            .until(async || rows(&client).await == Some(1))
+            .await?;
     }
     for client in both(&nodes[0]) {
         client.execute("DROP TABLE big", &[]).await.rows()?;
@@ -455,7 +453,8 @@ async fn compact_in_turns(nodes: &[Node]) -> Result<()> {
     let mut lines = Vec::new();
     for node in nodes {
         let is_done = async || node.log().matches("automatic compaction is done").count() == 2;
-        until("two compactions", is_done)
+        Wait::new("two compactions")
+            .until(is_done)
             .await
             .with_context(|| node.log_tail())?;
         ensure!(std::fs::metadata(node.database())?.len() < 1 << 20);

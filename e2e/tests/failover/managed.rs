@@ -1,22 +1,19 @@
 //! Clusters that decide by majority who leads: real processes, killed and frozen under load.
-//!
-//! ```sh
-//! TIDEGATE_FAILOVERS=20 bash e2e/test --test managed --no-capture
-//! ```
 
 mod handover;
 mod outside;
 
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 use tidegate_e2e::listed::{LIMIT, count, run, run_soon, started, status, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::managed::drill::{Drill, Fault};
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::control_client::ControlClient;
@@ -33,7 +30,7 @@ async fn order(node: &Node, arguments: &[&str]) -> Result<(i32, String)> {
     let url = node.client().url();
     let mut all = arguments.to_vec();
     all.extend(["--url", &url]);
-    tidegate(&all, LIMIT * 2).await
+    tidegate(&all, LIMIT).await
 }
 
 #[tokio::test]
@@ -119,7 +116,7 @@ async fn a_member_whose_disk_was_lost_is_let_in_again_and_has_a_vote() -> Result
         node.kill()?;
         std::fs::remove_dir_all(&node.options().data_dir)?;
         node.spawn()?;
-        node.wait_ready(LIMIT * 2).await?;
+        node.wait_ready(LIMIT).await?;
     }
     wait_count(&mut cluster.nodes[1 - leader], 1).await?;
     cluster.wait_in_sync(leader, 2).await?;
@@ -155,11 +152,11 @@ async fn a_new_member_takes_the_vote_of_one_that_left() -> Result<()> {
         node.stop()?;
         node.options_mut().know(&[&fourth]);
         node.spawn()?;
-        node.wait_well(LIMIT * 2).await?;
+        node.wait_well(LIMIT).await?;
     }
     leaves[0].kill()?;
     cluster.nodes[2] = Node::start(fourth)?;
-    cluster.nodes[2].wait_well(LIMIT * 2).await?;
+    cluster.nodes[2].wait_well(LIMIT).await?;
     let asked = cluster.nodes[0].client();
     let forget = async || {
         let order = ["forget", "n3", "--url", &asked.url()];
@@ -235,7 +232,7 @@ async fn a_leader_of_the_consensus_whose_disk_hangs_does_not_keep_others_from_ch
     let url = cluster.nodes[hangs].client().url();
     tokio::spawn(async move {
         let order = ["switchover", "--to", &to, "--url", &url];
-        tidegate(&order, LIMIT * 2).await
+        tidegate(&order, LIMIT).await
     });
     let other = &mut cluster.nodes[(hangs + 1) % 3];
     let client = other.client();
@@ -312,10 +309,9 @@ async fn a_static_pair_and_a_witness_become_a_managed_cluster_that_keeps_its_row
     extra.truncate(extra.len() - 2);
     node.options_mut().role = "primary".to_owned();
     node.spawn()?;
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("the node to end");
     while node.is_running() {
-        ensure!(Instant::now() < deadline, "it must not start");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        wait.pause().await?;
     }
     ensure!(node.log_tail().contains("belongs to a managed cluster"));
     Ok(())
@@ -394,7 +390,7 @@ async fn what_one_copy_answered_alone_no_other_leads_without() -> Result<()> {
             .is_ok_and(|it| it.0 == 200)
     };
     cluster.nodes[first]
-        .wait_for("to have a copy", READY_LIMIT, has_copies)
+        .wait_for_rows("to have a copy", READY_LIMIT, has_copies)
         .await?;
     run(&cluster.nodes[first], "CREATE TABLE t (a)").await?;
     run(&cluster.nodes[first], "CREATE TABLE probe (a)").await?;
@@ -424,10 +420,11 @@ async fn what_one_copy_answered_alone_no_other_leads_without() -> Result<()> {
         let objection = format!("{name} may hold acknowledged writes");
         logs.iter().any(|log| log.contains(&objection))
     };
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("an objection");
     while !objects().await {
-        ensure!(Instant::now() < deadline, "{}", cluster.account().await);
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        if let Err(expired) = wait.pause().await {
+            bail!("{expired}\n{}", cluster.account().await);
+        }
     }
     ensure!(cluster.nodes[other].client().health("/primary").await?.0 != 200);
     cluster.nodes[first].spawn()?;

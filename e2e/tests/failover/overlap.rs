@@ -11,6 +11,7 @@ use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{signal, tidegate};
 use tidegate_e2e::paths::contains;
 use tidegate_e2e::skipped::skip;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions, Outcome};
 use tokio::task::JoinHandle;
 
@@ -19,7 +20,6 @@ const COPY: &str = "/admin/v1/copy";
 const UNREADY_COPY: &str = "/admin/v1/copy?unready";
 const LOG: &str = "tidegate.db-wal";
 const HOLD: &str = "delay_enter=600s";
-const PAUSE: Duration = Duration::from_millis(20);
 
 /// Two members and a witness, with an empty table `t`.
 struct Cluster {
@@ -97,10 +97,9 @@ impl Cluster {
 }
 
 async fn until(what: &str, mut is_so: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
-    let deadline = std::time::Instant::now() + LIMIT;
+    let wait = Wait::for_rows(what);
     while !is_so().await? {
-        ensure!(std::time::Instant::now() < deadline, "waited for {what}");
-        tokio::time::sleep(PAUSE).await;
+        wait.pause().await?;
     }
     Ok(())
 }

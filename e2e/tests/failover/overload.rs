@@ -1,5 +1,4 @@
-//! Clients that saturate a cluster cause no election. `TIDEGATE_OVERLOAD_SECONDS` sets for how long they try, and
-//! `TIDEGATE_OVERLOAD_CLIENTS` how many of each kind each node has.
+//! Clients that saturate a cluster cause no election.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,7 +10,8 @@ use tidegate_e2e::Node;
 use tidegate_e2e::client::{Client, Outcome, as_integer};
 use tidegate_e2e::listed::{LIMIT, run, run_soon};
 use tidegate_e2e::managed::Managed;
-use tidegate_e2e::sizes::number;
+use tidegate_e2e::sizes::sized;
+use tidegate_e2e::waiting::in_time;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -84,15 +84,15 @@ async fn overload_by_clients_causes_no_election_and_loses_nothing() -> Result<()
 async fn saturate(cluster: &Managed) -> Result<Seen> {
     let (notes, mut seen) = watch::channel(Seen::default());
     let (ids, mut clients) = (Arc::new(AtomicI64::new(1)), JoinSet::new());
-    for _ in 0..number("TIDEGATE_OVERLOAD_CLIENTS", 6) {
+    for _ in 0..sized(6, 6, 30) {
         for node in &cluster.nodes {
             for kind in KINDS {
                 clients.spawn(keep_asking(node.client(), kind, ids.clone(), notes.clone()));
             }
         }
     }
-    tokio::time::sleep(Duration::from_secs(number("TIDEGATE_OVERLOAD_SECONDS", 4))).await;
-    let written = tokio::time::timeout(LIMIT, seen.wait_for(|it| !it.acknowledged.is_empty()));
+    tokio::time::sleep(Duration::from_secs(sized(4, 4, 150))).await;
+    let written = in_time("a write", seen.wait_for(|it| !it.acknowledged.is_empty()));
     drop(written.await.context("no write was acknowledged")??);
     drop(seen);
     clients.join_all().await;
@@ -157,7 +157,7 @@ async fn epoch(node: &Node) -> Result<u64> {
 /// The ids that a node has once the row of `probe` has reached it.
 async fn stored(node: &mut Node) -> Result<BTreeSet<i64>> {
     let client = node.client();
-    node.wait_for("to catch up", LIMIT, async || {
+    node.wait_for_rows("to catch up", LIMIT, async || {
         let found = client.execute("SELECT 1 FROM probe", &[]).await;
         found.rows().is_ok_and(|rows| !rows.is_empty())
     })

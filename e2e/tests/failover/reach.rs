@@ -2,12 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, order, run_soon, started, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{free_port, tidegate};
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 
 async fn trio(dir: &TempDir) -> Result<Managed> {
@@ -88,7 +89,7 @@ async fn a_member_that_no_majority_can_dial_neither_coordinates_nor_leads() -> R
         tokio::time::sleep(Duration::from_secs(3)).await;
         cluster.wait_in_sync(0, 4).await
     };
-    let left = tokio::time::timeout(LIMIT / 2, has_left).await;
+    let left = tokio::time::timeout(Duration::from_secs(30), has_left).await;
     ensure!(
         seen(&cluster.nodes[2], "n2").await?["coordinates"] == false,
         "n2 coordinates"
@@ -113,19 +114,21 @@ async fn a_moved_member_gets_its_new_address_although_the_others_list_the_old_on
         })
         .await?;
     change(&cluster.nodes[0], &["add", "n3", &url]).await?;
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("n3 to lead at its new address");
     while order(&cluster.nodes[0], "switchover", &["--to", "n3"])
         .await?
         .0
         != 0
     {
-        ensure!(Instant::now() < deadline, "{}", cluster.account().await);
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        if let Err(expired) = wait.pause().await {
+            bail!("{expired}\n{}", cluster.account().await);
+        }
     }
     run_soon(&cluster.nodes[1], "INSERT INTO t VALUES (2)").await?;
     while seen(&cluster.nodes[1], "n3").await?["url"] != url {
-        ensure!(Instant::now() < deadline, "{}", cluster.account().await);
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        if let Err(expired) = wait.pause().await {
+            bail!("{expired}\n{}", cluster.account().await);
+        }
     }
     let client = cluster.nodes[1].client();
     let is_listed_once = async || {
@@ -155,7 +158,7 @@ async fn a_member_with_an_empty_disk_rejoins_through_peers_that_do_not_coordinat
     n4.kill()?;
     std::fs::remove_dir_all(&n4.options().data_dir)?;
     n4.spawn()?;
-    n4.wait_well(LIMIT / 3).await?;
+    n4.wait_well(Duration::from_secs(20)).await?;
 
     // Nobody that it lists runs any more, and it has moved.
     n4.kill()?;
@@ -199,7 +202,7 @@ async fn a_member_that_was_removed_while_it_was_down_holds_no_log_and_does_not_c
             .is_some_and(|all| all.len() == 2 && all.iter().all(|r| r["node"] != "n4"))
     };
     cluster.nodes[0]
-        .wait_for("to drop the slot of n4", LIMIT / 6, has_two)
+        .wait_for("to drop the slot of n4", Duration::from_secs(10), has_two)
         .await?;
 
     n4.spawn()?;

@@ -91,7 +91,11 @@ impl Disaster {
                 status["control"]["outranked"].is_string()
             };
             let noticed = node
-                .wait_for("to notice the recovery", LIMIT / 4, is_outranked)
+                .wait_for(
+                    "to notice the recovery",
+                    Duration::from_secs(15),
+                    is_outranked,
+                )
                 .await;
             let written = client.execute("INSERT INTO t VALUES (99)", &[]).await;
             ensure!(
@@ -301,7 +305,10 @@ async fn two_orders_at_once_to_two_survivors_of_five_are_one_recovery() -> Resul
     let (first, second) = tokio::try_join!(recover(&cluster.nodes[3]), recover(&cluster.nodes[4]))?;
     // One may find the other's node restarting. If both do, the manual says to repeat it.
     if first.0 != 0 && second.0 != 0 {
-        cluster.nodes[3].wait_ready(LIMIT / 12).await.ok();
+        cluster.nodes[3]
+            .wait_ready(Duration::from_secs(5))
+            .await
+            .ok();
         order(&cluster.nodes[3], "recover", &["--accept-loss"]).await?;
     }
     run_soon(&cluster.nodes[4], "INSERT INTO t VALUES (2)").await?;

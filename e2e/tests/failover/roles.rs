@@ -233,7 +233,7 @@ async fn a_primary_hands_over_to_a_replica_under_load_and_nothing_is_lost() -> R
     });
     let replica = nodes[1].client();
     nodes[1]
-        .wait_for("to have rows", LIMIT, async || {
+        .wait_for_rows("to have rows", LIMIT, async || {
             count_of(&replica, "t").await.is_some_and(|rows| rows > 100)
         })
         .await?;

@@ -1,10 +1,10 @@
 //! Slow is not dead, and hung is not slow. This command runs ten failovers of each kind, and prints their times:
 //!
 //! ```sh
-//! TIDEGATE_FAILOVERS=10 bash e2e/test --test failover slow::failovers_ --no-capture
+//! TIDEGATE_SIZE=large bash e2e/test --test failover slow::failovers_ --no-capture
 //! ```
 //!
-//! `TIDEGATE_SLOW_MS` replaces the 300 ms of a sync or a round trip.
+//! `TIDEGATE_TEST_SLOW_MS` replaces the 300 ms of a sync or a round trip.
 
 mod far_link;
 mod slow_disk;
@@ -12,16 +12,17 @@ mod slow_disk;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 use tidegate_e2e::client::{Client, as_integer, integer};
 use tidegate_e2e::lab::Tracer;
 use tidegate_e2e::listed::{LIMIT, order, run, run_soon, stop_and_compare};
 use tidegate_e2e::managed::Managed;
-use tidegate_e2e::released::{FOURTH, Release};
-use tidegate_e2e::sizes::number;
+use tidegate_e2e::released::{FIFTH, FOURTH, Release};
+use tidegate_e2e::sizes::{number, sized};
 use tidegate_e2e::skipped::skip;
+use tidegate_e2e::waiting::{Wait, in_time};
 use tidegate_e2e::{Node, NodeOptions, certs};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -88,7 +89,7 @@ impl Trio {
 
     /// Makes the coordinator the primary, so that a failover needs both elections.
     async fn lead_on_coordinator(&mut self) -> Result<usize> {
-        let deadline = Instant::now() + LIMIT;
+        let wait = Wait::new("the coordinator to lead");
         loop {
             let primary = self.settle().await?;
             let status = self.status(primary).await?;
@@ -107,30 +108,27 @@ impl Trio {
                 }
                 None => "nobody coordinates".to_owned(),
             };
-            ensure!(
-                Instant::now() < deadline,
-                "{said}\n{}",
-                self.cluster.account().await
-            );
-            tokio::time::sleep(PAUSE).await;
+            if let Err(expired) = wait.pause().await {
+                bail!("{expired}: {said}\n{}", self.cluster.account().await);
+            }
         }
     }
 
     /// Gives the member that has replaced this primary, once it has acknowledged a write.
     async fn replace(&self, old: usize) -> Result<usize> {
         let next = self.cluster.successor(Some(old)).await?;
-        let (client, deadline) = (self.cluster.nodes[next].client(), Instant::now() + LIMIT);
+        let (client, wait) = (
+            self.cluster.nodes[next].client(),
+            Wait::new("an acknowledged write"),
+        );
         while !client
             .execute("INSERT INTO probe VALUES (1)", &[])
             .await
             .is_acknowledged()
         {
-            ensure!(
-                Instant::now() < deadline,
-                "{}",
-                self.cluster.account().await
-            );
-            tokio::time::sleep(PAUSE).await;
+            if let Err(expired) = wait.pause().await {
+                bail!("{expired}\n{}", self.cluster.account().await);
+            }
         }
         Ok(next)
     }
@@ -142,7 +140,7 @@ impl Trio {
         run_soon(&self.cluster.nodes[primary], "INSERT INTO probe VALUES (2)").await?;
         for node in &mut self.cluster.nodes {
             let client = node.client();
-            node.wait_for("to catch up", LIMIT, async || {
+            node.wait_for_rows("to catch up", LIMIT, async || {
                 let found = client.execute("SELECT 1 FROM probe WHERE a = 2", &[]).await;
                 found.rows().is_ok_and(|rows| !rows.is_empty())
             })
@@ -191,13 +189,13 @@ async fn fail_over(mut trio: Trio) -> Result<()> {
     for (first, node) in (0..).zip(&trio.cluster.nodes) {
         writers.spawn(write(node.client(), first, acknowledged.clone()));
     }
-    for round in 1..=number("TIDEGATE_FAILOVERS", 1) {
+    for round in 1..=sized(1_u64, 1, 10) {
         let old = match round % 2 {
             1 => trio.lead_on_coordinator().await?,
             _ => trio.settle().await?,
         };
         let wanted = seen.borrow().len() + 3;
-        let written = tokio::time::timeout(LIMIT, seen.wait_for(|all| all.len() >= wanted));
+        let written = in_time("three writes", seen.wait_for(|all| all.len() >= wanted));
         drop(written.await.context("writes are acknowledged")??);
         let (before, killed) = (trio.status(old).await?, Instant::now());
         trio.cluster.nodes[old].kill()?;
@@ -225,7 +223,7 @@ async fn failovers_on_slow_disks_lose_nothing() -> Result<()> {
     if !slow_disk::is_available() {
         return Ok(());
     }
-    let ms = number("TIDEGATE_SLOW_MS", 300);
+    let ms = number("TIDEGATE_TEST_SLOW_MS", 300);
     fail_over(Trio::start(|it| slow_disk::delay_syncs(it, ms)).await?).await
 }
 
@@ -233,14 +231,23 @@ async fn failovers_on_slow_disks_lose_nothing() -> Result<()> {
 async fn failovers_over_far_links_lose_nothing() -> Result<()> {
     let mut trio = Trio::start(|_| Ok(())).await?;
     trio.lead_on_coordinator().await?;
-    let ms = number("TIDEGATE_SLOW_MS", 300);
+    let ms = number("TIDEGATE_TEST_SLOW_MS", 300);
     trio.round_trip.send_replace(Duration::from_millis(ms));
     fail_over(trio).await
 }
 
 #[tokio::test]
 async fn distant_members_replace_a_primary_of_the_last_release() -> Result<()> {
-    let Some(release) = Release::find(FOURTH)? else {
+    distant_members_replace(FIFTH).await
+}
+
+#[tokio::test]
+async fn distant_members_replace_a_primary_of_the_fourth_release() -> Result<()> {
+    distant_members_replace(FOURTH).await
+}
+
+async fn distant_members_replace(commit: &'static str) -> Result<()> {
+    let Some(release) = Release::find(commit)? else {
         return Ok(());
     };
     let mut trio = Trio::start(|it| {
@@ -317,15 +324,14 @@ async fn a_primary_whose_checkpoint_advances_stays_and_is_ready() -> Result<()> 
     let node = &trio.cluster.nodes[primary];
     let end = checkpoint_seconds(node).await? + 14.0;
     run_soon(node, "UPDATE t SET v = randomblob(3000) WHERE id % 3 = 0").await?;
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("a long checkpoint");
     while checkpoint_seconds(node).await? < end {
         let now = trio.status(primary).await?;
         ensure!(
             now["ready"] == true && now["epoch"] == before["epoch"],
             "{now}"
         );
-        ensure!(Instant::now() < deadline, "no checkpoint was long");
-        tokio::time::sleep(PAUSE).await;
+        wait.pause().await?;
     }
     Ok(())
 }

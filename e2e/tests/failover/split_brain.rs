@@ -1,13 +1,12 @@
 //! Nodes that list each other find out who leads, and stop when two of them do.
 
-use std::time::Duration;
-
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{
     LIMIT, count, listed, promote_offline, refused, run, status, wait_count, wait_state,
 };
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 
 #[tokio::test]
@@ -268,10 +267,9 @@ async fn a_list_of_peers_that_is_wrong_is_told() -> Result<()> {
     let mut twin = NodeOptions::primary("n1", &dir.path().join("twin"))?;
     twin.extra = vec!["--peer".to_owned(), format!("n2={}", alone.peer_url())];
     let mut twin = Node::start(twin)?;
-    let deadline = std::time::Instant::now() + LIMIT;
+    let wait = Wait::new("the twin to end");
     while twin.is_running() {
-        ensure!(std::time::Instant::now() < deadline, "{}", twin.log_tail());
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        wait.pause().await.with_context(|| twin.log_tail())?;
     }
     let said = twin.log();
     ensure!(said.contains("is another node named n1"), "{said}");

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::Node;
@@ -11,9 +11,7 @@ use tidegate_e2e::listed::{listed, promote, run, started, stop_and_compare};
 use tidegate_e2e::node::{converge, signal};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::rng::Rng;
-
-/// Rounds unless `TIDEGATE_ROTATE_SECONDS` says how long to go on.
-const ROUNDS: u64 = 3;
+use tidegate_e2e::sizes::{first_seed, sized};
 
 /// Rows that are changed again and again, so that tails and what is written elsewhere meet.
 const KEYS: u64 = 60;
@@ -92,9 +90,7 @@ async fn rotate(nodes: &mut [Node], rng: &mut Rng, round: u64) -> Result<()> {
 
 #[tokio::test]
 async fn primaries_that_rotate_with_partial_tails_converge_without_a_snapshot() -> Result<()> {
-    let seconds = std::env::var("TIDEGATE_ROTATE_SECONDS").ok();
-    let seconds = seconds.map(|text| text.parse()).transpose()?;
-    let (begun, mut rng) = (Instant::now(), Rng::new(seconds.unwrap_or(1)));
+    let (rounds, mut rng) = (sized(3, 3, 40), Rng::new(first_seed(1)));
     let dir = tidegate_e2e::scratch()?;
     let mut nodes = started(dir.path(), &["n1", "n2", "n3"]).await?;
     for statement in SETUP {
@@ -103,10 +99,8 @@ async fn primaries_that_rotate_with_partial_tails_converge_without_a_snapshot() 
     for node in &mut nodes {
         node.wait_ready(READY_LIMIT).await?;
     }
-    let mut round = 0;
-    while seconds.map_or(round < ROUNDS, |s| begun.elapsed() < Duration::from_secs(s)) {
+    for round in 0..rounds {
         rotate(&mut nodes, &mut rng, round).await?;
-        round += 1;
     }
     let count = |words: &str| -> usize {
         let logs = nodes.iter().map(|node| node.log().matches(words).count());
@@ -116,9 +110,9 @@ async fn primaries_that_rotate_with_partial_tails_converge_without_a_snapshot() 
         count("this node rejoined by copying the rows that differed"),
         count("a snapshot was installed"),
     );
-    println!("{round} rounds: {rejoined} tails given up by rows, {snapshots} by snapshot");
+    println!("{rounds} rounds: {rejoined} tails given up by rows, {snapshots} by snapshot");
     ensure!(
-        snapshots == 0 && rejoined as u64 >= round,
+        snapshots == 0 && rejoined as u64 >= rounds,
         "{}",
         nodes[1].log_tail()
     );

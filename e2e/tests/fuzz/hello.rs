@@ -14,10 +14,11 @@ use tidegate::auth::Role;
 use tidegate::auth::tokens::{self, Entry};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::rng::Rng;
+use tidegate_e2e::sizes::first_seed;
 use tidegate_e2e::{Node, NodeOptions};
 
 use crate::targets::access::{KEY, SIGNED};
-use crate::{MUTATIONS, mutate, number};
+use crate::{mutate, mutations};
 
 /// Fewer than for the others: each is a connection.
 const SHARE: u64 = 10;
@@ -95,8 +96,8 @@ async fn no_first_message_gets_past_authentication() -> Result<()> {
         let is_let_in = say(&address, words)?;
         ensure!(is_let_in == is_known(words), "{}", words.escape_ascii());
     }
-    let mut rng = Rng::new(number("FUZZ_SEED", 1));
-    for _ in 0..number("FUZZ_MUTATIONS", MUTATIONS) / SHARE {
+    let mut rng = Rng::new(first_seed(1));
+    for _ in 0..mutations() / SHARE {
         let words = mutate::mutated(&mut rng, &corpus, &dictionary);
         let told = || format!("b\"{}\"", words.escape_ascii());
         let is_let_in = say(&address, &words).with_context(told)?;

@@ -2,10 +2,6 @@
 //!
 //! `cargo fuzz` finds inputs; this keeps them. Each target runs on its committed corpus, and
 //! on mutations of it that a seed chooses. The long runs are described in `e2e/fuzz/README.md`.
-//!
-//! ```sh
-//! FUZZ_MUTATIONS=1000000 FUZZ_SEED=7 bash e2e/test -E 'binary(fuzz)' --no-capture
-//! ```
 
 #[path = "../../fuzz/src/lib.rs"]
 mod targets;
@@ -18,19 +14,24 @@ mod watch;
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use tidegate_e2e::rng::Rng;
-use tidegate_e2e::sizes::number;
+use tidegate_e2e::sizes::{first_seed, number, sized};
 use tidegate_engine::STACK_BYTES;
 
 use mutate_sql::Sql;
 use watch::Watch;
 
-/// Mutations of each target: about a second each.
-const MUTATIONS: u64 = 30_000;
-/// Those of MySQL's text are longer, and are read in several modes.
-const SQL_MUTATIONS: u64 = 4_000;
+/// Returns the number of mutations of each target.
+fn mutations() -> u64 {
+    sized(1_000, 30_000, 300_000)
+}
+
+/// Mutations of MySQL's text are longer, and are read in several modes.
+fn sql_mutations() -> u64 {
+    sized(1_000, 4_000, 50_000)
+}
 
 /// What one target is fed with.
 struct Feed {
@@ -156,16 +157,14 @@ impl Feed {
     }
 
     fn run_here(&self) -> u64 {
-        let usual = self.sql.as_ref().map_or(MUTATIONS, |_| SQL_MUTATIONS);
-        let mutations = number("FUZZ_MUTATIONS", usual);
-        let duration = Duration::from_secs(number("FUZZ_SECONDS", 0));
-        let mut watch = (!duration.is_zero()).then(|| Watch::new(self.name));
-        let mut rng = Rng::new(number("FUZZ_SEED", 1));
+        let inputs = self.sql.as_ref().map_or(mutations(), |_| sql_mutations());
+        let mut watch = std::env::var_os("FUZZ_INPUT_MS").map(|_| Watch::new(self.name));
+        let mut rng = Rng::new(first_seed(1));
         for input in &self.corpus {
             self.one(input);
         }
-        let (since, mut inputs) = (Instant::now(), 0);
-        while inputs < mutations && watch.is_none() || since.elapsed() < duration {
+        let since = Instant::now();
+        for _ in 0..inputs {
             let input = match &self.sql {
                 Some((sql, percent)) if rng.percent(*percent) => sql.mutated(&mut rng),
                 _ => mutate::mutated(&mut rng, &self.corpus, &self.dictionary),
@@ -174,7 +173,6 @@ impl Feed {
                 Some(watch) => watch.run(&input, || self.one(&input)),
                 None => self.one(&input),
             }
-            inputs += 1;
         }
         eprintln!("{}: {inputs} inputs in {:.0?}", self.name, since.elapsed());
         if let Some(watch) = watch {

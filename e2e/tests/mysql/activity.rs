@@ -6,7 +6,7 @@ mod locks;
 mod schema;
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
@@ -15,6 +15,7 @@ use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{free_port, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::waiting::{Wait, in_time};
 use tidegate_e2e::{Node, NodeOptions, tokens};
 use tokio::task::JoinHandle;
 
@@ -88,7 +89,7 @@ async fn get(client: &Client, path: &str) -> Result<Value> {
 
 /// The session in this state whose text begins so, as soon as it is listed.
 async fn listed(client: &Client, state: &str, text: &str) -> Result<Value> {
-    let since = Instant::now();
+    let wait = Wait::new(format!("a session that is {state}"));
     loop {
         let answer = get(client, "/admin/v1/activity").await?;
         let mut sessions = answer["sessions"].as_array().context("sessions")?.iter();
@@ -100,8 +101,7 @@ async fn listed(client: &Client, state: &str, text: &str) -> Result<Value> {
         {
             return Ok(found.clone());
         }
-        ensure!(since.elapsed() < READY_LIMIT, "not {state}: {answer}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        wait.pause().await.with_context(|| answer.to_string())?;
     }
 }
 
@@ -115,7 +115,7 @@ async fn waiting_for(client: &Client, text: &str, lock: &str) -> Result<Value> {
             }
         }
     };
-    let found = tokio::time::timeout(READY_LIMIT, find).await;
+    let found = in_time("a waiting session", find).await;
     found.with_context(|| format!("no session waits for {lock}"))?
 }
 

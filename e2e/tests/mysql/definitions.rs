@@ -1,17 +1,14 @@
 //! What MySQL definitions leave in the schema: C SQLite reads it, and tables of an earlier release keep working.
 
-use std::time::Duration;
-
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::listed::{count, run};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::waiting::DEADLINE;
 
 use super::{Server, error};
-
-const COMMAND_LIMIT: Duration = Duration::from_secs(60);
 
 /// Stops the node and starts it with this daemon, or with the one that is tested.
 async fn restart(server: &mut Server, release: Option<&Release>) -> Result<()> {
@@ -30,7 +27,7 @@ async fn restored(server: &Server, dir: &TempDir) -> Result<rusqlite::Connection
         ["backup", &url, "--to", &folder],
         ["restore", &folder, "--file", &file],
     ] {
-        let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+        let (code, said) = tidegate(&words, DEADLINE).await?;
         ensure!(code == 0, "{words:?}: {said}");
     }
     Ok(rusqlite::Connection::open(file)?)

@@ -1,10 +1,8 @@
 //! What connections keep between statements counts against `http.request_memory`.
 
-use std::time::{Duration, Instant};
-
 use anyhow::{Result, bail, ensure};
 use tidegate_e2e::client::text;
-use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::Wait;
 
 use super::sessions::STRING;
 use super::{Server, Wire, error};
@@ -51,13 +49,9 @@ async fn variables_share_a_limit_leave_memory_for_requests_and_are_given_back() 
     ensure!(first.read().await?[0] == 0);
     ensure!(fill(&mut second).await? == 6);
     drop(second);
-    let since = Instant::now();
+    let wait = Wait::new("a closed connection to free its memory");
     while fill(&mut first).await? == 0 {
-        ensure!(
-            since.elapsed() < READY_LIMIT,
-            "a closed connection keeps it"
-        );
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        wait.pause().await?;
     }
     let long = "SET optimizer_switch = REPEAT('x', 100000)";
     ensure!(error(&first.ask(long).await?)? == 1231);

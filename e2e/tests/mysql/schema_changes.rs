@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
@@ -11,6 +10,7 @@ use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{converge, free_port};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -62,14 +62,13 @@ async fn relay(
 
 /// Until the first value of a query is this text.
 async fn shows(node: &Node, sql: &str, expected: &str) -> Result<()> {
-    let since = Instant::now();
+    let wait = Wait::for_rows(format!("{sql} to give {expected}"));
     loop {
         let rows = run(node, sql).await?;
         if rows.first().is_some_and(|row| row[0]["value"] == expected) {
             return Ok(());
         }
-        ensure!(since.elapsed() < READY_LIMIT, "{sql}: {rows:?}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        wait.pause().await.with_context(|| format!("{rows:?}"))?;
     }
 }
 
@@ -227,11 +226,11 @@ async fn a_write_that_waits_behind_an_alter_table_is_translated_again() -> Resul
         client.send(3, then.as_bytes()).await?;
         waiting.push(client);
         // The node's own work waits in that queue too, and opens no transaction.
-        let since = Instant::now();
+        let wait = Wait::new(format!("{then} to wait"));
         while gauge(&server.node, "open_transactions").await? < 2.0
             || gauge(&server.node, "write_queue_depth").await? <= before
         {
-            ensure!(since.elapsed() < READY_LIMIT, "{then} does not wait");
+            wait.pause().await?;
         }
     }
     holder.run("COMMIT").await?;

@@ -1,10 +1,8 @@
 //! What scripts of statements cannot show: prepared statements, the end of a connection, a busy node.
 
-use std::time::Instant;
-
 use anyhow::{Result, ensure};
 use tidegate_e2e::listed::{count, run};
-use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::Wait;
 
 use super::{Server, Wire, error};
 
@@ -124,14 +122,14 @@ async fn health_checks_are_answered_while_long_statements_are_planned() -> Resul
     for client in &mut clients {
         client.send(3, sql.as_bytes()).await?;
     }
-    let (since, mut checks) = (Instant::now(), 0);
+    let (wait, mut checks) = (Wait::new("the answers"), 0);
     let is_waiting = |client: &Wire| client.socket.try_read(&mut [0]).is_err();
     // Counted and not timed: with the runtime's threads taken, each check would wait for a whole statement.
     while !clients.is_empty() {
         ensure!(server.node.client().health("/livez").await?.0 == 200);
         checks += 1;
         clients.retain(is_waiting);
-        ensure!(since.elapsed() < READY_LIMIT);
+        wait.check()?;
     }
     ensure!(checks > 4 * CLIENTS, "only {checks} checks were answered");
     Ok(())

@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::rng::Rng;
+use tidegate_e2e::sizes::first_seed;
 
 use super::{Server, Wire, error, login};
 
@@ -144,7 +145,10 @@ async fn escaped_values_come_back_unchanged_in_each_charset_and_mode() -> Result
     let mut first = server.login().await?;
     first.run("CREATE TABLE t (s TEXT, b BLOB, c BLOB)").await?;
     first.run("INSERT INTO t VALUES ('', '', '')").await?;
-    let (mut rng, pieces) = (Rng::new(31), PIECES.split(' ').collect::<Vec<_>>());
+    let (mut rng, pieces) = (
+        Rng::new(first_seed(31)),
+        PIECES.split(' ').collect::<Vec<_>>(),
+    );
     for collation in ACCEPTED {
         let (mut client, answer) = server.login_in(collation).await?;
         ensure!(answer[0] == 0, "{collation}: {}", answer.escape_ascii());

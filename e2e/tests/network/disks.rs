@@ -1,10 +1,9 @@
 //! Disks that are full, or cannot be written.
 
-use std::time::{Duration, Instant};
-
 use anyhow::{Result, ensure};
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::scenario::{Setup, run};
+use tidegate_e2e::waiting::Wait;
 
 /// Disk space for the data, and for what a node wants to keep free beside it.
 const DISK_MIB: u32 = 160;
@@ -66,10 +65,8 @@ fn a_node_that_may_not_write_its_disk_ends_with_the_reason() -> Result<()> {
         scene.nodes[1].stop()?;
         scene.disks[1].set_read_only(true)?;
         scene.nodes[1].spawn()?;
-        let deadline = Instant::now() + tidegate_e2e::scenario::LIMIT;
-        while scene.nodes[1].is_running() && Instant::now() < deadline {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
+        let wait = Wait::new("the node to end");
+        while scene.nodes[1].is_running() && wait.pause().await.is_ok() {}
         scene.hold().await?;
         let said = scene.nodes[1].log_tail();
         ensure!(said.contains("ead-only"), "{said}");

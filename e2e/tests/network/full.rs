@@ -166,7 +166,8 @@ async fn settle(nodes: &mut [Node]) -> Result<String> {
             let own = count(at).await;
             own.is_some() && own == count(0).await
         };
-        node.wait_for("to serve the rows", LIMIT, agrees).await?;
+        node.wait_for_rows("to serve the rows", LIMIT, agrees)
+            .await?;
     }
     let rows = run(&nodes[0], COUNT).await?;
     Ok(rows[0][0]["value"].as_str().unwrap_or_default().to_owned())

@@ -1,8 +1,4 @@
 //! Clusters that decide by majority who leads, and everything that can happen to their primary.
-//!
-//! ```sh
-//! TIDEGATE_FAILOVERS=40 bash e2e/test -E 'test(managed::)' --no-capture
-//! ```
 
 use anyhow::Result;
 use tidegate_e2e::managed::drill::{Drill, Fault};

@@ -1,23 +1,21 @@
 //! Nodes that should not be there: a second primary, another cluster.
 
-use std::time::{Duration, Instant};
-
 use anyhow::{Context, Result, bail, ensure};
 use tidegate_e2e::listed::{refused, run as execute};
 use tidegate_e2e::node::{Node, NodeOptions, tidegate};
 use tidegate_e2e::scenario::{LIMIT, Setup, run};
+use tidegate_e2e::waiting::Wait;
 
 /// Promotes a node as soon as it has noticed that the primary does not answer.
 async fn promote(node: &Node) -> Result<()> {
     let url = node.client().url();
-    let deadline = Instant::now() + LIMIT;
+    let wait = Wait::new("a promotion");
     loop {
         match tidegate(&["promote", &url, "--accept-loss", "any"], LIMIT).await? {
             (0, _) => return Ok(()),
-            (_, said) if said.contains("and is reachable") && Instant::now() < deadline => {}
+            (_, said) if said.contains("and is reachable") => wait.pause().await.context(said)?,
             (code, said) => bail!("promote exits with {code}: {said}"),
         }
-        tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
 

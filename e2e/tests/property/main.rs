@@ -10,7 +10,7 @@
 //!
 //! The same statements are archived, too: whatever second comes back is what was live in it.
 //!
-//! `PROPERTY_ROUNDS=1000` runs more rounds, from the seed `PROPERTY_FIRST` on; `PROPERTY_SEED=17` repeats one.
+//! With `TIDEGATE_TEST_TRACE=1`, a round compares with the oracle after each statement, and shows what differs.
 
 mod archived;
 mod generator;
@@ -18,7 +18,7 @@ mod oracle;
 mod round;
 
 use oracle::Tally;
-use tidegate_e2e::sizes::number;
+use tidegate_e2e::sizes::{count, expects_rare_cases, first_seed, repeat, seeds, sized};
 
 /// Rounds of an ordinary run.
 const ROUNDS_DEFAULT: u64 = 40;
@@ -30,23 +30,12 @@ const ORACLE_DIFFERING_MAX: f64 = 0.02;
 /// Archives of an ordinary run.
 const ARCHIVES_DEFAULT: u64 = 4;
 
-/// The first seed, and the number of rounds.
-fn seeds(rounds: u64) -> (u64, u64) {
-    match std::env::var_os("PROPERTY_SEED") {
-        Some(_) => (number("PROPERTY_SEED", 1), 1),
-        None => (
-            number("PROPERTY_FIRST", 1),
-            number("PROPERTY_ROUNDS", rounds),
-        ),
-    }
-}
-
 #[test]
 fn every_second_of_an_archive_is_what_was_live_in_it() {
-    let (first, rounds) = seeds(ARCHIVES_DEFAULT);
+    let rounds = sized(2, ARCHIVES_DEFAULT, 40);
     let mut all = archived::Tally::default();
-    for seed in first..first + rounds {
-        let tally = archived::run(seed).expect("PROPERTY_SEED says it again");
+    for seed in seeds(1, rounds) {
+        let tally = archived::run(seed).unwrap();
         all.restored += tally.restored;
         all.proven += tally.proven;
         all.failovers += tally.failovers;
@@ -57,12 +46,14 @@ fn every_second_of_an_archive_is_what_was_live_in_it() {
         all.failovers, all.killed, all.restored, all.proven
     );
     assert!(all.restored > 0 && all.proven > 0);
-    assert!(rounds < ARCHIVES_DEFAULT || all.failovers > 0 && all.killed > 0);
+    assert!(
+        rounds < ARCHIVES_DEFAULT || !expects_rare_cases() || all.failovers > 0 && all.killed > 0
+    );
 }
 
 #[test]
 fn two_first_base_backups_hide_no_state_of_each_other() {
-    archived::racing::run(seeds(1).0).expect("PROPERTY_SEED says it again");
+    archived::racing::run(first_seed(1)).unwrap();
 }
 
 #[test]
@@ -90,23 +81,22 @@ fn heads_that_were_changed_or_forged_are_refused_in_a_sentence() {
         assert!(output.status.success() && printed.contains("heads refused"));
         return;
     }
-    let (refused, good) = archived::forged::run(seeds(1).0).expect("PROPERTY_SEED says it again");
+    let (refused, good) = archived::forged::run(first_seed(1)).unwrap();
     println!("{refused} heads refused, {good} as good as before");
     assert!(refused > good);
 }
 
 #[test]
 fn every_copy_ends_equal_whatever_was_run() {
-    // A repeated round compares with the oracle after each statement and shows what differs.
-    let (first, rounds) = seeds(ROUNDS_DEFAULT);
+    let rounds = sized(2, ROUNDS_DEFAULT, 300);
     let mut tally = Tally::default();
     let mut failed = Vec::new();
-    for seed in first..first + rounds {
+    for seed in seeds(1, rounds) {
         match round::run(seed) {
             Ok(of_round) => tally.add(of_round),
             Err(error) => {
                 println!("{error:#}");
-                failed.push(seed);
+                failed.push(repeat(seed));
             }
         }
     }
@@ -123,7 +113,10 @@ fn every_copy_ends_equal_whatever_was_run() {
     for (reason, count) in &tally.left_out {
         println!("  {count:6}  {reason}");
     }
-    assert!(failed.is_empty(), "PROPERTY_SEED={failed:?}");
+    assert!(failed.is_empty(), "{failed:#?}");
+    count("compared", tally.ran);
+    count("skipped", tally.asked - tally.ran);
+    count("excused", tally.differing);
     assert!(
         rounds < ROUNDS_DEFAULT || tally.rejoined > 0,
         "none rejoined"

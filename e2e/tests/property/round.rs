@@ -57,7 +57,7 @@ impl Round {
             second: Replica::open(&dir.join("second"))?,
             oracle: Oracle::new()?,
             schema: Schema::default(),
-            asks_always: std::env::var_os("PROPERTY_SEED").is_some(),
+            asks_always: std::env::var_os("TIDEGATE_TEST_TRACE").is_some(),
             rejoined: false,
             told: Vec::new(),
         })

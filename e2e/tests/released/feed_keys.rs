@@ -1,15 +1,14 @@
 //! The change feed's keys beside release 0.2.0, which records none.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::released::{Release, THIRD};
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, Pair};
 
-const LIMIT: Duration = Duration::from_secs(60);
 const ON: &str = "PRAGMA change_feed_keys = ON";
 
 #[tokio::test]
@@ -55,19 +54,19 @@ async fn keys_wait_for_every_member_and_a_rolled_back_primary_leaves_no_cache_st
 
 async fn run(pair: &mut Pair, sql: &str) -> Result<()> {
     pair.execute(&[sql.to_owned()]).await?;
-    pair.wait_same("SELECT count(*) FROM t", LIMIT).await?;
-    pair.replica.wait_ready(LIMIT).await
+    pair.wait_same("SELECT count(*) FROM t", DEADLINE).await?;
+    pair.replica.wait_ready(DEADLINE).await
 }
 
 async fn changes(node: &Node, since: &str) -> Result<String> {
     let url = node.client().url();
     let command = ["changes", &url, "--keys", "--once", "--since", since];
-    Ok(tidegate(&command, LIMIT).await?.1)
+    Ok(tidegate(&command, DEADLINE).await?.1)
 }
 
 async fn restart(node: &mut Node, program: Option<&PathBuf>) -> Result<()> {
     node.stop_in_order()?;
     node.options_mut().program = program.cloned();
     node.spawn()?;
-    node.wait_ready(LIMIT).await
+    node.wait_ready(DEADLINE).await
 }

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{Release, Stored, THIRD};
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 
 use super::{pair_of, run, update};
@@ -29,19 +30,14 @@ async fn answers(node: &mut Node, sql: &str, expected: &str) -> Result<()> {
         let rows = client.execute(sql, &[]).await.rows();
         rows.is_ok_and(|rows| rows[0][0]["value"] == expected)
     };
-    node.wait_for(&format!("{expected} from {sql}"), READY_LIMIT, gives)
+    node.wait_for_rows(&format!("{expected} from {sql}"), READY_LIMIT, gives)
         .await
 }
 
 async fn logs(node: &Node, text: &str) -> Result<()> {
-    let began = std::time::Instant::now();
+    let wait = Wait::new(format!("`{text}` in the log"));
     while !node.log().contains(text) {
-        ensure!(
-            began.elapsed() < READY_LIMIT,
-            "no `{text}` in {}",
-            node.log_tail()
-        );
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        wait.pause().await.with_context(|| node.log_tail())?;
     }
     Ok(())
 }

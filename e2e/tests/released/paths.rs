@@ -66,7 +66,7 @@ async fn a_peer_is_watched_without_a_database() -> anyhow::Result<()> {
     );
     let watch = tokio::spawn(watch);
     let is_known = |seen: &Sightings| seen.peer(&url).is_some_and(|peer| peer.is_known());
-    tokio::time::timeout(LIMIT, seen.wait_for(is_known)).await??;
+    tidegate_e2e::waiting::in_time("the peer to be known", seen.wait_for(is_known)).await??;
     stopping.cancel();
     Ok(watch.await??)
 }

@@ -1,4 +1,4 @@
-//! Two shards with named databases, whose nodes ran release 0.3.0 and were killed at once.
+//! Two shards with named databases, whose nodes ran a release and were killed at once.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,7 +10,7 @@ use tidegate_e2e::client::text;
 use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{converge, tidegate};
-use tidegate_e2e::released::{FOURTH, Release, Stored};
+use tidegate_e2e::released::{ALL, FIFTH, FOURTH, Release, Stored};
 
 use super::stored::on_their_own_ports;
 use super::update;
@@ -69,7 +69,7 @@ async fn every_node_gives(shards: &mut [Managed], rows: &Rows) -> Result<()> {
                     .rows()
                     .is_ok_and(|it| it == expected)
             };
-            node.wait_for(&format!("{values:?} in {name}"), LIMIT, gives)
+            node.wait_for_rows(&format!("{values:?} in {name}"), LIMIT, gives)
                 .await?;
         }
         let dropped = node
@@ -112,7 +112,7 @@ async fn are_equal(shards: &[Managed]) -> Result<()> {
 
 #[test]
 fn killed_shards_of_a_release_serve_every_database_through_every_node() -> Result<()> {
-    on_their_own_ports(&Stored::of(&[FOURTH]), async |stored| {
+    on_their_own_ports(&Stored::of(&ALL[3..]), async |stored| {
         let dir = stored.unpack()?;
         let (mut shards, mut rows) = start(dir.path(), None).await?;
         write(&mut shards, &mut rows).await?;
@@ -121,11 +121,20 @@ fn killed_shards_of_a_release_serve_every_database_through_every_node() -> Resul
 }
 
 #[test]
-fn shards_of_a_release_are_upgraded_node_by_node() -> Result<()> {
-    let Some(release) = Release::find(FOURTH)? else {
+fn shards_of_the_fourth_release_are_upgraded_node_by_node() -> Result<()> {
+    are_upgraded_node_by_node(FOURTH)
+}
+
+#[test]
+fn shards_of_the_fifth_release_are_upgraded_node_by_node() -> Result<()> {
+    are_upgraded_node_by_node(FIFTH)
+}
+
+fn are_upgraded_node_by_node(commit: &'static str) -> Result<()> {
+    let Some(release) = Release::find(commit)? else {
         return Ok(());
     };
-    on_their_own_ports(&[Stored::own(FOURTH)], async |stored| {
+    on_their_own_ports(&[Stored::own(commit)], async |stored| {
         let dir = stored.unpack()?;
         let (mut shards, mut rows) = start(dir.path(), Some(&release.program)).await?;
         write(&mut shards, &mut rows).await?;
@@ -139,7 +148,7 @@ fn shards_of_a_release_are_upgraded_node_by_node() -> Result<()> {
 
 #[tokio::test]
 async fn the_named_databases_of_a_release_are_restored_from_its_archive() -> Result<()> {
-    for stored in Stored::of(&[FOURTH]) {
+    for stored in Stored::of(&ALL[3..]) {
         let dir = stored.unpack()?;
         let path = |name: &str| dir.path().join(name).display().to_string();
         for (name, values) in serde_json::from_value::<Rows>(described(dir.path(), "rows")?)? {

@@ -1,7 +1,6 @@
 //! Declared texts in a pair of mixed versions, and in what is restored or dumped.
 
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
@@ -9,9 +8,8 @@ use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::Release;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions, Pair};
-
-const COMMAND_LIMIT: Duration = Duration::from_secs(120);
 
 /// The first two as Drizzle writes them. The gate runs the last three in other words.
 const SCHEMA: [&str; 9] = [
@@ -140,7 +138,7 @@ async fn beside_a_released_replica_schema_statements_succeed_and_copies_stay_equ
 }
 
 async fn command(words: &[&str]) -> Result<String> {
-    let (code, said) = tidegate(words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(words, DEADLINE).await?;
     ensure!(code == 0, "{words:?}: {said}");
     Ok(said)
 }

@@ -11,6 +11,8 @@ use tidegate_e2e::node::signal;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::proxy::{Conditions, Proxy};
 use tidegate_e2e::rng::Rng;
+use tidegate_e2e::sizes::seeds;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::workload::{self, Ledgers, Mix, Plan};
 
 /// Times a primary is killed.
@@ -79,7 +81,7 @@ async fn write_until(
     ids: &mut std::ops::RangeFrom<i64>,
     wanted: &str,
 ) -> Vec<i64> {
-    let deadline = Instant::now() + READY_LIMIT;
+    let wait = Wait::new(format!("{wanted:?}"));
     let mut ran = Vec::new();
     for id in ids {
         let outcome = insert(client, id).await;
@@ -89,14 +91,15 @@ async fn write_until(
         if code(&outcome) == wanted {
             return ran;
         }
-        assert!(Instant::now() < deadline, "never {wanted:?}: {outcome:?}");
+        wait.check()
+            .unwrap_or_else(|expired| panic!("{expired}: {outcome:?}"));
     }
     unreachable!("ids do not end")
 }
 
 #[tokio::test]
 async fn a_primary_killed_at_random_has_answered_nothing_that_the_replica_lacks() -> Result<()> {
-    for round in 0..ROUNDS {
+    for round in seeds(0, ROUNDS) {
         kill_under_load(round).await?;
     }
     Ok(())

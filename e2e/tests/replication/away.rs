@@ -1,7 +1,7 @@
 //! A replica that was away comes back by itself: by the log while the log reaches back to it.
 //!
-//! `TIDEGATE_AWAY_SECONDS` makes the absence longer (3 seconds without it; ten minutes is the
-//! published figure). Run with `--no-capture` for the rate of catching up.
+//! The large size has the published absence of ten minutes.
+//! Run with `--no-capture` for the rate of catching up.
 
 use std::time::{Duration, Instant};
 
@@ -9,18 +9,16 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tidegate_e2e::client::as_integer;
 use tidegate_e2e::node::converge;
+use tidegate_e2e::sizes::sized;
 use tidegate_e2e::{Client, Pair};
 
-const AWAY_SECONDS: u64 = 3;
 const CLIENTS: u64 = 16;
 /// Keys that the writes are spread over, so that some repeat as in most applications.
 const KEYS: u64 = 1_000_000;
 const RETURN_LIMIT: Duration = Duration::from_secs(300);
 
 fn away() -> Duration {
-    let seconds = std::env::var("TIDEGATE_AWAY_SECONDS").ok();
-    let seconds = seconds.and_then(|s| s.parse().ok());
-    Duration::from_secs(seconds.unwrap_or(AWAY_SECONDS))
+    Duration::from_secs(sized(3, 3, 600))
 }
 
 async fn number(client: &Client, query: &str) -> Result<i64> {

@@ -2,25 +2,23 @@
 //!
 //! Sizes are those that stop others: 1,500 rows (more than the 1,024 at which the reference
 //! system stands still), 100,000 rows, 50 MB of blobs (no message limit may matter), and one
-//! of `TIDEGATE_BIG_ROWS` rows (200,000 without it; a million is the published figure). Run
+//! of 200,000 rows, or of the published million at the large size. Run
 //! with `--no-capture` for the figures.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::node::converge;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::sizes::sized;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, Pair};
 
-/// Rows of the largest transaction.
-const BIG_ROWS: u64 = 200_000;
 /// Memory over idle that a transaction may cost a node.
 const MEMORY_KIB_MAX: u64 = 256 * 1_024;
 /// The same for a value of 50 MB. The engine, the log, the batch and a comparison each hold it whole, and
 /// on a busy machine all at once.
 const HUGE_ROW_KIB_MAX: u64 = 2 * MEMORY_KIB_MAX;
-/// How long the replica may take to have the largest one.
-const ARRIVAL_LIMIT: Duration = Duration::from_secs(120);
 
 /// Every form of ALTER TABLE, with rows and a trigger that it must carry along.
 const ALTER_FORMS: &[&str] = &[
@@ -48,8 +46,7 @@ fn series(table: &str, rows: u64) -> String {
 }
 
 fn big_rows() -> u64 {
-    let rows = std::env::var("TIDEGATE_BIG_ROWS").ok();
-    rows.and_then(|rows| rows.parse().ok()).unwrap_or(BIG_ROWS)
+    sized(200_000, 200_000, 1_000_000)
 }
 
 /// What a node held before, to compare its peak with.
@@ -71,7 +68,7 @@ async fn transaction(pair: &mut Pair, what: &str, statements: &[String]) -> Resu
     }
     let written = started.elapsed();
     let count = "SELECT count(*), sum(n), sum(length(body)) FROM t";
-    pair.wait_same(count, ARRIVAL_LIMIT).await?;
+    pair.wait_same(count, DEADLINE).await?;
     let arrived = started.elapsed();
     let peak = [&pair.primary, &pair.replica].map(|node| node.memory_peak_kib().unwrap_or(0));
     let over = [0, 1].map(|i| peak[i].saturating_sub(idle[i]));

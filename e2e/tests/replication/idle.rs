@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use tidegate_e2e::sizes::sized;
 use tidegate_e2e::{Node, Pair};
 
-/// How long the pair is watched; `TIDEGATE_IDLE_SECONDS` makes it longer.
-const WATCHED_SECONDS: u64 = 5;
 /// Share of a core that an idle node may use. Ten times what is wanted (1 %): other tests
 /// share the machine, and a busy loop uses more by far.
 const CPU_SHARE_MAX: f64 = 0.10;
@@ -25,10 +24,7 @@ async fn connects(node: &Node) -> Result<f64> {
 
 #[tokio::test]
 async fn an_idle_pair_connects_once_and_rests() -> Result<()> {
-    let seconds = std::env::var("TIDEGATE_IDLE_SECONDS")
-        .ok()
-        .and_then(|s| s.parse().ok());
-    let seconds: u64 = seconds.unwrap_or(WATCHED_SECONDS);
+    let seconds: u64 = sized(5, 5, 60);
     let pair = Pair::start(&[], &[]).await?;
     let used = |node: &Node| node.cpu_seconds().context("it runs");
     let before = [used(&pair.primary)?, used(&pair.replica)?];

@@ -1,7 +1,7 @@
 //! Interactive transactions through the replica while their primary is killed and comes back.
 //!
 //! Each ends as committed, rolled back or indeterminate; none hangs; and in the end the rows agree
-//! with what each client was told. `TIDEGATE_INTERACTIVE_KILLS` raises the number of kills.
+//! with what each client was told.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::client::{Client, Outcome, as_integer, integer};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::sizes::sized;
 use tidegate_e2e::{Node, Pair};
 
 const CLIENTS: i64 = 16;
-const KILLS: u64 = 2;
 /// Transactions that must commit before each kill, and after the last.
 const COMMITS: u64 = 100;
 /// Rows of one transaction, each a request of its own.
@@ -41,8 +41,7 @@ struct Shared {
 }
 
 fn kills() -> u64 {
-    let kills = std::env::var("TIDEGATE_INTERACTIVE_KILLS").ok();
-    kills.and_then(|kills| kills.parse().ok()).unwrap_or(KILLS)
+    sized(2, 2, 20)
 }
 
 /// One transaction, a request for each statement. Every fifth is rolled back on purpose.

@@ -1,24 +1,23 @@
 //! The main job on real data: Chinook is imported, a replica joins, sixteen clients of several
 //! kinds write, both nodes are proven equal, and a planted value does not go unseen.
 //!
-//! `TIDEGATE_E2E_STATEMENTS` makes the load longer (2,000 statements without it) and
-//! `TIDEGATE_E2E_SEED` makes it another one. Run with `--no-capture` for the figures.
+//! Run with `--no-capture` for the figures.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use rusqlite::Connection;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::mixed::{self, Driver, Plan, Results};
 use tidegate_e2e::node::{NodeOptions, converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::readiness::never_ready_while_diverging;
+use tidegate_e2e::sizes::{first_seed, sized};
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, Pair, test_data};
 
-const STATEMENTS: usize = 2_000;
 const CLIENTS: usize = 16;
-const IMPORT_LIMIT: Duration = Duration::from_secs(60);
 /// The row that is changed behind the replica's back.
 const PLANTED_ROW: i64 = 1_234;
 /// What the replica's log says once.
@@ -34,7 +33,7 @@ async fn a_pair_on_real_data_ends_equal_and_a_planted_value_is_named() -> Result
         return Ok(());
     };
     let mut pair = imported(&file).await?;
-    let plan = plan()?;
+    let plan = plan();
     let results = timed("load", drive(&plan, &pair)).await?;
     results.check_undisturbed()?;
     ready_equal_and_stopped(&mut pair, &results).await?;
@@ -47,7 +46,7 @@ async fn a_pair_on_real_data_whose_nodes_are_killed_ends_equal() -> Result<()> {
         return Ok(());
     };
     let mut pair = imported(&file).await?;
-    let plan = plan()?;
+    let plan = plan();
     let client = pair.primary.client();
     let driver = driver();
     let load = mixed::drive(&driver, &plan, &client);
@@ -92,7 +91,7 @@ async fn imported(file: &Path) -> Result<Pair> {
     let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let (from, to) = (file.to_string_lossy(), first.data_dir.to_string_lossy());
     let arguments = ["import", &from, "--data-dir", &to];
-    let (code, text) = timed("import", tidegate(&arguments, IMPORT_LIMIT)).await?;
+    let (code, text) = timed("import", tidegate(&arguments, DEADLINE)).await?;
     ensure!(code == 0, "import exits with {code}: {text}");
     let mut primary = Node::start(first.clone())?;
     primary.wait_ready(READY_LIMIT).await?;
@@ -112,14 +111,8 @@ async fn imported(file: &Path) -> Result<Pair> {
     Ok(pair)
 }
 
-fn plan() -> Result<Plan> {
-    let number = |name, default| match std::env::var(name) {
-        Ok(text) => text.parse().with_context(|| format!("{name}={text}")),
-        Err(_) => Ok(default),
-    };
-    let statements = number("TIDEGATE_E2E_STATEMENTS", STATEMENTS)?;
-    let seed = number("TIDEGATE_E2E_SEED", 1)?;
-    Ok(Plan::new(seed as u64, CLIENTS, statements))
+fn plan() -> Plan {
+    Plan::new(first_seed(1), CLIENTS, sized(2_000, 2_000, 20_000))
 }
 
 async fn drive(plan: &Plan, pair: &Pair) -> Result<Results> {

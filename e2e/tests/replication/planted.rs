@@ -7,6 +7,7 @@ use tidegate_e2e::node::{converge, signal};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::plant::Plant;
 use tidegate_e2e::readiness::never_ready_while_diverging;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions, Pair};
 use tokio::task::JoinSet;
 
@@ -140,7 +141,7 @@ async fn planted_while_running(plant: Plant) -> Result<()> {
     pair.replica.wait_ready(READY_LIMIT).await?;
     plant.plant_under_running(&pair.replica.options().data_dir)?;
     let planted = Instant::now();
-    pair.replica.wait_unready(ONE_PASS).await?;
+    pair.replica.wait_unready(DEADLINE).await?;
     println!(
         "{plant:?}: found after {:.1} s",
         planted.elapsed().as_secs_f64()
@@ -150,10 +151,6 @@ async fn planted_while_running(plant: Plant) -> Result<()> {
     corrected_by_repair(&mut pair).await?;
     pair.stop_and_compare()
 }
-
-/// The node renews its proof each second, and a pass is over soon. Without passes of its own it would
-/// find nothing for an hour. All pairs share this machine, hence the margin.
-const ONE_PASS: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn converge_does_not_wait_for_a_replica_that_left_before_its_pass_began() -> Result<()> {

@@ -7,14 +7,13 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, Pair};
 
 /// Changes of one statement.
 const ROWS: u64 = 5_000;
 /// What the log may hold when nobody is behind: the tail, a step, and one statement.
 const SHORT: u64 = 10_000 + 10_000 + ROWS;
-/// Time for the log to be trimmed.
-const TRIM_LIMIT: Duration = Duration::from_secs(30);
 
 fn table() -> Vec<String> {
     vec!["CREATE TABLE t (id INTEGER PRIMARY KEY, v)".to_owned()]
@@ -37,7 +36,7 @@ async fn log(node: &Node) -> Result<(u64, u64)> {
 
 async fn wait_short(node: &mut Node, records_max: u64) -> Result<()> {
     let client = node.client();
-    node.wait_for("to have a short log", TRIM_LIMIT, async || {
+    node.wait_for("to have a short log", DEADLINE, async || {
         let status = client.health_json("/status").await;
         let records = status.ok().and_then(|s| s["log"]["records"].as_u64());
         records.is_some_and(|records| records <= records_max)
@@ -53,7 +52,7 @@ async fn until(pair: &mut Pair, what: &str, wanted: impl Fn(&Value) -> bool) -> 
         lag["replicas"][0].clone()
     };
     pair.primary
-        .wait_for(what, TRIM_LIMIT, async || wanted(&told().await))
+        .wait_for(what, DEADLINE, async || wanted(&told().await))
         .await?;
     Ok(told().await)
 }

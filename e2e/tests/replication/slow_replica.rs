@@ -8,6 +8,7 @@ use tidegate_e2e::listed::status;
 use tidegate_e2e::node::signal;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::proxy::{Conditions, Proxy};
+use tidegate_e2e::waiting::DEADLINE;
 
 /// Memory a primary may take while its replica cannot keep up.
 const MEMORY_GROWTH_KIB_MAX: u64 = 64 * 1_024;
@@ -164,7 +165,7 @@ async fn a_silent_network_makes_the_replica_unready_and_heals_by_itself() -> Res
             .wait_for("to give up the stream", UNREADY_LIMIT, lost)
             .await?;
         proxy.heal();
-        pair.replica.wait_ready(Duration::from_secs(60)).await?;
+        pair.replica.wait_ready(DEADLINE).await?;
         pair.execute(&["DELETE FROM t".to_owned()]).await?;
         pair.wait_same("SELECT count(*) FROM t", READY_LIMIT)
             .await?;

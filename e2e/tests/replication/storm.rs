@@ -1,9 +1,7 @@
 //! The short storm: as the long one (`--bin storm`), sized for every change.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
-use tidegate_e2e::sizes::number;
+use tidegate_e2e::sizes::{first_seed, sized};
 use tidegate_e2e::storm::{self, Options};
 
 async fn storm(options: Options) -> Result<()> {
@@ -15,10 +13,9 @@ async fn storm(options: Options) -> Result<()> {
 
 fn short() -> Options {
     Options {
-        statements: number("TIDEGATE_STORM_STATEMENTS", 8_000),
-        seed: number("TIDEGATE_E2E_SEED", 1),
+        statements: sized(2_000, 8_000, 100_000),
+        seed: first_seed(1),
         kills: 1,
-        load_limit: Duration::from_secs(400),
         ..Options::default()
     }
 }

@@ -1,10 +1,5 @@
 //! The pair in a world of its own: no threads, no sockets, no disk, no clock; a seed decides
 //! what happens when. See [`world`].
-//!
-//! ```sh
-//! TIDEGATE_SIM_SEEDS=5000 bash e2e/test -E 'binary(simulation)' --no-capture   # more seeds
-//! TIDEGATE_SIM_SEED=31 bash e2e/test -E 'binary(simulation)' --no-capture      # one again
-//! ```
 
 mod client;
 mod database;
@@ -20,30 +15,22 @@ mod world;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use tally::Tally;
+use tidegate_e2e::sizes::{Seeds, expects_rare_cases, seeds, sized};
 use world::World;
-
-/// Seeds at every change: a few seconds.
-const SEEDS: u64 = 100;
 
 #[test]
 fn whatever_goes_wrong_nothing_is_lost_doubled_or_believed_too_early() {
-    if let Some(seed) = number("TIDEGATE_SIM_SEED") {
-        println!("seed {seed}: {:?}", run(seed));
-        return;
-    }
-    let seeds = number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS);
-    let first = number("TIDEGATE_SIM_FIRST").unwrap_or(0);
     let mut all = Tally::default();
-    for seed in first..first + seeds {
+    for seed in chosen_seeds() {
         all.add(&run(seed));
     }
-    println!(
-        "{seeds} schedules, {:.1} simulated hours",
-        all.seconds / 3_600.0
-    );
+    println!("{:.1} simulated hours", all.seconds / 3_600.0);
     for (name, count) in all.counts() {
         println!("{count:>10} {name}");
-        assert!(count > 0 || seeds < SEEDS, "{name}: nothing of it happened");
+        assert!(
+            count > 0 || !expects_every_event(),
+            "{name}: nothing of it happened"
+        );
     }
 }
 
@@ -55,33 +42,24 @@ fn run(seed: u64) -> Tally {
         Ok(Ok(())) => return world.tally(),
         Ok(Err(problem)) => problem,
         Err(panic) => {
-            tell(&world, seed);
+            tell(&world);
             std::panic::resume_unwind(panic);
         }
     };
-    tell(&world, seed);
+    tell(&world);
     panic!("seed {seed}, turn {}: {problem}", world.tally.turns);
 }
 
-fn tell(world: &World, seed: u64) {
+fn tell(world: &World) {
     for line in &world.story {
         eprintln!("{line}");
     }
-    eprintln!("again: TIDEGATE_SIM_SEED={seed} bash e2e/test -E 'binary(simulation)' --no-capture");
 }
 
-fn chosen_seeds() -> std::ops::Range<u64> {
-    let first = number("TIDEGATE_SIM_FIRST").unwrap_or(0);
-    match number("TIDEGATE_SIM_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => first..first + number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS),
-    }
+fn chosen_seeds() -> Seeds {
+    seeds(0, sized(16, 100, 2_000))
 }
 
-fn number(variable: &str) -> Option<u64> {
-    let text = std::env::var(variable).ok()?;
-    Some(
-        text.parse()
-            .unwrap_or_else(|_| panic!("{variable} is not a number")),
-    )
+fn expects_every_event() -> bool {
+    sized(false, true, true) && expects_rare_cases()
 }

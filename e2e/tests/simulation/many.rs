@@ -13,22 +13,18 @@ use std::collections::BTreeMap;
 use cluster::{Cluster, EVENTS};
 use reign::Mistake;
 
-use crate::{SEEDS, chosen_seeds};
+use crate::{chosen_seeds, expects_every_event};
 
 /// A wrong rule must lose a write within so many.
 const SEARCH_SEEDS: u64 = 200;
 
 #[test]
 fn no_failover_loses_a_write_to_any_database() {
-    let seeds = chosen_seeds();
     let mut counts = BTreeMap::from(EVENTS.map(|event| (event, 0)));
-    for seed in seeds.clone() {
+    for seed in chosen_seeds() {
         let mut cluster = Cluster::new(seed, None);
         if let Err(loss) = cluster.run() {
-            panic!(
-                "{}\nTIDEGATE_SIM_SEED={seed}: {loss}",
-                cluster.story.join("\n")
-            );
+            panic!("{}\nseed {seed}: {loss}", cluster.story.join("\n"));
         }
         for event in cluster.events {
             *counts.entry(event).or_default() += 1;
@@ -36,7 +32,7 @@ fn no_failover_loses_a_write_to_any_database() {
     }
     for (event, count) in counts {
         println!("{count:>10} {event}");
-        assert!(count > 0 || seeds.end - seeds.start < SEEDS, "no {event}");
+        assert!(count > 0 || !expects_every_event(), "no {event}");
     }
 }
 

@@ -13,21 +13,18 @@ use std::collections::BTreeMap;
 
 use world::{EVENTS, Mistake, World};
 
-use crate::{SEEDS, chosen_seeds};
+use crate::{chosen_seeds, expects_every_event};
 
 /// A wrong rule must do harm within so many.
 const SEARCH_SEEDS: u64 = 1_000;
 
 #[test]
 fn a_database_has_one_owner_and_all_its_writes() {
-    let (seeds, mut counts) = (chosen_seeds(), BTreeMap::from(EVENTS.map(|it| (it, 0))));
-    for seed in seeds.clone() {
+    let mut counts = BTreeMap::from(EVENTS.map(|it| (it, 0)));
+    for seed in chosen_seeds() {
         let mut world = World::new(seed, None);
         if let Err(error) = world.run() {
-            panic!(
-                "{}\nTIDEGATE_SIM_SEED={seed}: {error}",
-                world.story.join("\n")
-            );
+            panic!("{}\nseed {seed}: {error}", world.story.join("\n"));
         }
         for event in world.events {
             *counts.entry(event).or_default() += 1;
@@ -35,7 +32,7 @@ fn a_database_has_one_owner_and_all_its_writes() {
     }
     for (event, count) in counts {
         println!("{count:>10} {event}");
-        assert!(count > 0 || seeds.end - seeds.start < SEEDS, "no {event}");
+        assert!(count > 0 || !expects_every_event(), "no {event}");
     }
 }
 

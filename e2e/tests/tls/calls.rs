@@ -18,6 +18,7 @@ use tidegate_e2e::certs::certificates;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::DEADLINE;
 use tidegate_e2e::{Node, NodeOptions};
 use tidegate_engine::change::Touched;
 use tidegate_engine::codec;
@@ -33,7 +34,7 @@ use tonic::codegen::http::Uri;
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
-use super::{COMMAND_LIMIT, flags};
+use super::flags;
 
 /// Shows whatever certificate it was given, which a node would not do.
 #[derive(Debug)]
@@ -248,7 +249,7 @@ async fn every_call_between_nodes_is_answered_as_the_page_says() -> Result<()> {
     let shed = dir.path().join("shed");
     let words = ["certs", "init", shed.to_str().context("UTF-8")?];
     let words = [&words[..], &["--cluster", "shed", "--node", "n2"]].concat();
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    let (code, said) = tidegate(&words, DEADLINE).await?;
     ensure!(code == 0, "{said}");
     let both = [&certs, &shed].map(|dir| std::fs::read(dir.join("ca.crt")));
     let [ours, theirs] = both;

@@ -1,14 +1,13 @@
 //! The commands by which tests take a database from a file through a cluster and back into a file.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
 use tidegate_e2e::Node;
 use tidegate_e2e::node::{converge, tidegate};
 
-pub const LIMIT: Duration = Duration::from_secs(120);
+pub use tidegate_e2e::listed::LIMIT;
 
 pub async fn are_equal(node: &Node, more: &[&str]) -> Result<()> {
     let (code, said) = converge(node, more).await?;

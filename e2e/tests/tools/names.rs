@@ -2,15 +2,13 @@
 //! SQLite's is read here; numbers of deleted rows are never given again.
 
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
+use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions, Pair};
-
-const LIMIT: Duration = Duration::from_secs(60);
 
 /// A migration as Prisma writes it, of a table whose last row is gone.
 const INVOICES: [&str; 12] = [

@@ -15,15 +15,13 @@ use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::readiness::never_ready_while_diverging;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::log::slots::{self, Slot, SlotState};
-use tidegate_engine::{Engine, Options, Params, ResultSet, Seq, Session, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params, ResultSet, Seq, Session, Value};
 
-use crate::commands::{LIMIT, are_equal, ask, command, restored_file, sql, text};
+use crate::commands::{are_equal, ask, command, restored_file, sql, text};
 
 fn engine(dir: &TempDir) -> Result<Arc<Engine>> {
-    let mut options = Options::new(dir.path().join("data"));
-    options.transaction_permit_idle_max = LIMIT;
-    options.transaction_idle_max = LIMIT;
-    options.transaction_time_max = LIMIT;
+    let options = patient_options(dir.path().join("data"));
     let engine = Engine::open(options)?;
     engine.start_primary("n1", "test")?;
     Ok(engine)

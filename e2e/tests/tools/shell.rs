@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use tidegate_e2e::dump;
+use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::in_time;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
-
-const LIMIT: Duration = Duration::from_secs(60);
 
 /// What a dump must carry: every storage class, values longer than a statement may be, row ids that
 /// no column holds, names that need quotes, counters, and everything that hangs on a table.
@@ -323,9 +323,9 @@ impl Terminal {
                 self.seen += &String::from_utf8_lossy(&piece[..length]);
             }
         };
-        match tokio::time::timeout(LIMIT, arrives).await {
+        match in_time("the text", arrives).await {
             Ok(arrived) => arrived.with_context(|| format!("before {text:?}: {:?}", self.seen)),
-            Err(_) => bail!("{text:?} did not appear: {:?}", self.seen),
+            Err(expired) => bail!("{expired} {text:?}: {:?}", self.seen),
         }
     }
 
@@ -356,7 +356,7 @@ impl Terminal {
     }
 
     async fn ended(mut self) -> Result<()> {
-        let ended = tokio::time::timeout(LIMIT, self.child.wait()).await;
+        let ended = in_time("the shell to end", self.child.wait()).await;
         ensure!(ended.context("it goes on")??.success());
         Ok(())
     }

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::node::{binary, signal, tidegate};
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Client, NodeOptions};
 
 /// A running `tidegate dev`; both of its nodes stop with it.
@@ -31,11 +31,11 @@ impl Dev {
     }
 
     async fn wait_ready(&mut self) -> Result<()> {
-        let deadline = Instant::now() + LIMIT;
+        let wait = Wait::new("both nodes to be ready");
         while !self.clients[0].is_ready().await || !self.clients[1].is_ready().await {
             let ended = self.child.try_wait()?;
-            ensure!(ended.is_none() && Instant::now() < deadline, "{ended:?}");
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            ensure!(ended.is_none(), "{ended:?}");
+            wait.pause().await?;
         }
         Ok(())
     }

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::listed::{LIMIT, count, order, promote, run, started, status, wait_count};
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{FIRST, Release};
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Client, Node, NodeOptions};
 
 #[tokio::test]
@@ -164,14 +164,10 @@ impl Typed {
 
     /// Waits until a field of the node's status has this value, and it is ready.
     async fn wait(&self, node: usize, field: &str, value: &str) -> Result<()> {
-        let (client, deadline) = (&self.clients[node], Instant::now() + READY_LIMIT);
+        let (client, wait) = (&self.clients[node], Wait::new(format!("{field} {value}")));
         while status(client, field).await != value || !client.is_ready().await {
             let account = client.readyz_verbose().await;
-            ensure!(
-                Instant::now() < deadline,
-                "never {field} {value}: {account}"
-            );
-            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+            wait.pause().await.context(account)?;
         }
         Ok(())
     }

@@ -16,7 +16,9 @@ const SETUPS_MAX: usize = 2_000;
 #[derive(Debug, Clone)]
 pub enum Verdict {
     Equal,
-    /// Nothing to be right about, and why.
+    /// One side has no answer to compare, for this reason.
+    Skipped(&'static str),
+    /// The answers differ, and this reason allows it.
     Open(&'static str),
     /// The statement gate does not run it, and says so.
     Refused(&'static str),
@@ -172,7 +174,7 @@ impl Judge {
         if let Err(found) = self.load(&script.setup) {
             return match found.0.question == script.question {
                 true => found.1,
-                false => Verdict::Open("the setup fails"),
+                false => Verdict::Skipped("the setup fails"),
             };
         }
         let verb = script
@@ -194,7 +196,7 @@ impl Judge {
     fn compare(&mut self, question: &Question) -> Verdict {
         let (theirs, right_names) = self.sqlite.ask_named(question);
         if matches!(theirs, Answer::Late) {
-            return Verdict::Open("SQLite takes too long");
+            return Verdict::Skipped("SQLite takes too long");
         }
         let (ours, names) = self.node.ask_named(question);
         let differs = |what: &str| {
@@ -205,7 +207,7 @@ impl Judge {
             })
         };
         match (&ours, &theirs) {
-            (Answer::Late, _) => Verdict::Open("only Tidegate takes too long"),
+            (Answer::Late, _) => Verdict::Skipped("only Tidegate takes too long"),
             (Answer::Rows(mine), Answer::Rows(right)) => {
                 let ordered = is_ordered(&question.sql);
                 match is_same(mine, right, ordered) {
@@ -226,10 +228,10 @@ impl Judge {
                 let writes = !is_read(&question.sql);
                 match writes {
                     true => differs("only SQLite refuses it"),
-                    false => Verdict::Open("only SQLite refuses it"),
+                    false => Verdict::Skipped("only SQLite refuses it"),
                 }
             }
-            _ => Verdict::Open("both refuse it"),
+            _ => Verdict::Skipped("both refuse it"),
         }
     }
 

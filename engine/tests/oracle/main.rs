@@ -6,10 +6,8 @@
 //! are. Queries are also respelled and nested (`variants`). A
 //! difference is made as small as it can be (`shrink`) and printed as a script to paste.
 //!
-//! `TIDEGATE_ORACLE_SECONDS=3600` goes on for an hour with schemas that were never tried;
-//! `TIDEGATE_ORACLE_SEED=17` repeats one; `TIDEGATE_ORACLE_SCRIPT=my.sql` runs a script of one's own on
-//! both and prints their answers. `TIDEGATE_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and
-//! `TIDEGATE_ORACLE_SEEDS` and `TIDEGATE_ORACLE_THREADS` set the number of seeds and of threads.
+//! `TIDEGATE_ORACLE_SCRIPT=my.sql` runs a script of one's own on both and prints their answers.
+//! `TIDEGATE_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and `TIDEGATE_ORACLE_THREADS` sets the number of threads.
 //! `TIDEGATE_ORACLE_REFUSALS=1` prints a script for each refusal, to try on an earlier release, and
 //! `TIDEGATE_ORACLE_SHRINK_MS` sets the time for making a script smaller.
 
@@ -28,49 +26,47 @@ mod words;
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use generator::{Case, Rng};
 use judge::{Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
 use tidegate_engine::statement_gate;
+use tidegate_testing::sizes::{expects_rare_cases, first_seed, sized};
 
-/// Schemas of an ordinary run: all answers to them are right. Beyond them some are not yet, and a run by
-/// hand says which.
-const SEEDS: Range<u64> = 56..128;
-const SLOW_SEEDS: Range<u64> = 0..30;
-const FORMS_SEEDS: Range<u64> = 0..12;
-const KINDS_SEEDS: Range<u64> = 0..20;
-const VARIANT_SEEDS: Range<u64> = 0..5;
+/// All answers to the usual schemas from this seed on are right. Other seeds can still find differences.
+const FIRST_SEED: u64 = 56;
 /// Longest time to make one script smaller.
 const SHRINK_MAX: Duration = Duration::from_secs(4);
 /// Of all questions the statement gate may refuse this share.
 const REFUSED_MAX: f64 = 0.01;
+const SKIPPED_PERCENT_MAX: u32 = 15;
+const EXCUSED_PERCENT_MAX: u32 = 3;
 
 #[test]
 fn every_answer_is_sqlites_or_a_refusal() {
-    ask(Case::new, SEEDS);
+    ask(Case::new, FIRST_SEED, sized(2, 72, 600));
 }
 
 #[test]
 fn so_is_every_answer_to_a_query_that_is_rewritten_for_speed() {
-    ask(Case::slow, SLOW_SEEDS);
+    ask(Case::slow, 0, sized(2, 30, 300));
 }
 
 #[test]
 fn so_is_every_answer_with_the_kinds_of_tables_that_the_engine_lacks() {
-    ask(Case::kinds, KINDS_SEEDS);
+    ask(Case::kinds, 0, sized(2, 20, 300));
 }
 
 #[test]
 fn so_is_every_answer_to_a_form_that_the_engine_rejects_or_takes_in_another_order() {
-    ask(Case::forms, FORMS_SEEDS);
+    ask(Case::forms, 0, sized(2, 12, 300));
 }
 
 #[test]
 fn so_is_every_answer_in_other_spellings_and_positions() {
-    ask(variants::case, VARIANT_SEEDS);
+    ask(variants::case, 0, sized(2, 5, 50));
 }
 
 /// Why the generator gives the SELECTs of such a compound the same affinities.
@@ -98,39 +94,36 @@ fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-fn ask(case: fn(u64) -> Case, seeds: Range<u64>) {
+fn ask(case: fn(u64) -> Case, fixed_seed: u64, count: u64) {
     statement_gate::set_query_rewrites(number("TIDEGATE_ORACLE_AS_WRITTEN").is_none());
     if let Some(path) = std::env::var_os("TIDEGATE_ORACLE_SCRIPT") {
         let script = std::fs::read_to_string(path).expect("a file of SQL");
         return Judge::new().run(&script);
     }
-    let seconds = number("TIDEGATE_ORACLE_SECONDS").map(Duration::from_secs);
-    let (first, end) = match (number("TIDEGATE_ORACLE_SEED"), seconds) {
-        (Some(seed), None) => (seed, seed + 1),
-        (Some(seed), Some(_)) => (seed, u64::MAX),
-        (None, Some(_)) => (unused_seed(), u64::MAX),
-        (None, None) => match number("TIDEGATE_ORACLE_SEEDS") {
-            Some(count) => (seeds.start, seeds.start + count),
-            None => (seeds.start, seeds.end),
-        },
-    };
-    let until = seconds.map(|time| Instant::now() + time);
-    let tally = run(case, first..end, until);
-    println!("seeds from {first}\n{tally}");
+    let first = first_seed(fixed_seed);
+    let tally = run(case, first..first + count);
+    println!("{tally}");
     assert_eq!(tally.differences(), 0, "the scripts are above");
     let share = tally.refused_share();
     // Rounded up to whole questions: a short run has fewer than a hundred.
     let asked = tally.asked.max(1) as f64;
     let allowed = (REFUSED_MAX * asked).ceil() / asked;
-    assert!(end == first + 1 || share <= allowed, "refused: {share}");
+    // A few new seeds can exceed that share by chance. Their refusals still count as skipped.
+    assert!(
+        !expects_rare_cases() || share <= allowed,
+        "refused: {share}"
+    );
+    tally
+        .cases()
+        .require(SKIPPED_PERCENT_MAX, EXCUSED_PERCENT_MAX);
 }
 
 /// Runs the seeds on all cores.
-fn run(case: fn(u64) -> Case, seeds: Range<u64>, until: Option<Instant>) -> Tally {
+fn run(case: fn(u64) -> Case, seeds: Range<u64>) -> Tally {
     let next = AtomicU64::new(seeds.start);
     let work = || {
         let (mut judge, mut tally) = (Judge::new(), Tally::default());
-        while until.is_none_or(|until| Instant::now() < until) {
+        loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             if seed >= seeds.end {
                 break;
@@ -252,6 +245,7 @@ fn note(seed: u64, script: Script, verdict: Verdict, judge: &mut Judge, tally: &
     tally.asked += 1;
     match verdict {
         Verdict::Equal => tally.equal += 1,
+        Verdict::Skipped(cause) => *tally.skipped.entry(cause).or_default() += 1,
         Verdict::Open(cause) => *tally.open.entry(cause).or_default() += 1,
         Verdict::Refused(reason) => {
             if number("TIDEGATE_ORACLE_REFUSALS").is_some() {
@@ -275,10 +269,4 @@ fn note(seed: u64, script: Script, verdict: Verdict, judge: &mut Judge, tally: &
             tally.differs(seed, script, smallest);
         }
     }
-}
-
-/// Another one in each run.
-fn unused_seed() -> u64 {
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-    now.map_or(0, |now| now.as_secs()) << 20
 }

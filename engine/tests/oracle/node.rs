@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::{Engine, Error, Options, Params, Session, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Params, Session, Value};
 use tokio::runtime::Runtime;
 
 use crate::answer::{Answer, Named};
@@ -27,7 +28,7 @@ pub struct Node {
 impl Node {
     pub fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
-        let mut options = Options::new(dir.path().join("d"));
+        let mut options = patient_options(dir.path().join("d"));
         options.synchronous = Synchronous::Normal;
         options.readers = 1;
         options.statement_time_max = TIME_MAX;

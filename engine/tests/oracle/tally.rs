@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use tidegate_testing::cases::Cases;
+use tidegate_testing::sizes::repeat;
+
 use crate::judge::{Difference, OTHER_NAMES, OTHER_ROWS};
 use crate::script::Script;
 
@@ -13,6 +16,7 @@ pub struct Tally {
     pub equal: u64,
     /// Questions with no single right answer, by cause.
     pub open: BTreeMap<&'static str, u64>,
+    pub skipped: BTreeMap<&'static str, u64>,
     pub refused: BTreeMap<&'static str, u64>,
     /// Errors of a kind that was found before.
     pub again: u64,
@@ -51,6 +55,7 @@ impl Tally {
         self.again += other.again;
         for (mine, theirs) in [
             (&mut self.open, other.open),
+            (&mut self.skipped, other.skipped),
             (&mut self.refused, other.refused),
         ] {
             for (cause, count) in theirs {
@@ -58,6 +63,14 @@ impl Tally {
             }
         }
         self.found.extend(other.found);
+    }
+
+    pub fn cases(&self) -> Cases {
+        Cases {
+            compared: self.equal,
+            skipped: self.skipped.values().chain(self.refused.values()).sum(),
+            excused: self.open.values().sum(),
+        }
     }
 
     pub fn differences(&self) -> usize {
@@ -73,7 +86,7 @@ impl Tally {
 impl fmt::Display for Found {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Difference { what, ours, theirs } = &self.difference;
-        writeln!(f, "-- seed {}: {what}", self.seed)?;
+        writeln!(f, "-- {}: {what}", repeat(self.seed))?;
         write!(f, "{}", self.script)?;
         writeln!(f, "-- Tidegate: {ours}\n-- SQLite:   {theirs}\n")
     }
@@ -91,6 +104,7 @@ impl fmt::Display for Tally {
         )?;
         for (title, counts) in [
             ("no single right answer", &self.open),
+            ("skipped", &self.skipped),
             ("refused", &self.refused),
         ] {
             for (cause, count) in counts {

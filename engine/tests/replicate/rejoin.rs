@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use tidegate_engine::log::meta;
 use tidegate_engine::log::view::read_head;
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::testing::{Primary, Replica, differences, rejoin};
 use tidegate_engine::{Error, Seq, Store};
 
@@ -163,7 +164,7 @@ fn a_batch_that_leaves_out_a_row_of_the_tail_is_not_applied() {
     let (mut known, limits) = Default::default();
     let batch = view.read_batch(forked.fork, &mut known, source.dir(), &limits);
     let batch = batch.unwrap().expect("something was written elsewhere");
-    let options = tidegate_engine::Options::new(&forked.former);
+    let options = patient_options(&forked.former);
     let refused = tidegate_engine::batch::rejoin::install(&options, &batch.spool, forked.fork);
     assert!(matches!(refused, Err(Error::Diverging(_))), "{refused:?}");
     // And the tail is still there to be exchanged.

@@ -1,6 +1,7 @@
 //! One client, and many: what is acknowledged is there.
 
-use tidegate_engine::{Engine, Error, Options, Params, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Params, Value};
 
 use crate::support::{Node, eventually, integer, ok, run};
 
@@ -149,7 +150,7 @@ async fn a_failing_statement_fails_alone() {
 #[tokio::test]
 async fn a_node_without_a_role_reads_but_does_not_write() {
     let dir = tempfile::tempdir().unwrap();
-    let engine = Engine::open(Options::new(dir.path())).unwrap();
+    let engine = Engine::open(patient_options(dir.path())).unwrap();
     let mut session = engine.session();
     assert_eq!(integer(&mut session, "SELECT 1").await, 1);
     assert!(matches!(

@@ -93,7 +93,6 @@ async fn a_long_read_gives_way_to_a_checkpoint_and_is_answered_all_the_same() {
         options.wal_checkpoint_bytes = 1 << 20;
         options.wal_bytes_max = 1 << 20;
         options.checkpoint_drain_max = Duration::from_millis(20);
-        options.statement_time_max = Duration::from_secs(120);
     });
     let mut writer = node.session();
     ok(&mut writer, "CREATE TABLE t(v)").await;

@@ -7,7 +7,9 @@ use std::sync::Arc;
 
 use tidegate_engine::damage::{self, Depth, Kind, Schedule, Scrub, Scrubbed};
 use tidegate_engine::snapshot::{Installer, Snapshot};
-use tidegate_engine::{Engine, Options, Result};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Result};
+use tidegate_testing::sizes::{seeds, sized};
 
 use crate::support::{integer, ok, run};
 
@@ -45,7 +47,7 @@ impl Site {
     }
 
     fn open(&self) -> Result<Arc<Engine>> {
-        let engine = Engine::open(Options::new(self.dir()))?;
+        let engine = Engine::open(patient_options(self.dir()))?;
         engine.start_primary("n1", "test").map(|()| engine)
     }
 
@@ -260,7 +262,7 @@ async fn a_torn_checkpoint_is_no_damage() {
     ok(&mut engine.session(), "UPDATE t SET n = zeroblob(3000)").await;
     let (before, store) = (first.copy(), engine.store());
     assert!(store.checkpoint(&mut store.internal().unwrap()).unwrap());
-    for seed in 0..16_u64 {
+    for seed in seeds(0, sized(16, 16, 500)) {
         let site = before.copy();
         for name in ["tidegate.db", "incoming-sums/pages"] {
             let after = std::fs::read(first.dir().join(name)).unwrap();

@@ -13,6 +13,7 @@ use tidegate_engine::locking::{
     CONFLICT, Isolation, LOCK_TIMEOUT, LockMode, OnLocked, locking_read,
 };
 use tidegate_engine::{Error, Session, Value};
+use tidegate_testing::sizes::{count, seeds, sized};
 
 use crate::support::{Node, ok, run};
 
@@ -336,9 +337,8 @@ async fn interleave(
 
 /// Gives the count of conflicts.
 async fn judge(kinds: &[Option<Isolation>]) -> u64 {
-    let seeds = std::env::var("TIDEGATE_TEST_SEEDS").map_or(1, |seeds| seeds.parse().unwrap());
     let mut conflicts = 0;
-    for seed in 1..=seeds {
+    for seed in seeds(1, sized(1, 1, 40)) {
         let (node, sqlite) = (
             Node::start(),
             rusqlite::Connection::open_in_memory().unwrap(),
@@ -386,6 +386,7 @@ async fn judge(kinds: &[Option<Isolation>]) -> u64 {
             !stats.pinned.keys().any(|reason| *reason != "time"),
             "{stats:?}"
         );
+        count("compared", compared as u64);
         conflicts += stats.events.get("conflict").unwrap_or(&0);
     }
     conflicts

@@ -6,7 +6,8 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Command, Stdio};
 
-use tidegate_engine::{Engine, Options, Params, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params, Value};
 
 use crate::support::{integer, ok};
 
@@ -67,7 +68,7 @@ fn check(dir: &std::path::Path, acknowledged: &[i64]) {
         .build()
         .unwrap();
     runtime.block_on(async {
-        let engine = Engine::open(Options::new(dir)).unwrap();
+        let engine = Engine::open(patient_options(dir)).unwrap();
         let mut session = engine.session();
         let rows = ok(&mut session, "SELECT n FROM t").await.rows;
         let stored: std::collections::HashSet<i64> =
@@ -91,7 +92,7 @@ fn write_until_killed(dir: &str) {
         .build()
         .unwrap();
     runtime.block_on(async {
-        let engine = Engine::open(Options::new(dir)).unwrap();
+        let engine = Engine::open(patient_options(dir)).unwrap();
         engine.start_primary("n1", "test").unwrap();
         ok(
             &mut engine.session(),

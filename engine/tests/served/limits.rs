@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tidegate_engine::activity::{Activity, Client};
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Cause, Error, Params, Result, ResultSet, Value};
 use tokio::task::JoinSet;
 
@@ -135,8 +136,6 @@ async fn a_full_read_queue_refuses_at_once() {
     let node = Node::start_with(|options| {
         options.readers = 1;
         options.read_queue_max = 1;
-        options.read_wait_max = Duration::from_secs(600);
-        options.statement_time_max = Duration::from_secs(600);
     });
     let mut clients = endless_reads(&node, 4);
     let refused = promptly("a refusal", clients.join_next()).await;
@@ -167,7 +166,6 @@ async fn a_read_is_refused_when_its_wait_is_over_and_not_when_a_reader_is_free()
     let node = Node::start_with(|options| {
         options.readers = 1;
         options.read_wait_max = Duration::from_millis(500);
-        options.statement_time_max = Duration::from_secs(600);
     });
     let mut clients = endless_reads(&node, 4);
     for _ in 0..3 {
@@ -342,15 +340,15 @@ async fn functions_whose_size_is_checked_answer_as_the_engines_own() {
 
 #[test]
 fn a_node_compacts_one_database_at_a_time() {
+    use tidegate_engine::Engine;
     use tidegate_engine::compaction::{Limits, Step};
     use tidegate_engine::log::meta::ClusterId;
     use tidegate_engine::tenant::Tenant;
-    use tidegate_engine::{Engine, Options};
 
     let dir = tempfile::tempdir().expect("a directory");
-    let default = Engine::open(Options::new(dir.path())).expect("default opens");
+    let default = Engine::open(patient_options(dir.path())).expect("default opens");
     let id = ClusterId::from_bytes([7; 16]);
-    let options = Options::new(dir.path().join(format!("databases/{id}")));
+    let options = patient_options(dir.path().join(format!("databases/{id}")));
     let named = Engine::open_for(options, Some(Tenant::new(id, dir.path().to_owned()).into()))
         .expect("it opens");
     for engine in [&default, &named] {

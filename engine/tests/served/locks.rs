@@ -16,12 +16,7 @@ pub(crate) const LONG: Duration = Duration::from_secs(600);
 
 /// With tables `t` and `other`, and no time limit that could stand in for a lock.
 pub(crate) async fn node_with(change: impl FnOnce(&mut Options)) -> Node {
-    let node = Node::start_with(|options| {
-        options.transaction_permit_idle_max = LONG;
-        options.transaction_idle_max = LONG;
-        options.transaction_time_max = LONG;
-        change(options);
-    });
+    let node = Node::start_with(change);
     let script = "CREATE TABLE t(id INTEGER PRIMARY KEY, n INT, name TEXT COLLATE NOCASE UNIQUE); \
                   CREATE TABLE other(a); INSERT INTO t(n) VALUES (0), (0), (0)";
     node.session().execute_script(script).await.unwrap();

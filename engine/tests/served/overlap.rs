@@ -2,10 +2,10 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tidegate_engine::testing::differences;
-use tidegate_engine::{Applier, Batch, BatchLimits, Engine, FinalsKnown, Options, ReadView, Seq};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Applier, Batch, BatchLimits, Engine, FinalsKnown, ReadView, Seq};
 
 use crate::support::{Node, ok};
 
@@ -17,7 +17,7 @@ struct Replica {
 
 impl Replica {
     fn open(dir: tempfile::TempDir) -> Self {
-        let engine = Engine::open(Options::new(dir.path())).unwrap();
+        let engine = Engine::open(patient_options(dir.path())).unwrap();
         let applier = engine.start_replica().unwrap();
         Self {
             applier,
@@ -127,7 +127,7 @@ async fn an_offer_holds_all_that_its_commit_leaves() {
 
 #[tokio::test]
 async fn an_unconfirmed_commit_is_never_visible_and_stays_undone() {
-    let node = Node::start_with(|options| options.write_time_max = Duration::from_secs(120));
+    let node = Node::start();
     let mut replica = Replica::open(tempfile::tempdir().unwrap());
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t (v)").await;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use tidegate_engine::log::openings::openings;
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::{
-    Applier, BatchLimits, Engine, Error, FinalsKnown, Head, NextEpoch, Opening, Options, ReadView,
-    Role,
+    Applier, BatchLimits, Engine, Error, FinalsKnown, Head, NextEpoch, Opening, ReadView, Role,
 };
 
 use crate::support::{Node, code, eventually, integer, ok, run};
@@ -35,7 +35,7 @@ pub fn ship(from: &Engine, to: &Engine, applier: &mut Applier, known: &mut Final
 #[tokio::test]
 async fn each_start_opens_the_history_anew_and_a_promotion_opens_an_epoch() {
     let dir = tempfile::tempdir().unwrap();
-    let options = Options::new(dir.path());
+    let options = patient_options(dir.path());
     for start in 1..=2 {
         let engine = Engine::open(options.clone()).unwrap();
         engine.start_primary("n1", "start").unwrap();
@@ -59,7 +59,7 @@ async fn a_replica_answers_reads_from_what_was_applied_and_refuses_writes() {
     let primary = Node::start();
     let mut source = primary.session();
     let dir = tempfile::tempdir().unwrap();
-    let mut options = Options::new(dir.path());
+    let mut options = patient_options(dir.path());
     options.wal_checkpoint_bytes = 1 << 20;
     let replica = Engine::open(options).unwrap();
     let mut applier = replica.start_replica().unwrap();
@@ -119,7 +119,7 @@ async fn a_database_below_its_high_water_mark_was_rolled_back() {
     let data = dir.path().join("d");
     let database = data.join("tidegate.db");
     let backup = dir.path().join("backup");
-    let options = Options::new(&data);
+    let options = patient_options(&data);
     {
         let engine = Engine::open(options.clone()).unwrap();
         engine.start_primary("n1", "start").unwrap();
@@ -235,7 +235,7 @@ async fn a_node_that_winds_down_lets_transactions_end_and_nothing_begin() {
 #[tokio::test]
 async fn a_node_that_may_not_begin_to_lead_says_why() {
     let dir = tempfile::tempdir().unwrap();
-    let engine = Engine::open(Options::new(dir.path())).unwrap();
+    let engine = Engine::open(patient_options(dir.path())).unwrap();
     let mut session = engine.session();
     assert_eq!(
         code(&run(&mut session, "CREATE TABLE t(a)").await),

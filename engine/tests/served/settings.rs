@@ -2,7 +2,8 @@
 
 use tidegate_engine::snapshot::adopt;
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::{Engine, Options, Session, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Session, Value};
 
 use crate::support::{Node, integer, ok, run};
 
@@ -90,7 +91,7 @@ async fn imported_statistics_can_be_read_and_stop_counting_when_they_are_dropped
     sqlite.execute_batch(sql).unwrap();
     drop(sqlite);
     assert!(adopt::import(&file, &data).unwrap().is_acceptable());
-    let engine = Engine::open(Options::new(data)).unwrap();
+    let engine = Engine::open(patient_options(data)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let mut session = engine.session();
     let count = "SELECT count(*) FROM sqlite_stat1";

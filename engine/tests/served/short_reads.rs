@@ -76,8 +76,6 @@ async fn a_short_read_waits_for_a_closed_gate_without_holding_up_its_thread() {
 async fn short_reads_pass_a_thousand_long_ones() {
     let node = Node::start_with(|options| {
         options.readers = 1;
-        options.read_wait_max = Duration::from_secs(600);
-        options.statement_time_max = Duration::from_secs(600);
     });
     let mut long = endless_reads(&node, 1_000);
     eventually("they wait", || node.engine.stats().read_queue_depth > 990).await;
@@ -96,7 +94,6 @@ async fn short_reads_pass_a_thousand_long_ones() {
 async fn reads_that_are_stopped_to_wait_their_turn_all_get_their_answers() {
     let node = Node::start_with(|options| {
         options.readers = 1;
-        options.read_wait_max = Duration::from_secs(600);
     });
     let mut clients = tokio::task::JoinSet::new();
     for n in 500_000..500_008_i64 {

@@ -2,9 +2,10 @@
 
 use std::future::Future;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, Options, Params, Result, ResultSet, Session};
+use tidegate_testing::waiting::{Wait, in_time};
 
 /// An engine that takes writes, in a directory of its own.
 pub struct Node {
@@ -18,8 +19,8 @@ impl Node {
     }
 
     pub fn start_with(change: impl FnOnce(&mut Options)) -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let mut options = Options::new(dir.path().join("d"));
+        let dir = tidegate_testing::scratch().unwrap();
+        let mut options = patient_options(dir.path().join("d"));
         change(&mut options);
         let engine = Engine::open(options).unwrap();
         engine.start_primary("n1", "test").unwrap();
@@ -52,11 +53,7 @@ pub async fn integer(session: &mut Session, sql: &str) -> i64 {
 
 /// Waits for a condition; the only clock a test may trust is a generous deadline.
 pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while !holds() {
-        assert!(Instant::now() < deadline, "never happened: {what}");
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
+    Wait::new(what).until(async || holds()).await.unwrap();
 }
 
 impl Node {
@@ -86,10 +83,7 @@ impl Node {
 
 /// Fails when the future takes longer than a person would wait.
 pub async fn promptly<T>(what: &str, future: impl Future<Output = T>) -> T {
-    match tokio::time::timeout(Duration::from_secs(60), future).await {
-        Ok(output) => output,
-        Err(_) => panic!("took too long: {what}"),
-    }
+    in_time(what, future).await.unwrap()
 }
 
 /// The code of an outcome that must be an error.

@@ -10,7 +10,8 @@ use tidegate_engine::adapter::Connection;
 use tidegate_engine::log::meta;
 use tidegate_engine::log::slots::{self, slots};
 use tidegate_engine::log::view;
-use tidegate_engine::{Engine, Error, Options, Seq, Slot, SlotState, Store};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Seq, Slot, SlotState, Store};
 
 use crate::support::{Node, ok, promptly, run};
 
@@ -98,7 +99,7 @@ async fn a_trim_that_would_pass_a_slot_does_nothing_at_all() {
 async fn a_replicas_own_work_waits_for_the_batch_that_is_being_applied() {
     let primary = with_rows(30_000).await;
     let dir = tempfile::tempdir().unwrap();
-    let replica = Engine::open(Options::new(dir.path())).unwrap();
+    let replica = Engine::open(patient_options(dir.path())).unwrap();
     let mut applier = replica.start_replica().unwrap();
     let trimming = {
         let replica = replica.clone();
@@ -189,7 +190,7 @@ fn check(dir: &Path) -> Seq {
 }
 
 fn trim_until_killed(dir: &Path) {
-    let engine = Engine::open(Options::new(dir)).unwrap();
+    let engine = Engine::open(patient_options(dir)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .build()

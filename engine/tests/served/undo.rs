@@ -2,6 +2,7 @@
 
 use tidegate_engine::testing::{Replica, differences};
 use tidegate_engine::{Error, Session, Value, memory};
+use tidegate_testing::sizes::{expects_rare_cases, first_seed, sized};
 
 use crate::support::{Node, code, integer, ok, run};
 
@@ -18,12 +19,6 @@ const FILL: &str = "WITH RECURSIVE s(v) AS (SELECT 1 UNION ALL SELECT v + 1 FROM
 async fn filled(bytes_max: u64, rows: u32) -> (Node, Session) {
     let node = Node::start_with(|options| {
         (options.cache_kib, options.transaction_bytes_max) = (1024, bytes_max);
-        let long = std::time::Duration::from_secs(300);
-        (options.write_time_max, options.transaction_time_max) = (long, long);
-        (
-            options.transaction_idle_max,
-            options.transaction_permit_idle_max,
-        ) = (long, long);
     });
     let mut session = node.session();
     session.execute_script(SCHEMA).await.unwrap();
@@ -55,7 +50,7 @@ fn statement(draw: &mut impl FnMut(u64) -> u64) -> String {
 
 #[tokio::test]
 async fn a_large_write_is_undone_as_in_sqlite_or_ends_its_transaction() {
-    let rounds = std::env::var("TIDEGATE_UNDO_ROUNDS").map_or(8, |it| it.parse().unwrap());
+    let (seed, rounds) = (first_seed(7), sized(8, 8, 100));
     // A schema statement lifts the limit of a transaction, but not that of its journal.
     for bytes_max in [1 << 30, 3 << 20] {
         let (node, mut session) = filled(bytes_max, 2000).await;
@@ -66,7 +61,7 @@ async fn a_large_write_is_undone_as_in_sqlite_or_ends_its_transaction() {
         let expect = |sql: &str| -> rusqlite::Result<()> {
             sqlite.prepare(sql)?.query_map([], |_| Ok(()))?.collect()
         };
-        let (mut state, mut ended) = (7_u64, 0);
+        let (mut state, mut ended) = (seed, 0);
         let mut draw = |below: u64| {
             state = state
                 .wrapping_mul(6_364_136_223_846_793_005)
@@ -110,12 +105,14 @@ async fn a_large_write_is_undone_as_in_sqlite_or_ends_its_transaction() {
                 }
             }
         }
-        assert_eq!(
-            ended > 0,
-            bytes_max < 1 << 30,
-            "{ended} transactions were ended"
-        );
-        assert!(ended < rounds);
+        if bytes_max == 1 << 30 {
+            assert_eq!(ended, 0, "transactions were ended");
+        } else if expects_rare_cases() {
+            assert!(
+                0 < ended && ended < rounds,
+                "{ended} transactions were ended"
+            );
+        }
         assert_sound(&node, &mut session).await;
     }
 }

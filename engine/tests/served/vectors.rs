@@ -1,7 +1,8 @@
 //! Vector indexes: searches are exact, and writes are checked.
 
 use tidegate_engine::snapshot::adopt;
-use tidegate_engine::{Engine, Options, Params, Session, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params, Session, Value};
 
 use crate::support::{Node, integer, ok, run};
 
@@ -146,7 +147,7 @@ async fn an_index_of_libsql_is_imported_without_its_shadow_tables() {
     drop(sqlite);
     let report = adopt::import(&file, &data).unwrap();
     assert!(report.is_acceptable(), "{report:?}");
-    let engine = Engine::open(Options::new(data)).unwrap();
+    let engine = Engine::open(patient_options(data)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let mut session = engine.session();
     let objects = ok(

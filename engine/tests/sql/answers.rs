@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
-use tidegate_engine::{Engine, Error, Options, Params, Session, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Params, Session, Value};
 use tokio::runtime::Runtime;
 
 /// A node and a SQLite that are told the same.
@@ -22,7 +23,7 @@ type Answer = (Vec<String>, Vec<Vec<Value>>);
 impl Both {
     fn with(schema: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let engine = Engine::open(Options::new(dir.path())).unwrap();
+        let engine = Engine::open(patient_options(dir.path())).unwrap();
         engine.start_primary("n1", "test").unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()

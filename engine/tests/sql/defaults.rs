@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
 use tidegate_engine::snapshot::adopt;
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::testing::{Primary, Replica, differences};
-use tidegate_engine::{Engine, Options, Params, Store, Value};
+use tidegate_engine::{Engine, Params, Store, Value};
 
 /// Declarations, and what their columns store.
 fn added() -> [(&'static str, Value); 9] {
@@ -48,7 +49,7 @@ fn expected(ids: &[i64]) -> Vec<Vec<Value>> {
 }
 
 fn start(dir: &Path) -> Arc<Engine> {
-    let engine = Engine::open(Options::new(dir)).unwrap();
+    let engine = Engine::open(patient_options(dir)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     engine
 }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use tidegate_engine::snapshot::adopt;
-use tidegate_engine::{Engine, Options, Params, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params, Value};
 
 const FILE: &str = "
     CREATE TABLE c (id INTEGER PRIMARY KEY, done); CREATE TABLE p (id, done); CREATE TABLE log (what);
@@ -34,7 +35,7 @@ fn an_imported_trigger_does_what_it_did_in_sqlite() {
     drop(sqlite);
     let data = dir.path().join("data");
     assert!(adopt::import(&file, &data).unwrap().is_acceptable());
-    let engine = Engine::open(Options::new(&data)).unwrap();
+    let engine = Engine::open(patient_options(&data)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

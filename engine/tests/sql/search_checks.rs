@@ -1,7 +1,8 @@
 //! FTS5 indexes that do not fit their content.
 
 use tidegate_engine::snapshot::adopt;
-use tidegate_engine::{Engine, Options, Params};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params};
 
 /// Imports what C SQLite makes of a script, and gives the first column of each statement's rows.
 fn imported(script: &str, statements: &[&str]) -> Vec<String> {
@@ -12,7 +13,7 @@ fn imported(script: &str, statements: &[&str]) -> Vec<String> {
     drop(sqlite);
     let report = adopt::import(&file, &data).unwrap();
     assert!(report.is_acceptable(), "{:?}", report.objections);
-    let engine = Engine::open(Options::new(&data)).unwrap();
+    let engine = Engine::open(patient_options(&data)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let (mut session, mut texts) = (engine.session(), Vec::new());

@@ -9,7 +9,8 @@ use tidegate_engine::adapter::Connection;
 use tidegate_engine::statement_gate::{
     GateWorkaround, KeyedWrite, Limits, SchemaFacts, inspect_with_outline,
 };
-use tidegate_engine::{Engine, Error, Options, Store, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Store, Value};
 
 const CASES: &str = include_str!("workarounds.sql");
 /// Follows the statements that only a session can run, such as those that fill an FTS5 table.
@@ -78,7 +79,7 @@ fn of_engine(script: &[&str]) -> Result<Rows, Error> {
 }
 
 fn serve(dir: &Path, script: &str) {
-    let engine = Engine::open(Options::new(dir)).unwrap();
+    let engine = Engine::open(patient_options(dir)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_all().build().unwrap();

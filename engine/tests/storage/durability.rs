@@ -4,11 +4,12 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use tidegate_engine::store::{DATABASE_FILE, Store};
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::testing::{Primary, Replica};
-use tidegate_engine::{Engine, Error, Options, Params, Result, ResultSet, Session};
+use tidegate_engine::{Engine, Error, Params, Result, ResultSet, Session};
+use tidegate_testing::waiting::in_time;
 
 use crate::faulty_disk::Disk;
 
@@ -17,7 +18,7 @@ async fn run(session: &mut Session, sql: &str) -> Result<ResultSet> {
 }
 
 fn start(dir: &Path) -> Arc<Engine> {
-    let engine = Engine::open(Options::new(dir)).unwrap();
+    let engine = Engine::open(patient_options(dir)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     engine
 }
@@ -101,7 +102,7 @@ async fn a_checkpoint_whose_fsync_failed_ends_the_node_and_keeps_the_log() {
     // A node that rests empties its log.
     let mut fatal = engine.fatal();
     let ended = fatal.wait_for(Option::is_some);
-    let ended = tokio::time::timeout(Duration::from_secs(60), ended).await;
+    let ended = in_time("the engine to end", ended).await;
     ended.expect("it must notice").unwrap();
     // The system reports an error once, and takes what it did not write for written.
     disk.fail_sync_of_database.store(false, Ordering::SeqCst);

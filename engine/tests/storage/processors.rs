@@ -5,7 +5,8 @@ use std::sync::atomic::Ordering;
 
 use tidegate_engine::checks::integrity;
 use tidegate_engine::snapshot::Snapshot;
-use tidegate_engine::{Engine, Error, Options, Store};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Store};
 
 use crate::faulty_disk::Disk;
 use crate::snapshot::send;
@@ -96,7 +97,7 @@ fn rows_that_collide_on_this_machine_are_kept_and_their_table_takes_writes() {
         ("", false),
     ] {
         let dir = Directory::with_collision(key);
-        let engine = Engine::open(Options::new(dir.0.path())).unwrap();
+        let engine = Engine::open(patient_options(dir.0.path())).unwrap();
         assert_eq!(found(engine.store()), 2);
         engine.start_primary("n1", "test").unwrap();
         let renewed = engine.renew_keys();

@@ -2,8 +2,10 @@
 
 use tidegate_engine::{Error, Params, Result, ResultSet};
 use tidegate_replica::proof::Verdict;
+use tidegate_testing::waiting::DEADLINE;
+use tidegate_testing::waiting::Wait;
 
-use crate::common::{PATIENCE, Primary, Replica};
+use crate::common::{Primary, Replica};
 
 async fn write(primary: &Primary, sql: &str) -> Result<ResultSet> {
     let mut session = primary.engine.session();
@@ -11,17 +13,16 @@ async fn write(primary: &Primary, sql: &str) -> Result<ResultSet> {
 }
 
 async fn until_in_sync(primary: &Primary, count: u64) {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let wait = Wait::new(format!("{count} replicas in sync"));
     while primary.engine.stats().in_sync_replicas != count {
-        assert!(tokio::time::Instant::now() < deadline, "never {count}");
-        tokio::time::sleep(std::time::Duration::from_millis(2)).await;
+        wait.pause().await.unwrap();
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answered_write_is_on_the_replica_and_without_one_it_is_refused() {
     let dir = tidegate_testing::scratch().unwrap();
-    let primary = Primary::start_waiting(&dir.path().join("n1"), PATIENCE).await;
+    let primary = Primary::start_waiting(&dir.path().join("n1"), DEADLINE).await;
     let create = "CREATE TABLE t (id INTEGER PRIMARY KEY, v)";
     let alone = write(&primary, create).await;
     assert!(
@@ -53,7 +54,7 @@ async fn an_answered_write_is_on_the_replica_and_without_one_it_is_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replica_that_diverged_holds_nothing_for_anybody() {
     let dir = tidegate_testing::scratch().unwrap();
-    let primary = Primary::start_waiting(&dir.path().join("n1"), PATIENCE).await;
+    let primary = Primary::start_waiting(&dir.path().join("n1"), DEADLINE).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());
     until_in_sync(&primary, 1).await;
     write(&primary, "CREATE TABLE t (v)").await.unwrap();

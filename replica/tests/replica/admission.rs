@@ -17,11 +17,12 @@ use tidegate_replica::ids::Epoch;
 use tidegate_replica::intake::{BatchEnd, PartHead};
 use tidegate_replica::promise::Promise;
 use tidegate_replica::wire::{self, Accepted, Greeting, Hello};
+use tidegate_testing::waiting::in_time;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::{ReceiverStream, TcpListenerStream};
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::common::{PATIENCE, Primary, Replica, assert_equal, boot_id, node_id, settings};
+use crate::common::{Primary, Replica, assert_equal, boot_id, node_id, settings};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_of_another_cluster_is_refused_before_any_data() {
@@ -159,7 +160,7 @@ async fn a_snapshot_on_its_way_keeps_nobody_from_closing_the_database() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(PATIENCE, let_go)
+    in_time("the database to be released", let_go)
         .await
         .expect("nobody holds the database");
     // And what was copied arrives.
@@ -353,7 +354,7 @@ async fn last_word(mut stream: Streaming<pb::SourceMessage>) -> Status {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, reading)
+    in_time("the end of the stream", reading)
         .await
         .expect("it ends")
 }

@@ -6,8 +6,9 @@ use tidegate_proto::peer::v1::{SessionClient, SessionRequestExtension};
 use tidegate_replica::dial;
 use tidegate_replica::sessions::remote_session::RemoteSession;
 use tidegate_replica::wire::{Answer, Call};
+use tidegate_testing::waiting::DEADLINE;
 
-use crate::common::{PATIENCE, Primary, settings};
+use crate::common::{Primary, settings};
 
 const WRITE: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY)";
 
@@ -30,7 +31,7 @@ async fn failure(session: &mut RemoteSession) -> (Option<Cause>, String) {
         wants_rows: false,
         key: None,
     };
-    let answer = session.ask(None, call, PATIENCE).await.unwrap().answer;
+    let answer = session.ask(None, call, DEADLINE).await.unwrap().answer;
     let Answer::Failed(failure) = &answer else {
         panic!("{answer:?}");
     };
@@ -44,7 +45,7 @@ async fn a_handover_is_known_by_its_cause_and_not_by_its_words() {
     let mut session = open(&primary, true).await;
     for words in ["other words", "n2 takes over; try again in a moment"] {
         let handover = (Some(Cause::Handover), words.to_owned());
-        primary.engine.wind_down(words, PATIENCE);
+        primary.engine.wind_down(words, DEADLINE);
         assert_eq!(failure(&mut session).await, handover);
         primary.engine.lift_fence();
         primary.engine.fence_for_handover(words);

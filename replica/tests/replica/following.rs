@@ -4,7 +4,7 @@ use tidegate_engine::Seq;
 use tidegate_replica::follower::state::FollowerState;
 use tidegate_replica::proof::Verdict;
 
-use crate::common::{self, PATIENCE, Primary, Replica, assert_equal};
+use crate::common::{self, Primary, Replica, assert_equal};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fresh_replica_catches_up_and_follows() {
@@ -198,7 +198,10 @@ async fn many_small_commits_arrive_in_order_and_lag_returns_to_zero() {
     }
     let state = replica.until_level(&primary).await;
     assert_eq!(state.changes_behind(), 0);
-    let lag = state.lag(std::time::Instant::now(), PATIENCE);
+    let lag = state.lag(
+        std::time::Instant::now(),
+        std::time::Duration::from_secs(60),
+    );
     assert!(lag.is_some_and(|lag| lag.is_zero()), "{lag:?}");
     assert!(state.applied > Seq::ZERO);
     assert_equal(&primary, &replica);

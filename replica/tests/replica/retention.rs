@@ -10,8 +10,9 @@ use tidegate_replica::dial;
 use tidegate_replica::source::retention::{Limits, TAIL_ROWS};
 use tidegate_replica::source::slots::{Forgotten, forget};
 use tidegate_replica::source::trimmer::Trimmer;
+use tidegate_testing::waiting::in_time;
 
-use crate::common::{self, Primary, Replica, Served, assert_equal, node_id, settings};
+use crate::common::{Primary, Replica, Served, assert_equal, node_id, settings};
 
 /// A primary with one table.
 async fn primary(dir: &std::path::Path) -> Primary {
@@ -249,8 +250,8 @@ async fn told(engine: &Engine, floor: Seq) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    let in_time = tokio::time::timeout(common::PATIENCE, told).await;
-    in_time.expect("a heartbeat with the floor");
+    let outcome = in_time("a heartbeat", told).await;
+    outcome.expect("a heartbeat with the floor");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -298,8 +299,8 @@ async fn the_log_stays_short_by_itself_under_writes() {
     let head = acknowledged(&primary).await;
     let mut floor = primary.engine.floor();
     let reached = floor.wait_for(|floor| *floor >= Seq::new(head.get() - 2 * TAIL_ROWS));
-    let in_time = tokio::time::timeout(common::PATIENCE, reached).await;
-    in_time.expect("trimmed in time").expect("the engine lives");
+    let outcome = in_time("the log to be trimmed", reached).await;
+    outcome.expect("trimmed in time").expect("the engine lives");
     assert_equal(&primary, &replica);
     replica.stop().await;
     stop.cancel();

@@ -14,7 +14,9 @@ use tidegate::front::{self, Frontend, listener};
 use tidegate::mounted::EngineSlot;
 use tidegate::status::{NodeStatus, StatusSender};
 use tidegate::tasks::Tasks;
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, Options};
+use tidegate_testing::waiting::{DEADLINE, Wait};
 use tokio::sync::watch;
 
 /// The cluster's id as the tests set it.
@@ -41,7 +43,8 @@ impl Node {
     pub async fn start_with(change: impl FnOnce(&mut Config, &mut Options)) -> Self {
         let dir = tidegate_testing::scratch().expect("a directory");
         let mut config = Config::resolve(&Low::default()).expect("defaults work");
-        let mut options = Options::new(dir.path().join("data"));
+        let mut options = patient_options(dir.path().join("data"));
+        (config.http.stream_idle, config.http.wait_position) = (DEADLINE, DEADLINE);
         change(&mut config, &mut options);
         let result_bytes_max = options.result_bytes_max;
         let engine = Engine::open(options).expect("opens");
@@ -88,10 +91,9 @@ impl Node {
     /// nobody holds it.
     pub async fn close_database(&self) {
         self.shown.send_replace(None);
-        let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
+        let wait = Wait::new("the engine to be released");
         while self.engine.strong_count() > 0 {
-            assert!(tokio::time::Instant::now() < deadline, "it is still held");
-            tokio::time::sleep(Duration::from_millis(5)).await;
+            wait.pause().await.unwrap();
         }
     }
 

@@ -133,8 +133,9 @@ async fn the_clients_own_limits_an_infinity_is_neither_sent_nor_read() -> Result
 
 #[tokio::test]
 async fn a_large_blob_is_written_and_read() -> Result<()> {
-    let bytes = std::env::var("TIDEGATE_CLIENT_BLOB_BYTES").ok();
-    let bytes: usize = bytes.and_then(|b| b.parse().ok()).unwrap_or(3_000_000);
+    // This crate is outside the workspace, so it does not use `tidegate-testing`.
+    let is_large = std::env::var("TIDEGATE_SIZE").is_ok_and(|size| size == "large");
+    let bytes: usize = if is_large { 50_000_000 } else { 3_000_000 };
     let blob: Vec<u8> = (0..bytes).map(|i| (i * 31) as u8).collect();
     let (db, t) = (connect().await, table());
     db.execute(&format!("CREATE TABLE {t} (v)"), ()).await?;

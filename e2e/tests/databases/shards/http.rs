@@ -29,7 +29,7 @@ async fn request(
 ) -> Result<reqwest::Response> {
     let http = reqwest::Client::builder()
         .no_proxy()
-        .timeout(LIMIT * 2)
+        .timeout(LIMIT)
         .build()?;
     let mut request = match body {
         Some(body) => http.post(url(client, path)).json(&body),

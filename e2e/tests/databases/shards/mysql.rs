@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::tokens;
+use tidegate_e2e::waiting::Wait;
 
 use super::{Shards, shard_order};
 use crate::mysql::connection::Connection;
@@ -59,9 +60,9 @@ async fn done(wire: &mut Connection, kind: u8, body: &[u8]) -> Result<()> {
 }
 
 async fn wait_for_sleep(wire: &mut Connection) -> Result<()> {
-    let began = std::time::Instant::now();
+    let wait = Wait::new("a sleeping statement");
     while !wire.ask("SHOW PROCESSLIST").await?.contains("SLEEP(") {
-        ensure!(began.elapsed() < LIMIT, "no statement sleeps");
+        wait.pause().await?;
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{LIMIT, run_soon, status, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{free_port, tidegate};
+use tidegate_e2e::waiting::in_time;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -31,7 +32,7 @@ async fn mysql(port: u16) -> Result<TcpStream> {
 /// All that arrives until the node closes the connection.
 async fn rest(mut socket: TcpStream) -> Result<String> {
     let mut all = Vec::new();
-    let read = tokio::time::timeout(LIMIT, socket.read_to_end(&mut all)).await;
+    let read = in_time("the end of the connection", socket.read_to_end(&mut all)).await;
     read.context("the connection stays open")??;
     Ok(String::from_utf8_lossy(&all).into_owned())
 }

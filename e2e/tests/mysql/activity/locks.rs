@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::in_time;
 
 use super::{PATIENT, QUERY, get, kill, listed, pair, server, start, sum, waiting_for};
 use crate::{Server, Wire, error};
@@ -109,7 +110,7 @@ async fn the_holder_of_any_lock_is_listed_and_a_kill_frees_it_on_either_node() -
                 true => kill(&far, &there, "session").await?,
                 false => kill(&near, &json!({"id": id.parse::<u32>()?}), "session").await?,
             }
-            let answer = tokio::time::timeout(READY_LIMIT, waiter.read()).await;
+            let answer = in_time("an answer", waiter.read()).await;
             ensure!(answer.context("it still waits")??[0] == 0, "{holding}");
             // It must not go on as if it had the lock.
             let next = holder.ask("UPDATE n SET v = 100 WHERE id = 2").await;

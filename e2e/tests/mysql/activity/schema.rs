@@ -1,6 +1,6 @@
 //! Kills of schema statements, and of statements whose foreign keys are checked by a scan.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -9,6 +9,7 @@ use tidegate_e2e::client::Client;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::waiting::Wait;
 
 use super::{failed, get, pair};
 
@@ -57,7 +58,7 @@ async fn a_killed_schema_statement_leaves_schema_and_rows_as_they_were() -> Resu
         "REPLACE INTO parent SELECT id FROM parent",
     ] {
         for in_transaction in [false, true] {
-            let since = Instant::now();
+            let wait = Wait::new(format!("a kill of {sql}"));
             let outcome = loop {
                 let mut stream = client.stream();
                 if in_transaction {
@@ -72,7 +73,7 @@ async fn a_killed_schema_statement_leaves_schema_and_rows_as_they_were() -> Resu
                 if !outcome.is_acknowledged() {
                     break outcome;
                 }
-                ensure!(since.elapsed() < READY_LIMIT, "never killed: {sql}");
+                wait.check()?;
                 set_up(&primary).await?;
             };
             failed(outcome, "SQLITE_INTERRUPT", "killed")?;

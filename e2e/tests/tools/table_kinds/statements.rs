@@ -7,12 +7,12 @@ use tidegate_e2e::Node;
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{run, started};
 use tidegate_e2e::rng::Rng;
+use tidegate_e2e::sizes::{seeds, sized};
 
 use crate::commands::{LIMIT, are_equal};
 
 /// One statement in each line, and an empty line between two scripts. Each drops what it has made.
 const WRITTEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sql/table_kinds.sql");
-const SEEDS: u64 = 12;
 const WRITES: usize = 30;
 
 #[tokio::test]
@@ -22,7 +22,7 @@ async fn statements_on_tables_of_every_kind_answer_as_in_sqlite_and_replicate() 
     for script in std::fs::read_to_string(WRITTEN)?.split("\n\n") {
         compare(&nodes[1], &script.lines().collect::<Vec<_>>()).await?;
     }
-    for seed in 0..tidegate_e2e::sizes::number("TIDEGATE_TEST_SEEDS", SEEDS) {
+    for seed in seeds(0, sized(1, 12, 40)) {
         let script = generated(seed);
         compare(
             &nodes[0],

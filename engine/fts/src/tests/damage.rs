@@ -1,9 +1,9 @@
 //! Damaged indexes give errors or wrong rows, but no panic and no endless loop.
 
 use rusqlite::params;
+use tidegate_testing::sizes::{expects_rare_cases, first_seed, seeds, sized};
 
 use super::generate::{Random, Scenario};
-use super::seeds;
 use super::table::Table;
 use crate::{Check, Error, Hits, Result, Store, Tokenizer};
 
@@ -62,7 +62,7 @@ fn read_everything(table: &mut Table, query: &str) -> Result<()> {
 #[test]
 fn no_damage_makes_reading_checking_or_merging_panic() {
     let (mut trials, mut detected) = (0, 0);
-    for seed in seeds(6) {
+    for seed in seeds(0, sized(1, 6, 100)) {
         let mut scenario = Scenario::new(seed);
         while scenario.rows.len() < 6 {
             scenario.step(false);
@@ -92,16 +92,19 @@ fn no_damage_makes_reading_checking_or_merging_panic() {
         }
     }
     println!("{detected} of {trials} damaged indexes detected without their content");
-    assert!(detected > trials / 2);
+    assert!(!expects_rare_cases() || detected > trials / 2);
 }
 
 #[test]
 fn arbitrary_hits_and_arguments_never_panic() {
     let tokenizers = ["unicode61", "trigram"].map(|name| Tokenizer::parse(&[name]).unwrap());
-    let (mut random, text) = (Random(4), "One two. Three: four five é".as_bytes());
+    let (mut random, text) = (
+        Random(first_seed(4)),
+        "One two. Three: four five é".as_bytes(),
+    );
     let numbers = [i64::MIN, -1, 0, 1, 3, i64::MAX];
     let mut decoded = 0;
-    for _ in 0..seeds(10).end * 300 {
+    for _ in 0..sized(300, 3_000, 300_000) {
         let mut bytes = vec![0, 1, 0, 2, 2, 1, 1, 4, 0, 3];
         (0..random.below(3)).for_each(|_| mutate(&mut random, &mut bytes));
         let Ok(hits) = Hits::from_bytes(&bytes) else {

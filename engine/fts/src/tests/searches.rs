@@ -1,7 +1,9 @@
 //! Generated searches: rows, scores, highlights and snippets.
 
+use tidegate_testing::cases::Cases;
+use tidegate_testing::sizes::{expects_rare_cases, repeat, seeds, sized};
+
 use super::generate::Scenario;
-use super::seeds;
 use super::table::{Table, bytes};
 use crate::{Content, Declaration, Detail, Hits, Query, Result, Search, Store};
 
@@ -24,7 +26,7 @@ struct Case {
 #[test]
 fn searches_give_sqlites_rows_scores_and_snippets() {
     let (mut searches, mut scored, mut whole, mut rows, mut differences) = (0, 0, 0, 0, Vec::new());
-    for seed in seeds(10) {
+    for seed in seeds(0, sized(1, 10, 200)) {
         let mut scenario = Scenario::new(seed);
         // Written by SQLite, by this crate, or by both.
         for step in 0..8 {
@@ -82,7 +84,11 @@ fn searches_give_sqlites_rows_scores_and_snippets() {
                     found.as_ref().map(Vec::len),
                     expected.as_ref().map(Vec::len),
                 );
-                differences.push(format!("{name}: {}: {counts:?} {first:?}", case.query));
+                differences.push(format!(
+                    "{name}: {}: {counts:?} {first:?}, {}",
+                    case.query,
+                    repeat(seed)
+                ));
             }
         }
     }
@@ -96,7 +102,14 @@ fn searches_give_sqlites_rows_scores_and_snippets() {
         "{}",
         differences[..differences.len().min(20)].join("\n")
     );
-    assert!(rows > 10 * searches);
+    assert!(!expects_rare_cases() || rows > 10 * searches);
+    // The rows of every search are compared. A search counts as skipped if its scores are not.
+    Cases {
+        compared: scored as u64,
+        skipped: (searches - scored) as u64,
+        excused: 0,
+    }
+    .require(35, 0);
 }
 
 #[test]

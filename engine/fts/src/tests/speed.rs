@@ -1,5 +1,7 @@
 //! A measurement beside FTS5, with both indexes stored in SQLite. `docs/testing.md` says how to run it.
 
+use tidegate_testing::sizes::sized;
+
 use super::generate::Random;
 use super::table::Table;
 
@@ -64,8 +66,7 @@ fn best_ten(table: &mut Table, query: &str) -> Vec<i64> {
 #[test]
 #[ignore = "a measurement"]
 fn loading_and_ranking_beside_fts5() {
-    let documents =
-        std::env::var("TIDEGATE_FTS_DOCUMENTS").map_or(100_000, |count| count.parse().unwrap());
+    let documents = sized(10_000, 100_000, 1_000_000);
     let [mut ours, theirs] = [(); 2].map(|()| Table::create(&["a", "content=''"]));
     let (mut random, mut load) = (Random(5), [0.0; 2]);
     for first in (0..documents).step_by(DOCUMENTS_PER_COMMIT as usize) {

@@ -1,9 +1,9 @@
 //! Declarations, settings and the query parser.
 
 use rusqlite::Connection;
+use tidegate_testing::sizes::{first_seed, sized};
 
 use super::generate::Random;
-use super::seeds;
 use super::table::Table;
 use crate::{Declaration, Error, Query, Rank, Result, Search, Setting, Settings};
 
@@ -29,8 +29,9 @@ fn arbitrary_text_is_accepted_or_rejected_as_in_sqlite() {
         "a", "b", "x", "2", "é", " ", " ", " ", " a ", " b ", " AND ", " OR ", " NOT ", "NEAR(", "(", ")", ")", "{",
         "}", ":", "a:", ",", "+", "*", "-", "^", "\"", "\"\"", "\"a b\"", ".", "\t", "\0",
     ];
-    let (mut table, mut random, mut accepted) = (sample(), Random(3), 0);
-    for _ in 0..seeds(10).end * 1000 {
+    let (mut table, mut random, mut accepted) = (sample(), Random(first_seed(3)), 0);
+    let texts: u64 = sized(1_000, 10_000, 500_000);
+    for _ in 0..texts {
         let text: String = (0..random.below(9)).map(|_| random.pick(&pieces)).collect();
         let (left, column) = random.pick(&[("f", None), ("f", None), ("b", Some(1))]);
         let expected: rusqlite::Result<Vec<i64>> = {
@@ -48,7 +49,7 @@ fn arbitrary_text_is_accepted_or_rejected_as_in_sqlite() {
         accepted += u64::from(found.is_ok());
         assert_eq!(found.ok(), expected.ok(), "{left} MATCH {text:?}");
     }
-    assert!(accepted > 50 * seeds(10).end, "{accepted}");
+    assert!(accepted > texts / 20, "{accepted}");
 }
 
 #[test]

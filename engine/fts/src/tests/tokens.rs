@@ -1,7 +1,8 @@
 //! The tokenizers, against the terms that SQLite indexes.
 
+use tidegate_testing::sizes::{first_seed, sized};
+
 use super::generate::Random;
-use super::seeds;
 use super::table::{Table, bytes};
 
 fn assert_same_tokens(tokenizer: &str, text: &[u8]) {
@@ -42,7 +43,7 @@ fn assert_same_tokens(tokenizer: &str, text: &[u8]) {
 #[test]
 fn characters_are_classified_and_folded_as_in_sqlite() {
     // The scripts with most case and diacritics, and a sample of the rest unless more seeds are asked for.
-    let step = (101 / seeds(1).end as usize).max(1);
+    let step = sized(101, 101, 1);
     let codes = (0..0x600)
         .chain(0x1e00..0x2200)
         .chain((0x600..0x11_0000).step_by(step));
@@ -63,7 +64,7 @@ fn characters_are_classified_and_folded_as_in_sqlite() {
 
 #[test]
 fn invalid_utf8_gives_sqlites_tokens() {
-    let mut random = Random(1);
+    let mut random = Random(first_seed(1));
     let pieces = b"\0  aZ\x80\x81\xa9\xbf\xc0\xc3\xcc\xe0\xed\xef\xf0\xf8\xff";
     let text: Vec<u8> = (0..20_000).map(|_| random.pick(pieces)).collect();
     for tokenizer in [
@@ -85,9 +86,9 @@ fn words_are_stemmed_as_in_sqlite() {
         ate iti ous ive ize"
         .split(' ')
         .collect();
-    let mut random = Random(2);
+    let mut random = Random(first_seed(2));
     let mut text = format!("{0}ing {0}sing ", "ab".repeat(30) + "c");
-    for _ in 0..seeds(1).end.min(50) * 20_000 {
+    for _ in 0..sized(20_000, 20_000, 1_000_000) {
         (0..random.below(5)).for_each(|_| text += random.pick(&parts[..18]));
         (0..random.below(3)).for_each(|_| text += random.pick(&parts));
         text.push(' ');

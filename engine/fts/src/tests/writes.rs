@@ -1,7 +1,8 @@
 //! Indexes that SQLite and this crate write in turns.
 
+use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
+
 use super::generate::Scenario;
-use super::seeds;
 use super::table::Table;
 use crate::index::structure::Structure;
 use crate::{Error, Store, initial_blocks};
@@ -10,7 +11,7 @@ use crate::{Error, Store, initial_blocks};
 fn both_sides_accept_what_either_wrote_and_resume_its_merges() {
     // Unfinished merges that were handed over, by who left them.
     let mut handed_over = [0, 0];
-    for seed in seeds(6) {
+    for seed in seeds(0, sized(1, 6, 100)) {
         let mut scenario = Scenario::new(seed);
         let mut previous = false;
         for step in 0..24 {
@@ -33,7 +34,7 @@ fn both_sides_accept_what_either_wrote_and_resume_its_merges() {
         }
     }
     println!("unfinished merges handed to SQLite and taken from it: {handed_over:?}");
-    assert!(handed_over.iter().all(|count| *count > 0));
+    assert!(!expects_rare_cases() || handed_over.iter().all(|count| *count > 0));
 }
 
 fn load(table: &mut Table, rowids: std::ops::Range<i64>, text: impl Fn(i64) -> String) {

@@ -1,12 +1,9 @@
 //! Seeded chains of calls, with C SQLite's answers. A call's document is often the result of the one before.
 //!
-//! The engine's tests include this file too. `TIDEGATE_ORACLE_SECONDS` runs new seeds for so long, and
-//! `TIDEGATE_ORACLE_SEED` repeats one.
+//! The engine's tests include this file too.
 
 #[path = "words.rs"]
 mod words;
-
-use std::time::{Duration, Instant, SystemTime};
 
 use rusqlite::types::{Value, ValueRef};
 use words::*;
@@ -32,27 +29,6 @@ const SCALAR_NAMES: [&str; 18] = [
     "json_set", "json_insert", "json_replace", "json_remove", "json_patch", "json_extract", "json_array", "json_object",
     "json", "jsonb", "json_array_length", "json_type", "json_valid", "json_error_position", "json_pretty", "json_quote", "->", "->>",
 ];
-
-/// The seeds to run: `count` fixed ones, unless the environment asks for others.
-pub fn seeds(count: u64) -> impl Iterator<Item = u64> {
-    let number = |name| {
-        std::env::var(name)
-            .ok()
-            .map(|text| text.parse::<u64>().expect(name))
-    };
-    let until =
-        number("TIDEGATE_ORACLE_SECONDS").map(|time| Instant::now() + Duration::from_secs(time));
-    let new = SystemTime::UNIX_EPOCH
-        .elapsed()
-        .expect("a clock")
-        .as_micros() as u64;
-    let range = match (number("TIDEGATE_ORACLE_SEED"), until) {
-        (Some(seed), None) => seed..seed + 1,
-        (seed, Some(_)) => seed.unwrap_or(new)..u64::MAX,
-        (None, None) => 0..count,
-    };
-    range.take_while(move |_| until.is_none_or(|until| Instant::now() < until))
-}
 
 impl Given {
     /// As it is written in a statement.

@@ -4,8 +4,10 @@ mod generator;
 
 use std::collections::BTreeMap;
 
-use generator::{Call, Chain, Given, Outcome, ask, seeds};
+use generator::{Call, Chain, Given, Outcome, ask};
 use tidegate_json::{ARROW, Answer, Arg, COLUMNS, Context, Error, FUNCTIONS, LONG_ARROW, Rows};
+use tidegate_testing::cases::Cases;
+use tidegate_testing::sizes::{repeat, seeds, sized};
 
 fn arg(given: &Given) -> Arg<'_> {
     match given {
@@ -79,7 +81,7 @@ fn generated_calls_give_the_answers_of_sqlite() {
     let sqlite = rusqlite::Connection::open_in_memory().unwrap();
     sqlite.set_prepared_statement_cache_capacity(1000);
     let (mut context, mut calls, mut differences) = (Context::new(|_| true), BTreeMap::new(), 0);
-    for seed in seeds(1000) {
+    for seed in seeds(0, sized(1_000, 1_000, 50_000)) {
         let mut chain = Chain::new(&sqlite, seed);
         for _ in 0..25 {
             let (call, theirs) = chain.call();
@@ -87,7 +89,8 @@ fn generated_calls_give_the_answers_of_sqlite() {
             if ours != theirs {
                 let (ours, theirs) = (format!("{ours:?}"), format!("{theirs:?}"));
                 println!(
-                    "seed {seed}: {:.900};\n  ours   {ours:.600}\n  SQLite {theirs:.600}",
+                    "{}: {:.900};\n  ours   {ours:.600}\n  SQLite {theirs:.600}",
+                    repeat(seed),
                     call.statement()
                 );
                 differences += 1;
@@ -97,13 +100,17 @@ fn generated_calls_give_the_answers_of_sqlite() {
         }
     }
     let total: u64 = calls.values().sum();
-    println!("{total} calls");
+    // Even the messages of errors are compared, so no call is skipped or excused.
+    Cases {
+        compared: total,
+        ..Cases::default()
+    }
+    .require(0, 0);
     assert_eq!(differences, 0, "the statements are above");
     assert!(
-        total == 25
-            || FUNCTIONS
-                .iter()
-                .all(|function| calls.contains_key(function.name))
+        FUNCTIONS
+            .iter()
+            .all(|function| calls.contains_key(function.name))
     );
 }
 
@@ -111,7 +118,7 @@ fn generated_calls_give_the_answers_of_sqlite() {
 fn damaged_jsonb_gives_an_answer_or_malformed_json() {
     let sqlite = rusqlite::Connection::open_in_memory().unwrap();
     let mut context = Context::new(|_| true);
-    for seed in seeds(300) {
+    for seed in seeds(0, sized(300, 300, 30_000)) {
         let mut chain = Chain::new(&sqlite, seed);
         for _ in 0..25 {
             let (mut call, _) = chain.call();

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
 use tempfile::TempDir;
-use tidegate_engine::{Engine, Error, Options, Params, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Params, Value};
 use turso_core as tc;
 
 use super::case::{Case, Step};
@@ -37,7 +38,7 @@ pub fn of_sqlite(case: &Case<'_>) -> Vec<String> {
 
 pub fn of_session(case: &Case<'_>) -> Vec<String> {
     let dir = tempfile::tempdir().unwrap();
-    let engine = Engine::open(Options::new(dir.path())).unwrap();
+    let engine = Engine::open(patient_options(dir.path())).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_all().build().unwrap();

@@ -18,9 +18,10 @@ mod places;
 mod signatures;
 mod upgrades;
 
-use chains::{Chain, seeds};
+use chains::Chain;
 use pair::Pair;
 use signatures::Role;
+use tidegate_testing::sizes::{seeds, sized};
 
 /// Calls of a function for one seed, if its results are compared. Others get one.
 const CALLS: usize = 4;
@@ -32,7 +33,7 @@ fn every_listed_function_gives_sqlites_answer() {
     let (mut pair, sqlite) = (Pair::new(), pair::sqlite());
     let mut functions = signatures::all(&mut pair);
     functions.retain(|function| is_chosen(&function.name));
-    for seed in seeds(3) {
+    for seed in seeds(0, sized(3, 3, 60)) {
         pair.seed = seed;
         let mut chain = Chain::new(&sqlite, seed);
         for function in &functions {
@@ -61,12 +62,13 @@ fn every_listed_function_gives_sqlites_answer() {
     let differences = pair.report();
     assert!(missed.is_empty(), "never ran: {missed:?}");
     assert_eq!(differences, 0, "the statements are above");
+    bound(&pair, 25, 3);
 }
 
 #[test]
 fn chains_of_json_calls_give_sqlites_answers() {
     let (mut pair, sqlite) = (Pair::new(), pair::sqlite());
-    for seed in seeds(30) {
+    for seed in seeds(0, sized(30, 30, 1_500)) {
         pair.seed = seed;
         let mut chain = Chain::new(&sqlite, seed);
         for _ in 0..25 {
@@ -77,6 +79,14 @@ fn chains_of_json_calls_give_sqlites_answers() {
         }
     }
     assert_eq!(pair.report(), 0, "the statements are above");
+    bound(&pair, 0, 3);
+}
+
+/// The bounds hold for all functions together, and not for a few chosen ones.
+fn bound(pair: &Pair, skipped_percent_max: u32, excused_percent_max: u32) {
+    if std::env::var_os("TIDEGATE_ORACLE_FUNCTIONS").is_none() {
+        pair.cases.require(skipped_percent_max, excused_percent_max);
+    }
 }
 
 fn is_chosen(name: &str) -> bool {

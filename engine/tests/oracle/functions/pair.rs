@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use tidegate_engine::Value;
+use tidegate_testing::cases::Cases;
+use tidegate_testing::sizes::repeat;
 
 use super::chains::{Given, Outcome, ask};
 use super::exceptions;
@@ -34,6 +36,7 @@ struct Count {
 
 pub struct Pair {
     pub seed: u64,
+    pub cases: Cases,
     node: Node,
     sqlite: rusqlite::Connection,
     counts: BTreeMap<String, Count>,
@@ -49,6 +52,7 @@ impl Pair {
     pub fn new() -> Self {
         let mut pair = Self {
             seed: 0,
+            cases: Cases::default(),
             node: Node::new(),
             sqlite: sqlite(),
             counts: BTreeMap::new(),
@@ -89,12 +93,16 @@ impl Pair {
     pub fn run_batch(&mut self, sql: &str, trials: &[Trial]) {
         let params: Vec<Given> = trials.iter().flat_map(|trial| trial.args.clone()).collect();
         let Ok(theirs) = self.theirs(sql, &params) else {
+            self.cases.skipped += trials.len() as u64;
             return;
         };
         let ours = self.ours(sql, &params).unwrap_or_default().concat();
         for (index, trial) in trials.iter().enumerate() {
             match ours.get(index) == theirs[0].get(index) {
-                true => self.counts.entry(trial.name.clone()).or_default().calls += 1,
+                true => {
+                    self.counts.entry(trial.name.clone()).or_default().calls += 1;
+                    self.cases.compared += 1;
+                }
                 false => self.run(trial),
             }
         }
@@ -114,19 +122,27 @@ impl Pair {
             Some(theirs) if theirs.as_ref().ok() != ours.as_ref().ok() => {
                 exceptions::cause(trial, &ours, theirs)
             }
-            _ => return,
+            Some(_) => {
+                self.cases.compared += 1;
+                return;
+            }
+            None => {
+                self.cases.skipped += 1;
+                return;
+            }
         };
         match cause {
             Some(cause) => {
+                self.cases.excused += 1;
                 let functions = self.excepted.entry(cause).or_default();
                 *functions.entry(trial.name.clone()).or_default() += 1;
             }
             None => {
-                let (seed, script) = (self.seed, trial.script());
+                let (seed, script) = (repeat(self.seed), trial.script());
                 let (ours, theirs) = (told(&ours), theirs.as_ref().map(told).unwrap_or_default());
                 count.differences += 1;
                 count.shown.push(format!(
-                    "  {script:.1500} -- seed {seed}\n    ours   {ours:.400}\n    SQLite {theirs:.400}"
+                    "  {script:.1500} -- {seed}\n    ours   {ours:.400}\n    SQLite {theirs:.400}"
                 ));
                 count.shown.sort_by_key(String::len);
                 count.shown.truncate(SHOWN);

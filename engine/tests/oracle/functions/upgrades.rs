@@ -3,14 +3,15 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use tidegate_engine::{Engine, Options, Params, Store};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Params, Store};
 
 /// The engine drops the empty string, so that this is `n1` for it, and `n2` for SQLite.
 const WORD: &str = "'n' || json_array_length(json_insert(doc, '$[#]', ''))";
 const CHECK: &str = "INSERT INTO f (f, rank) VALUES ('integrity-check', 1)";
 
 fn start(dir: &Path) -> Arc<Engine> {
-    let engine = Engine::open(Options::new(dir)).unwrap();
+    let engine = Engine::open(patient_options(dir)).unwrap();
     engine.start_primary("n1", "test").unwrap();
     engine
 }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use tidegate_testing::sizes::{seeds, sized};
+
 use super::cases::same;
 use super::twins::{CHANGED_SOURCE, KEPT_ORPHAN, Twins, UNNAMED_REFUSAL};
 use crate::generator::Rng;
-use crate::number;
 
 /// One statement of the script is refused for this reason, and the others agree.
 fn refused_once(reason: &str, script: &str) {
@@ -176,8 +177,8 @@ fn a_trigger_is_refused_where_sqlite_updates_a_moved_row_again() {
 
 #[test]
 fn a_trigger_updates_any_keys_as_sqlite_does_or_is_refused() {
-    let mut tally = BTreeMap::new();
-    for seed in 0..number("TIDEGATE_ORACLE_SEEDS").unwrap_or(8) {
+    let (mut tally, mut statements) = (BTreeMap::new(), 0);
+    for seed in seeds(0, sized(2, 8, 500)) {
         let mut rng = Rng::new(seed);
         let keys = rng.pick(&DECIDED_BY_ORDER).0;
         let [own, outer] = [(); 2].map(|()| rng.pick(&["", "", "OR REPLACE", "OR IGNORE"]));
@@ -198,10 +199,12 @@ fn a_trigger_updates_any_keys_as_sqlite_does_or_is_refused() {
         let script = updated_by_trigger((keys, &update, outer), order);
         let mut lines = Vec::from_iter(script.lines().map(|line| line.trim().to_owned()));
         lines.extend([-1, 2, -2].map(|d| format!("INSERT {outer} INTO signal VALUES ({d})")));
+        statements += lines.len() as u64;
         let played = Twins::new().play(&lines, &mut tally);
         played.unwrap_or_else(|found| panic!("{}\n{found}", lines[..=found.line].join("\n")));
     }
     println!("{tally:#?}");
+    super::count_cases(&tally, statements).require(10, 25);
 }
 
 #[test]

@@ -9,14 +9,14 @@ mod twins;
 mod unchecked;
 
 use std::collections::BTreeMap;
-use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use crate::SHRINK_MAX;
 use crate::generator::Rng;
-use crate::{SHRINK_MAX, number, unused_seed};
-use twins::{Difference, Twins};
+use tidegate_testing::cases::Cases;
+use tidegate_testing::sizes::{repeat, seeds, sized};
+use twins::{Difference, EQUAL, NOT_ITS_TURN, SAME_ERROR, Twins};
 
-const SEEDS: Range<u64> = 0..12;
 const STATEMENTS: usize = 60;
 
 #[test]
@@ -25,26 +25,33 @@ fn two_sessions_see_what_two_connections_of_sqlite_see() {
         let scripts = std::fs::read_to_string(path).expect("a file of SQL");
         return cases::same(&scripts);
     }
-    let until = number("TIDEGATE_ORACLE_SECONDS").map(|s| Instant::now() + Duration::from_secs(s));
-    let seeds = match (number("TIDEGATE_ORACLE_SEED"), until) {
-        (Some(seed), None) => seed..seed + 1,
-        (seed, Some(_)) => seed.unwrap_or_else(unused_seed)..u64::MAX,
-        (None, None) => SEEDS.start..number("TIDEGATE_ORACLE_SEEDS").unwrap_or(SEEDS.end),
-    };
-    println!("seeds from {}", seeds.start);
-    let (mut tally, mut differences) = (BTreeMap::new(), 0);
-    for seed in seeds.take_while(|_| until.is_none_or(|until| Instant::now() < until)) {
+    let (mut tally, mut statements, mut differences) = (BTreeMap::new(), 0, 0);
+    for seed in seeds(0, sized(2, 12, 200)) {
         let mut rng = Rng::new(seed);
         let mut script = schema::script(&mut rng);
         script.extend((0..STATEMENTS).map(|_| statements::turn(&mut rng)));
+        statements += script.len() as u64;
         if let Err(found) = Twins::new().play(&script, &mut tally) {
             differences += 1;
             let (script, found) = shrink(script, found);
-            println!("-- seed {seed}\n{}\n{found}\n", script.join("\n"));
+            println!("-- {}\n{}\n{found}\n", repeat(seed), script.join("\n"));
         }
     }
     println!("{tally:#?}");
     assert_eq!(differences, 0, "the scripts are above");
+    count_cases(&tally, statements).require(sized(80, 45, 30), 5);
+}
+
+/// An excused statement can end its script. The remaining statements then count as skipped, so their share varies much.
+fn count_cases(tally: &BTreeMap<&'static str, u64>, statements: u64) -> Cases {
+    let count = |ending: &str| tally.get(ending).copied().unwrap_or(0);
+    let compared = count(EQUAL) + count(SAME_ERROR);
+    let excused = tally.values().sum::<u64>() - compared - count(NOT_ITS_TURN);
+    Cases {
+        compared,
+        skipped: statements - compared - excused,
+        excused,
+    }
 }
 
 /// Leaves out ever shorter runs of lines, while the same kind of difference remains.

@@ -10,8 +10,9 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ffi};
 use tidegate_engine::statement_gate::{LEGACY_ALTER_TABLE, SessionValues};
 use tidegate_engine::store::Synchronous;
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::testing::{Replica, differences};
-use tidegate_engine::{Engine, Error, Options, Params, ResultSet, Session, Value};
+use tidegate_engine::{Engine, Error, Params, ResultSet, Session, Value};
 use tokio::runtime::Runtime;
 
 use crate::answer::{Answer, is_same};
@@ -22,7 +23,7 @@ pub const SAME_ERROR: &str = "the same error";
 pub const UNNAMED_ERROR: &str =
     "the error of a nested trigger under OR IGNORE has no code of its own";
 const OTHER_CONSTRAINT: &str = "another constraint is checked first";
-const NOT_ITS_TURN: &str = "skipped during the other session's transaction";
+pub const NOT_ITS_TURN: &str = "skipped during the other session's transaction";
 /// After these, the two databases may differ.
 const ENDS_TRANSACTION: &str = "an error ends the transaction";
 const NO_JOURNAL: &str = "what a wrong type leaves in a transaction depends on the plan";
@@ -73,7 +74,7 @@ impl fmt::Display for Difference {
 impl Twins {
     pub fn new() -> Self {
         let dir = tempfile::tempdir().expect("a directory");
-        let mut options = Options::new(dir.path().join("d"));
+        let mut options = patient_options(dir.path().join("d"));
         (options.synchronous, options.readers) = (Synchronous::Normal, 1);
         let engine = Engine::open(options).expect("an empty directory");
         engine.start_primary("n1", "oracle").expect("it may write");

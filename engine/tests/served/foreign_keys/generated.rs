@@ -1,13 +1,15 @@
-//! Made-up schemas and writes. `TIDEGATE_KEYS_SEEDS=2000` tries more of them.
+//! Made-up schemas and writes.
 //!
 //! SQLite leaves open in which order the actions of several keys run. So RESTRICT and SET DEFAULT, whose outcome
 //! depends on that order, are not made up.
+
+use tidegate_testing::cases::Cases;
+use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
 
 use super::Twins;
 use super::rng::Rng;
 use crate::support::{ok, run};
 
-const SEEDS: u64 = 80;
 const WRITES: usize = 14;
 const COLUMNS: &str = "id INTEGER PRIMARY KEY, k TEXT UNIQUE, a INT, b INT, \
                        r INT, s TEXT, x INT, y INT, UNIQUE (a, b)";
@@ -141,12 +143,21 @@ async fn run_case(twins: &mut Twins, seed: u64) -> bool {
 
 #[tokio::test]
 async fn any_write_ends_as_in_sqlite_and_arrives_equal() {
-    let seeds = std::env::var("TIDEGATE_KEYS_SEEDS").map_or(SEEDS, |n| n.parse().unwrap());
+    let count = sized(8, 80, 1_000);
     let mut twins = Twins::new();
     twins.same("PRAGMA foreign_keys = OFF").await;
     let mut whole = 0;
-    for seed in 0..seeds {
+    for seed in seeds(0, count) {
         whole += u64::from(run_case(&mut twins, seed).await);
     }
-    assert!(whole >= seeds * 3 / 4, "{whole} of {seeds} were compared");
+    assert!(
+        !expects_rare_cases() || whole >= count * 3 / 4,
+        "{whole} of {count} were compared"
+    );
+    Cases {
+        compared: whole,
+        skipped: 0,
+        excused: count - whole,
+    }
+    .require(0, 25);
 }

@@ -1,8 +1,9 @@
 //! Generated declarations and chains of ALTER, in every layout, compared with SQLite after each statement.
 
+use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
+
 use crate::inspected::Bench;
 
-const SEEDS: u64 = 8;
 const STATEMENTS: usize = 30;
 
 /// Tables and columns share some names, and some are keywords or functions.
@@ -189,10 +190,9 @@ async fn tables(bench: &mut Bench) -> Vec<Table> {
 
 #[tokio::test]
 async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
-    let first = std::env::var("TIDEGATE_TEST_SEED").map_or(0, |seed| seed.parse().unwrap());
-    let seeds = std::env::var("TIDEGATE_TEST_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
+    let count = sized(1, 8, 40);
     let mut ran = 0;
-    for seed in first..first + seeds {
+    for seed in seeds(0, count) {
         let (mut generator, mut bench) = (Generator(seed), Bench::new().await);
         let mut script = "CREATE TABLE first(a, b)".to_owned();
         bench.run(&script).await;
@@ -219,7 +219,7 @@ async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
         );
     }
     assert!(
-        ran > seeds * STATEMENTS as u64 / 2,
+        !expects_rare_cases() || ran > count * STATEMENTS as u64 / 2,
         "only {ran} statements ran"
     );
 }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use rusqlite::Connection;
 use rusqlite::types::ValueRef;
 use tidegate_engine::snapshot::{Installer, Snapshot, adopt};
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::{
-    Applier, BatchLimits, Engine, FinalsKnown, Head, NextEpoch, Options, Params, ReadView, Session,
-    Value,
+    Applier, BatchLimits, Engine, FinalsKnown, Head, NextEpoch, Params, ReadView, Session, Value,
 };
 
 /// What drizzle-kit, Prisma, Rails, Django and SQLAlchemy ask of a schema, put in an order.
@@ -73,7 +73,7 @@ impl Node {
             drop(session);
             engine.shutdown();
         }
-        let engine = Engine::open(Options::new(&self.path)).unwrap();
+        let engine = Engine::open(patient_options(&self.path)).unwrap();
         let session = engine.session();
         self.open = Some((engine, session));
     }

@@ -16,7 +16,8 @@ use std::sync::Arc;
 
 use rusqlite::types::{Value as SqliteValue, ValueRef};
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::{Engine, Error, Options, Params, Session, Value};
+use tidegate_engine::testing::patient_options;
+use tidegate_engine::{Engine, Error, Params, Session, Value};
 use tokio::runtime::Runtime;
 
 /// Column names and rows, or the primary code of the error.
@@ -43,7 +44,7 @@ const SHOP: &str = "
 impl Twins {
     fn with(schema: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let mut options = Options::new(dir.path());
+        let mut options = patient_options(dir.path());
         options.synchronous = Synchronous::Normal;
         let engine = Engine::open(options).unwrap();
         engine.start_primary("n1", "test").unwrap();

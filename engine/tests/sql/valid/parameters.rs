@@ -1,6 +1,7 @@
 //! Every form of parameter: numbers, names, values and column names, also where the statement is rewritten.
 
 use tidegate_engine::{Params, Value};
+use tidegate_testing::sizes::{seeds, sized};
 
 use super::{SHOP, Twins};
 use crate::rng::Rng;
@@ -60,8 +61,7 @@ fn generated_parameters_are_numbered_named_and_bound_as_in_sqlite() {
     twins.run(
         "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('w1 w2'), ('w2 w3'), ('w4 w1')",
     );
-    let seeds = std::env::var("TIDEGATE_ORACLE_SEEDS").map_or(600, |n| n.parse().unwrap());
-    for seed in 0..seeds {
+    for seed in seeds(0, sized(100, 600, 20_000)) {
         let mut rng = Rng::new(seed);
         let mut parts = rng.pick(&STATEMENTS).split('%');
         let first = parts.next().unwrap().to_owned();

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, NextEpoch, Options, Params, Seq, testing};
 use tidegate_replica::follower::mount::Mount;
 use tidegate_replica::follower::state::FollowerState;
@@ -18,14 +19,12 @@ use tidegate_replica::settings::Settings;
 use tidegate_replica::source::acknowledging;
 use tidegate_replica::source::followers::{FollowerStatus, Followers};
 use tidegate_replica::source::service::{self, NodeFacts, Peer};
+use tidegate_testing::waiting::{Wait, in_time};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
-
-/// Nothing here takes longer on a machine that is alive.
-pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Short intervals, so that tests about silence are quick.
 pub fn settings() -> Settings {
@@ -50,7 +49,7 @@ pub fn boot_id() -> BootId {
 fn options(dir: &Path) -> Options {
     Options {
         readers: 1,
-        ..Options::new(dir)
+        ..patient_options(dir)
     }
 }
 
@@ -182,10 +181,10 @@ impl Primary {
         let mut status = self.followers.status();
         let node = node_id("n2");
         let met = status.wait_for(|all| all.get(&node).is_some_and(&wanted));
-        match tokio::time::timeout(PATIENCE, met).await {
+        match in_time(what, met).await {
             Ok(found) => found.expect("the register lives")[&node].clone(),
-            Err(_) => panic!(
-                "never: {what}: {:?}",
+            Err(expired) => panic!(
+                "{expired}: {:?}",
                 self.followers.status().borrow().get(&node)
             ),
         }
@@ -200,11 +199,10 @@ impl Primary {
         let closing = tokio::task::spawn_blocking(move || {
             engine.shutdown();
             let mut engine = engine;
-            let deadline = std::time::Instant::now() + PATIENCE;
+            let wait = Wait::new("the engine to be released");
             while let Err(held) = Arc::try_unwrap(engine) {
-                assert!(std::time::Instant::now() < deadline, "the engine is held");
+                wait.pause_thread().unwrap();
                 engine = held;
-                std::thread::yield_now();
             }
         });
         closing.await.expect("closed");
@@ -339,9 +337,9 @@ impl Replica {
         wanted: impl FnMut(&FollowerState) -> bool,
     ) -> FollowerState {
         let mut state = self.handle.state.clone();
-        match tokio::time::timeout(PATIENCE, state.wait_for(wanted)).await {
+        match in_time(what, state.wait_for(wanted)).await {
             Ok(found) => found.expect("the follower lives").clone(),
-            Err(_) => panic!("never: {what}: {:#?}", self.state()),
+            Err(expired) => panic!("{expired}: {:#?}", self.state()),
         }
     }
 
@@ -389,12 +387,14 @@ pub fn assert_equal(primary: &Primary, replica: &Replica) {
 
 /// The port of a node that just stopped may need a moment.
 async fn bind(address: &str) -> TcpListener {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let wait = Wait::new(format!("the address {address}"));
     loop {
         match TcpListener::bind(address).await {
             Ok(listener) => return listener,
-            Err(error) if tokio::time::Instant::now() > deadline => panic!("{address}: {error}"),
-            Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
+            Err(error) => wait
+                .pause()
+                .await
+                .unwrap_or_else(|expired| panic!("{expired}: {error}")),
         }
     }
 }
