@@ -8,10 +8,17 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::canary;
+use super::losses::Causes;
 use crate::history::{Fate, Record};
 
 /// A node's recoverable time is in whole seconds, and a replica that is cut off stays ready for five.
 const GREEN_SLACK: Duration = Duration::from_secs(7);
+/// Without a fault, a write reaches every replica and the archive within ten of the archive's periods.
+const COPYING_MAX: Duration = Duration::from_secs(10);
+/// A violation with these words is only an expired wait.
+pub(crate) const LATE: &str = "missed deadline";
+pub(crate) const CAST_OUT: &str = "a machine that was given up acknowledged it";
+const UNREPLICATED: &str = "a failover with ack 0 cut it off";
 
 /// The keys of the writes that a database holds.
 pub type Keys = BTreeSet<i64>;
@@ -97,6 +104,8 @@ pub enum Rule {
     Isolation,
     /// A read is as fresh as it asked to be (G59).
     FreshReads,
+    /// A node's use of resources levels off.
+    LevelsOff,
 }
 
 /// The time for which a machine that was given up stood outside the cluster.
@@ -107,14 +116,6 @@ struct Outcast {
     knows: Duration,
 }
 
-/// The only copies of the writes of a time may be gone.
-#[derive(Debug, Clone)]
-struct Destroyed {
-    during: Range<Duration>,
-    /// The operator was told of a loss, where no history can record it.
-    is_told: bool,
-}
-
 /// See the module's head.
 #[derive(Debug, Default)]
 pub struct Checker {
@@ -123,7 +124,10 @@ pub struct Checker {
     kept: Keys,
     /// Acknowledged writes whose absence was judged.
     lost: Keys,
-    destroyed: Vec<Destroyed>,
+    /// The cause of each loss that was allowed.
+    excused: BTreeMap<i64, String>,
+    /// What the drill has done that can explain a loss.
+    pub causes: Causes,
     epochs: BTreeSet<Epoch>,
     outcasts: Vec<(String, Outcast)>,
     restores: BTreeMap<(String, u64), Keys>,
@@ -142,6 +146,13 @@ impl Position {
     }
 }
 
+impl Epoch {
+    fn records_loss(&self) -> bool {
+        let mut words = self.why.split(|it: char| !it.is_alphabetic());
+        words.any(|word| word.starts_with("los"))
+    }
+}
+
 impl Checker {
     /// `is_synchronous`: `ack` is 1 or more.
     pub fn new(is_synchronous: bool) -> Self {
@@ -151,9 +162,12 @@ impl Checker {
         }
     }
 
-    /// Notes a violation. The first of each rule is kept.
+    /// Notes a violation. The first of each rule is kept, unless it is only an expired wait and this one is more.
     pub fn violated(&mut self, rule: Rule, what: String) {
-        self.violations.entry(rule).or_insert(what);
+        let first = self.violations.get(&rule);
+        if first.is_none_or(|it| it.contains(LATE) && !what.contains(LATE)) {
+            self.violations.insert(rule, what);
+        }
     }
 
     /// Somebody has read these rows of the canary.
@@ -172,7 +186,7 @@ impl Checker {
     }
 
     /// The beginning of each violation, in one line.
-    pub fn causes(&self) -> String {
+    pub fn summary(&self) -> String {
         let cause = |(rule, what): (&Rule, &String)| {
             format!("{rule:?}: {:.300}", what.lines().next().unwrap_or_default())
         };
@@ -189,9 +203,14 @@ impl Checker {
         self.lost.len()
     }
 
-    /// The only copies of the writes of this time may be gone. `is_told`: a message said so.
-    pub fn destroyed(&mut self, during: Range<Duration>, is_told: bool) {
-        self.destroyed.push(Destroyed { during, is_told });
+    /// True if there are violations, and each is an expired wait.
+    pub fn is_only_late(&self) -> bool {
+        !self.is_content() && self.violations.values().all(|it| it.contains(LATE))
+    }
+
+    /// The cause of each loss that was allowed.
+    pub fn excused(&self) -> impl Iterator<Item = &String> {
+        self.excused.values()
     }
 
     /// The archive holds these, and survives.
@@ -226,27 +245,7 @@ impl Checker {
     /// The cluster is calm: no write is under way, and all nodes hold these rows and this history.
     pub fn live(&mut self, writes: &[Record<Write>], keys: &Keys, history: &[Epoch]) {
         self.check_primaries(writes);
-        let new = history.iter().filter(|epoch| !self.epochs.contains(epoch));
-        let new: Vec<&Epoch> = new.collect();
-        let missing = self
-            .acknowledged(writes)
-            .filter(|write| !keys.contains(&write.op.key));
-        let missing: Vec<_> = missing.collect();
-        let wrongly = missing
-            .iter()
-            .filter(|write| !self.may_be_lost(write, history, &new));
-        let wrongly: Vec<_> = wrongly.collect();
-        if let Some(first) = wrongly.first() {
-            let kind = match self.kept.contains(&first.op.key) {
-                true => "although a copy survived",
-                false => "and the loss is not recorded",
-            };
-            let what = format!(
-                "{} acknowledged writes are lost, {kind}: {first:?}",
-                wrongly.len()
-            );
-            self.violated(Rule::EveryWrite, what);
-        }
+        self.judge_losses(writes, keys, history);
         let mut failed = writes.iter().filter(|write| write.fate == Fate::Failed);
         if let Some(write) = failed.find(|write| keys.contains(&write.op.key)) {
             self.violated(
@@ -260,29 +259,26 @@ impl Checker {
                 format!("row {key} was on every node, and is gone"),
             );
         }
-        self.lost.extend(missing.iter().map(|write| write.op.key));
         self.kept.clone_from(keys);
         self.epochs.extend(history.iter().cloned());
-        self.destroyed.clear();
+        self.causes = Causes::default();
     }
 
-    /// Whether a change to a named database may be lost, given its node, its time and its epoch. Ask before [`Self::live`].
-    pub fn excuses(
+    /// Names the cause for which a change to a named database may be lost. Ask before [`Self::live`].
+    pub fn excuse(
         &self,
-        via: &str,
-        sent: Duration,
+        during: Range<Duration>,
         epoch: Option<u64>,
         history: &[Epoch],
-    ) -> bool {
+    ) -> Option<String> {
         let mut later = history
             .iter()
             .filter(|it| !self.epochs.contains(it) && Some(it.epoch) > epoch);
-        let is_recorded = later.clone().any(|it| it.why.contains("los"));
-        let is_destroyed =
-            |it: &Destroyed| it.during.contains(&sent) && (it.is_told || is_recorded);
-        self.was_cast_out(via, sent)
-            || self.destroyed.iter().any(is_destroyed)
-            || !self.is_synchronous && later.next().is_some()
+        let is_recorded = later.clone().any(Epoch::records_loss);
+        let is_unreplicated = !self.is_synchronous && later.next().is_some();
+        // Named databases take turns in being archived.
+        let cause = self.causes.of(during, COPYING_MAX * 2, is_recorded);
+        cause.or_else(|| is_unreplicated.then(|| UNREPLICATED.to_owned()))
     }
 
     /// The cluster is calm, with these rows. A read may have missed only one that was lost, which other rules judge.
@@ -336,6 +332,11 @@ impl Checker {
         self.restores.clear();
     }
 
+    /// Retention may remove the states before this second.
+    pub fn expired(&mut self, second: u64) {
+        self.restores.retain(|(_, at), _| *at >= second);
+    }
+
     /// A node without an alarm said that the archive reaches to `until`; a restore then gave this.
     pub fn green(
         &mut self,
@@ -370,7 +371,8 @@ impl Checker {
     ) {
         // A write that a failover may have taken is judged when the cluster is calm.
         let is_safe = |write: &Record<Write>| {
-            self.kept.contains(&write.op.key) || self.is_synchronous && self.destroyed.is_empty()
+            self.kept.contains(&write.op.key)
+                || self.is_synchronous && self.causes.disasters.is_empty()
         };
         let mut due = self
             .acknowledged(writes)
@@ -389,8 +391,35 @@ impl Checker {
         }
     }
 
-    fn may_be_lost(&self, write: &Record<Write>, history: &[Epoch], new: &[&Epoch]) -> bool {
-        let cuts_off = |epoch: &&&Epoch| {
+    /// Each acknowledged write that has gone since the last calm needs a cause.
+    fn judge_losses(&mut self, writes: &[Record<Write>], keys: &Keys, history: &[Epoch]) {
+        let acknowledged = writes.iter().filter(|it| it.fate == Fate::Acknowledged);
+        let (live, gone): (Vec<_>, Vec<_>) = acknowledged.partition(|it| keys.contains(&it.op.key));
+        let mut wrongly = Vec::new();
+        for write in gone {
+            let cause = match write.op.key {
+                _ if self.cast_out(write).is_some() => Ok(CAST_OUT.to_owned()),
+                key if !self.lost.insert(key) => continue,
+                key if self.kept.contains(&key) => Err("although a copy survived"),
+                _ if is_hole(write, &live) => Err("although later ones of their epoch are live"),
+                _ => (self.cause(write, history)).ok_or("without an established cause"),
+            };
+            match cause {
+                Ok(cause) => drop(self.excused.insert(write.op.key, cause)),
+                Err(how) => wrongly.push((how, write)),
+            }
+        }
+        if let Some((how, first)) = wrongly.first() {
+            let (count, causes) = (wrongly.len(), &self.causes);
+            let what =
+                format!("{count} acknowledged writes are lost, {how}: {first:?}\n{causes:?}");
+            self.violated(Rule::EveryWrite, what);
+        }
+    }
+
+    fn cause(&self, write: &Record<Write>, history: &[Epoch]) -> Option<String> {
+        let new = history.iter().filter(|epoch| !self.epochs.contains(epoch));
+        let cuts_off = |epoch: &&Epoch| {
             let position = write.op.position.as_ref();
             position.is_none_or(|at| {
                 // An epoch that the history lacks is lost as a whole.
@@ -399,14 +428,11 @@ impl Checker {
                 epoch.first_seq <= at.seq || is_skipped
             })
         };
-        let mut cutting = new.iter().filter(cuts_off);
-        let is_recorded = cutting.clone().any(|epoch| epoch.why.contains("los"));
-        let is_destroyed = |destroyed: &Destroyed| {
-            destroyed.during.contains(&write.started) && (destroyed.is_told || is_recorded)
-        };
+        let mut cutting = new.filter(cuts_off);
+        let is_recorded = cutting.clone().any(Epoch::records_loss);
         let is_unreplicated = !self.is_synchronous && cutting.next().is_some();
-        !self.kept.contains(&write.op.key)
-            && (is_unreplicated || self.destroyed.iter().any(is_destroyed))
+        let cause = (self.causes).of(write.started..committed_by(write), COPYING_MAX, is_recorded);
+        cause.or_else(|| is_unreplicated.then(|| UNREPLICATED.to_owned()))
     }
 
     fn check_primaries(&mut self, writes: &[Record<Write>]) {
@@ -469,6 +495,26 @@ impl Checker {
     }
 }
 
+/// A write with an error counts as acknowledged once an embedded replica has seen it, but may have committed at any time.
+fn committed_by(write: &Record<Write>) -> Duration {
+    match write.op.error.is_empty() {
+        true => write.ended,
+        false => Duration::MAX,
+    }
+}
+
+/// Tells whether one epoch has live writes from before and from after this one. A loss takes only the end of an epoch.
+fn is_hole(write: &Record<Write>, live: &[&Record<Write>]) -> bool {
+    let mut placed = live.iter().filter_map(|it| {
+        let at = it.op.position.as_ref()?;
+        Some((it, (&at.cluster, at.epoch)))
+    });
+    let before = placed.clone().rfind(|(it, _)| it.ended < write.started);
+    before.is_some_and(|(_, epoch)| {
+        placed.any(|(it, of)| of == epoch && it.started > committed_by(write))
+    })
+}
+
 impl fmt::Display for Checker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut all = self.violations.iter();
@@ -477,86 +523,4 @@ impl fmt::Display for Checker {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::super::testing::record;
-    use super::*;
-
-    fn write(key: u64, via: &str, epoch: u64) -> Record<Write> {
-        let write = Write {
-            key: key as i64,
-            via: via.to_owned(),
-            error: String::new(),
-            position: Position::parse(&format!("c:{epoch}:{key}")),
-        };
-        record(write, Fate::Acknowledged, key)
-    }
-
-    fn epoch(first_seq: u64, why: &str) -> Epoch {
-        let why = why.to_owned();
-        Epoch {
-            epoch: 2,
-            first_seq,
-            why,
-        }
-    }
-
-    fn rules(checker: &Checker) -> Vec<Rule> {
-        checker.violations.keys().copied().collect()
-    }
-
-    #[test]
-    fn a_write_may_be_lost_only_with_its_copies_and_with_a_record() {
-        let writes = [write(1, "n1", 1), write(2, "n1", 1)];
-        for (is_destroyed, is_archived, epoch, is_allowed) in [
-            (true, false, epoch(2, "later commits are lost"), true),
-            (true, false, epoch(3, "later commits are lost"), false),
-            (true, false, epoch(2, "elected"), false),
-            (true, true, epoch(2, "later commits are lost"), false),
-            (false, false, epoch(2, "later commits are lost"), false),
-        ] {
-            let mut checker = Checker::new(true);
-            if is_destroyed {
-                checker.destroyed(Duration::ZERO..Duration::MAX, false);
-            }
-            if is_archived {
-                checker.archived(&writes, &[1, 2].into());
-            }
-            let first = Epoch {
-                epoch: 1,
-                first_seq: 1,
-                why: String::new(),
-            };
-            checker.live(&writes, &[1].into(), &[first, epoch.clone()]);
-            assert_eq!(checker.is_content(), is_allowed, "{epoch:?}: {checker}");
-        }
-    }
-
-    #[test]
-    fn an_old_side_may_acknowledge_until_it_could_know() {
-        let writes = [write(1, "n2", 9), write(2, "n1", 1)];
-        for (knows, expected) in [(3, vec![]), (1, vec![Rule::OnePrimary])] {
-            let mut checker = Checker::new(true);
-            checker.given_up("n1", Duration::ZERO);
-            checker.could_know("n1", Duration::from_secs(knows));
-            checker.live(&writes, &[1].into(), &[]);
-            assert_eq!(rules(&checker), expected);
-        }
-        let mut checker = Checker::new(true);
-        checker.live(&writes, &[1, 2].into(), &[]);
-        assert_eq!(
-            rules(&checker),
-            [Rule::OnePrimary],
-            "a member of the cluster never may"
-        );
-    }
-
-    #[test]
-    fn a_restore_binds_later_ones_unless_it_warned() {
-        for (has_warned, expected) in [(true, vec![]), (false, vec![Rule::SameRestore])] {
-            let mut checker = Checker::new(true);
-            checker.restored(("c".to_owned(), 5), Ok([1].into()), has_warned);
-            checker.restored(("c".to_owned(), 5), Ok([1, 2].into()), false);
-            assert_eq!(rules(&checker), expected);
-        }
-    }
-}
+mod tests;

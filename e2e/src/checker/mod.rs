@@ -12,6 +12,7 @@ mod churn;
 pub mod condition;
 pub mod databases;
 pub mod guarantees;
+pub mod losses;
 mod register;
 mod schema;
 mod set;

@@ -39,6 +39,7 @@ struct Case {
     choice: Choice,
     node: String,
     is_primary: bool,
+    since: Duration,
     /// The directory of the damaged copy.
     dir: PathBuf,
     /// The canary must keep so many updates.
@@ -64,6 +65,7 @@ impl Drill {
         let is_slow = self.must_heal(&case) && self.slow_down(Kind::SlowDisk, &case.node, 20);
         let timer = tokio::spawn(healing::time(self.site.client(&case.node), case.record()));
         let outcome = self.follow(&mut case).await;
+        self.count("Damage".to_owned());
         self.alarms_read
             .insert(case.node.clone(), self.site.log(&case.node).len());
         self.check_alarms();
@@ -132,6 +134,7 @@ impl Drill {
         Ok(Case {
             dir: self.site.dir.join(&node).join(folder.unwrap_or_default()),
             is_primary: node == primary,
+            since: self.now(),
             node,
             choice,
             updates,
@@ -237,7 +240,7 @@ impl Drill {
     async fn follow(&mut self, case: &mut Case) -> Result<&'static str> {
         if !self.must_heal(case) {
             // The damaged copy may have been the only one of some writes.
-            self.note_destroyed(Duration::MAX, self.site.shape.nodes == 1);
+            self.note_destroyed("the only copy was damaged", Duration::MAX, false);
             self.has_lost_disk = true;
         }
         self.disturbed = self.now();

@@ -32,9 +32,11 @@ const STEPS: [(&str, &str, &str, u64); 6] = [
 /// A node that has not reached its step by then is killed where it is.
 const AIM_MAX: Duration = Duration::from_secs(3);
 const PERIOD: Duration = Duration::from_millis(40);
+/// A tour takes at most so many further rounds for the kinds of fault that it still lacks.
+const EXTRA_ROUNDS: u64 = 25;
 
 impl Drill {
-    /// Goes on until so many faults have struck, or a rule is violated.
+    /// Goes on until so many faults have struck and none is lacking, or a rule is violated.
     pub(super) async fn run_densely(&mut self, dense: Dense, seeds: &mut Rng) -> Result<()> {
         if self.site.shape.has_databases {
             let url = self.site.url(&self.site.members[0]);
@@ -44,12 +46,18 @@ impl Drill {
                 .await?;
         }
         let (Dense::Damages(count) | Dense::Crashes(count) | Dense::Outages(count)) = dense;
-        while self.tally.injected < count {
+        let mut extra = 0..EXTRA_ROUNDS;
+        while self.tally.injected < count
+            || (!self.tally.lacking().is_empty() && extra.next().is_some())
+        {
             self.rng = Rng::new(seeds.next_u64());
             match dense {
                 Dense::Damages(_) => self.damage().await?,
                 Dense::Outages(_) => self.outage().await?,
-                Dense::Crashes(_) => self.crash(count - self.tally.injected).await?,
+                Dense::Crashes(_) => {
+                    self.crash(count.saturating_sub(self.tally.injected).max(1))
+                        .await?
+                }
             }
             if !self.checker.is_content() {
                 return Ok(());
@@ -109,7 +117,8 @@ impl Drill {
         let mut aims = Vec::new();
         for node in nodes {
             self.require_alive(node)?;
-            let (step, file, calls, before) = STEPS[self.rng.below(STEPS.len() as u64) as usize];
+            let step = self.owed("at", &STEPS.map(|it| (it.0, 1)));
+            let (_, file, calls, before) = *STEPS.iter().find(|it| it.0 == step).expect("a step");
             let effect = format!("signal=KILL:when={}", 1 + self.rng.below(before + 1));
             let file = self.site.dir.join(node).join(dir).join(file);
             let tracer = (self.site.pid(node)).map(|it| Tracer::attach(it, &file, calls, &effect));
@@ -138,7 +147,8 @@ impl Drill {
     fn start_after_crash(&mut self, node: &str, folder: &Path) -> Result<&'static str> {
         let files = [DATABASE_FILE, LOG_FILE, SUMS_FILE].map(|file| folder.join(file));
         let written = Vec::from_iter(files.into_iter().filter(|_| self.rng.percent(30)));
-        let is_cut = self.rng.percent(67) && self.site.machine(node).disk.cut_power(&written)?;
+        let is_cut = self.owed("kind", &[("power cut", 67), ("kill", 33)]) == "power cut"
+            && self.cut_power(node, &written)?;
         self.site.start(node)?;
         Ok(if is_cut { "power cut" } else { "kill" })
     }

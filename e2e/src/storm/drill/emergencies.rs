@@ -6,8 +6,10 @@ use anyhow::{Context, Result, ensure};
 
 use super::Drill;
 use super::faults::Kind;
-use super::plan::Offer;
+use super::plan::Course;
+use super::procedures::Procedure;
 use crate::checker::guarantees::Rule;
+use crate::checker::losses::Disaster;
 use crate::client::Outcome;
 use crate::paths::{files, text};
 
@@ -17,6 +19,7 @@ const MEETING_MAX: Duration = Duration::from_secs(8);
 const TRIED_FOR: Duration = Duration::from_secs(4);
 /// With `backup.every = 1s`, the nodes notice a lost object and repair the archive within this time.
 const REPAIR_MAX: Duration = Duration::from_secs(25);
+const QUORUM_LOST: &str = "a majority of the members was lost";
 
 impl Drill {
     /// "Rebuild a replica or replace a disk".
@@ -25,12 +28,16 @@ impl Drill {
         if !self.site.shape.is_managed() {
             self.settle().await?;
             if self.site.primary().await.as_ref() == Some(&node) {
-                return self.fail_over_by_hand(true).await;
+                return self.fail_over_by_hand(true).await.map(drop);
             }
             "replica".clone_into(&mut self.site.machine(&node).options.role);
         } else if self.site.shape.has_witness || self.site.shape.ack == 0 {
             // One node may have acknowledged alone.
-            self.note_destroyed(Duration::MAX, false);
+            self.note_destroyed(
+                "a node that could acknowledge alone lost its disk",
+                Duration::MAX,
+                false,
+            );
         }
         self.lose_disk(&node)?;
         self.site.start(&node)?;
@@ -40,10 +47,10 @@ impl Drill {
         Ok(())
     }
 
-    /// "Manual failover" of a static pair.
-    pub(super) async fn fail_over_by_hand(&mut self, loses_disk: bool) -> Result<()> {
+    /// "Manual failover" of a static pair. The result is false if it has no primary.
+    pub(super) async fn fail_over_by_hand(&mut self, loses_disk: bool) -> Result<bool> {
         let Some(old) = self.site.primary().await else {
-            return Ok(());
+            return Ok(false);
         };
         let new = self
             .site
@@ -61,7 +68,7 @@ impl Drill {
         self.site.start(&new)?;
         self.promote(&new).await?;
         self.pause(3_000).await;
-        self.site.start(&old)
+        self.site.start(&old).map(|()| true)
     }
 
     pub(super) async fn promote(&mut self, new: &str) -> Result<()> {
@@ -73,14 +80,17 @@ impl Drill {
                 .0
                 != 0
         {
-            ensure!(Instant::now() < deadline, "{new} cannot be promoted");
+            ensure!(
+                Instant::now() < deadline,
+                "missed deadline: {new} cannot be promoted"
+            );
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
         Ok(())
     }
 
     /// "Recover from a lost quorum", by the command or by hand. The lost machines may return.
-    pub(super) async fn lose_quorum(&mut self) -> Result<()> {
+    pub(super) async fn lose_quorum(&mut self, way: Procedure) -> Result<()> {
         let keeps = self.one_of(&self.site.with_rows());
         let mut lost = self.site.members.clone();
         lost.retain(|member| *member != keeps);
@@ -89,10 +99,12 @@ impl Drill {
             lost.remove(self.rng.below(lost.len() as u64) as usize);
         }
         self.step(format!("lost for good: {}", lost.join(", ")));
-        // Releases without the command have the steps by hand.
-        let (way, returns) = (self.rng.below(10), self.rng.percent(65));
-        let by_command = way < 6 && self.site.shape.offer >= Offer::Db;
-        if by_command && way < 2 {
+        let by_command = way == Procedure::Recover;
+        let returns = match self.site.shape.course {
+            Course::Random => self.rng.percent(65),
+            _ => by_command,
+        };
+        if way == Procedure::RecoverDisks {
             return self.lose_quorum_of_disks(&lost, &keeps).await;
         }
         for node in &lost {
@@ -100,7 +112,7 @@ impl Drill {
             self.checker.given_up(node, self.now());
         }
         self.site.members.retain(|member| !lost.contains(member));
-        self.note_destroyed(Duration::MAX, false);
+        self.note_destroyed(QUORUM_LOST, Duration::MAX, false);
         self.note_archived().await?;
         self.repair()?;
         let mut spares = Vec::new();
@@ -126,7 +138,7 @@ impl Drill {
     /// The machines come back at once with empty disks, as pods do.
     async fn lose_quorum_of_disks(&mut self, lost: &[String], survivor: &str) -> Result<()> {
         lost.iter().try_for_each(|node| self.lose_disk(node))?;
-        self.note_destroyed(Duration::MAX, false);
+        self.note_destroyed(QUORUM_LOST, Duration::MAX, false);
         self.note_archived().await?;
         self.end_faults()?;
         for node in self.site.members.clone() {
@@ -154,7 +166,6 @@ impl Drill {
     }
 
     async fn recover(&mut self, survivor: &str) -> Result<()> {
-        self.count("Recover".to_owned());
         self.site
             .members
             .clone()
@@ -226,7 +237,7 @@ impl Drill {
             self.terminate(node)?;
             self.site.retire(node);
         }
-        if self.rng.percent(40) {
+        if self.site.shape.course == Course::Random && self.rng.percent(40) {
             let node = self.one_of(lost);
             self.step(format!("{node} is taken back"));
             self.checker.taken_back(&node, self.now());
@@ -244,9 +255,9 @@ impl Drill {
         for node in self.site.members.clone() {
             self.lose_disk(&node)?;
         }
+        self.note_destroyed("every disk was lost", self.now(), true);
         self.repair()?;
         self.note_archived().await?;
-        self.note_destroyed(self.now(), true);
         let members = self.site.with_rows();
         let node = self.one_of(&members);
         for member in members
@@ -284,11 +295,21 @@ impl Drill {
         let (node, mut born) = (self.site.members[0].clone(), self.calm);
         for _ in 0..=self.rng.below(4) {
             let (logged, was_down) = (self.site.log(&node).len(), !self.site.is_up(&node));
+            let at = self.now();
             let is_killed = self.end_somehow(&node)?;
             let has_warned = self.site.log(&node)[logged..].contains("may lack");
-            self.checker
-                .destroyed(born..self.now(), was_down || is_killed || has_warned);
+            let disaster = Disaster {
+                what: match was_down || is_killed {
+                    true => "a lone node was killed and lost its disk",
+                    false => "a lone node stopped and lost its disk",
+                },
+                at,
+                during: born..self.now(),
+                is_told: was_down || is_killed || has_warned,
+            };
+            self.checker.causes.destroyed(disaster);
             self.lose_disk(&node)?;
+            self.note_archived().await?;
             born = self.now();
             self.site.start(&node)?;
             if self.rng.percent(75) {
@@ -359,21 +380,21 @@ impl Drill {
     }
 
     /// "Lost or damaged objects": the store loses one of the newest.
-    pub(super) async fn lose_object(&mut self) -> Result<()> {
+    pub(super) async fn lose_object(&mut self) -> Result<bool> {
         self.settle().await?;
         let (cluster, _) = self.archived_position().await?;
         let kind = if self.rng.percent(50) { "log" } else { "base" };
         let mut all = files(&self.site.store.folder().join(cluster).join(kind))?;
         all.sort_by_cached_key(|file| file.metadata().and_then(|found| found.modified()).ok());
         let Some(file) = all.iter().rev().take(3).next_back() else {
-            return Ok(());
+            return Ok(false);
         };
         self.step(format!("the store loses {}", file.display()));
         std::fs::remove_file(file)?;
         self.is_damaged = true;
         self.checker.object_lost();
         tokio::time::sleep(REPAIR_MAX).await;
-        self.inspect_archive().await
+        self.inspect_archive().await.map(|()| true)
     }
 
     fn lose_disk(&mut self, node: &str) -> Result<()> {

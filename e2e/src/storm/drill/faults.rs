@@ -5,6 +5,8 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 
 use super::Drill;
+use super::plan::Course;
+use super::shape::Shape;
 use crate::checker::guarantees::Rule;
 use crate::node::signal;
 
@@ -54,40 +56,70 @@ pub(super) enum Kind {
     Starved,
 }
 
-impl Drill {
-    /// Any fault strikes any member; the primary more often than others.
-    pub(super) async fn strike(&mut self) -> Result<()> {
-        let shape = self.site.shape;
+impl Kind {
+    /// How often each is drawn for such a cluster. A tour has every one whose weight is not zero.
+    pub fn weights(shape: Shape) -> Vec<(Self, u64)> {
         let (networked, archives) = (u64::from(shape.nodes > 1), u64::from(shape.has_archive));
-        let kind = self.weighted(&[
-            (Kind::Killed, 4),
-            (Kind::Terminated, 3),
-            (Kind::EndedAtStart, 2),
-            (Kind::Frozen, 2),
-            (Kind::CutOff, 3 * networked),
-            (Kind::CutOneWay, 2 * networked),
-            (Kind::Readdressed, networked),
-            (Kind::Unreachable, 2 * u64::from(shape.is_managed())),
-            (Kind::DiskFull, 2),
-            (Kind::DisksCrowded, archives),
-            (Kind::StoreMisbehaves, 2 * archives),
-            (Kind::StoreDown, archives),
-            (Kind::ShardsParted, 3 * u64::from(shape.has_shards)),
-            (Kind::Move, 5 * u64::from(shape.has_shards)),
-        ]);
+        vec![
+            (Self::Killed, 4),
+            (Self::Terminated, 3),
+            (Self::EndedAtStart, 2),
+            (Self::Frozen, 2),
+            (Self::CutOff, 3 * networked),
+            (Self::CutOneWay, 2 * networked),
+            (Self::Readdressed, networked),
+            (Self::Unreachable, 2 * u64::from(shape.is_managed())),
+            (Self::DiskFull, 2),
+            (Self::DisksCrowded, archives),
+            (Self::StoreMisbehaves, 2 * archives),
+            (Self::StoreDown, archives),
+            (Self::ShardsParted, 3 * u64::from(shape.has_shards)),
+            (Self::Move, 5 * u64::from(shape.has_shards)),
+        ]
+    }
+
+    pub fn is_of_store(self) -> bool {
+        matches!(self, Self::StoreMisbehaves | Self::StoreDown)
+    }
+}
+
+impl Drill {
+    /// Any fault strikes.
+    pub(super) async fn strike(&mut self) -> Result<()> {
+        let kind = self.weighted(&Kind::weights(self.site.shape));
+        self.strike_anyone(kind).await
+    }
+
+    /// A fault strikes any member; the primary more often than others, and in the short drill always.
+    pub(super) async fn strike_anyone(&mut self, kind: Kind) -> Result<()> {
+        let is_short = self.site.shape.course == Course::Short;
         let shard = self.any_shard();
         let before = self.site.turn_to(shard);
         let members = self.site.members.clone();
         let (any, prefers_primary) = (self.one_of(&members), self.rng.percent(40));
-        let primary = self.site.primary().await.filter(|_| prefers_primary);
-        self.strike_with(kind, &primary.unwrap_or(any)).await?;
+        let primary = self
+            .site
+            .primary()
+            .await
+            .filter(|_| prefers_primary || is_short);
+        let node = primary.unwrap_or(any);
+        if super::slowness::KINDS.contains(&kind) {
+            self.slow_down(kind, &node, 100);
+        } else {
+            self.strike_with(kind, &node).await?;
+        }
+        if is_short && kind == Kind::Killed {
+            self.wait_for_successor().await?;
+        }
         self.site.turn_to(before);
         Ok(())
     }
 
     pub(super) async fn strike_with(&mut self, kind: Kind, node: &str) -> Result<()> {
         self.step(format!("fault: {kind:?} {node}"));
-        self.count(format!("{kind:?}"));
+        self.note_hindrance(kind);
+        let needs_process = matches!(kind, Kind::Killed | Kind::Terminated | Kind::Frozen);
+        let mut has_struck = !needs_process || self.site.is_up(node);
         if matches!(kind, Kind::DiskFull | Kind::DisksCrowded) {
             self.allow_reset();
         }
@@ -135,11 +167,20 @@ impl Drill {
                     }
                 }
             }
-            Kind::Move => drop(self.begin_move().await),
+            Kind::Move => has_struck = self.begin_move().await.is_some(),
             Kind::SlowDisk | Kind::SlowLink | Kind::Starved => unreachable!("see `slow_down`"),
         }
+        self.count_if(has_struck, kind);
         self.note_fault(kind, node);
         Ok(())
+    }
+
+    /// Tells the checker of a fault that may keep writes from the replicas or the archive. Crowded disks must not.
+    pub(super) fn note_hindrance(&mut self, kind: Kind) {
+        if kind != Kind::DisksCrowded {
+            let now = self.now();
+            self.checker.causes.hindered(format!("{kind:?}"), now);
+        }
     }
 
     pub(super) fn note_fault(&mut self, kind: Kind, node: &str) {
@@ -159,9 +200,7 @@ impl Drill {
         };
         tokio::time::sleep((slow.since + SLOW).saturating_sub(self.now())).await;
         let others = self.faults.iter().filter(|fault| fault.node != slow.node);
-        let is_alone = others
-            .clone()
-            .all(|fault| matches!(fault.kind, Kind::StoreMisbehaves | Kind::StoreDown));
+        let is_alone = others.clone().all(|fault| fault.kind.is_of_store());
         if slow.kind != Kind::Unreachable || !is_alone || self.is_slowed() {
             return Ok(());
         }

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::clock::unix_time;
 use super::faults::Kind;
-use super::plan::Offer;
+use super::plan::{Course, Offer};
 use super::{Drill, canaries, load, receipts, stamps};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer, integer};
@@ -24,7 +24,7 @@ const ELECTION_MAX: Duration = Duration::from_secs(10);
 /// With `backup.every = 1s`, a write is archived within this time also by a slow store on a busy machine.
 const ARCHIVING_MAX: Duration = Duration::from_secs(18);
 const PERIOD: Duration = Duration::from_millis(250);
-/// So many of the latest restores are repeated each time, and one earlier one.
+/// So many of the latest restores are repeated each time, and one earlier one. A tour takes one of each.
 const REPEATED: usize = 3;
 /// The rows of a plain SQLite file.
 struct Rows {
@@ -83,7 +83,12 @@ impl Drill {
             }
             let why = match self.site.primary().await {
                 Some(primary) => match self.unwell(&primary).await {
-                    None => return Ok(primary),
+                    None => {
+                        if self.site.shard == 0 {
+                            self.checker.causes.well(self.began.elapsed());
+                        }
+                        return Ok(primary);
+                    }
                     Some(why) => why,
                 },
                 None if helped.elapsed() > ELECTION_MAX => {
@@ -95,10 +100,20 @@ impl Drill {
             };
             ensure!(
                 began.elapsed() < WELL_MAX,
-                "the faults have ended, but {why}"
+                "missed deadline: the faults have ended, but {why}"
             );
             tokio::time::sleep(PERIOD).await;
         }
+    }
+
+    /// Waits for the other members to replace a primary that is down.
+    pub(super) async fn wait_for_successor(&self) -> Result<()> {
+        let deadline = Instant::now() + WELL_MAX;
+        while self.site.primary().await.is_none() {
+            ensure!(Instant::now() < deadline, "missed deadline: no failover");
+            tokio::time::sleep(PERIOD).await;
+        }
+        Ok(())
     }
 
     pub(super) async fn unwell(&self, primary: &str) -> Option<String> {
@@ -218,7 +233,10 @@ impl Drill {
         loop {
             let primary = self.wait_until_well().await?;
             let attempt = async { work(&mut load::connect(node.unwrap_or(&primary)).await?).await };
-            match tokio::time::timeout(WELL_MAX, attempt).await? {
+            match tokio::time::timeout(WELL_MAX, attempt)
+                .await
+                .context("missed deadline")?
+            {
                 Err(_) if Instant::now() < deadline => tokio::time::sleep(PERIOD).await,
                 result => return result,
             }
@@ -252,7 +270,7 @@ impl Drill {
                 None if can_copy => return Ok((self.rows_of(&file)?, epochs(&history.1)?)),
                 None => return Ok((self.select_rows().await?, epochs(&history.1)?)),
                 Some((_, said)) if Instant::now() > deadline => {
-                    bail!("the cluster cannot be read: {said}")
+                    bail!("missed deadline: the cluster cannot be read: {said}")
                 }
                 Some(_) => tokio::time::sleep(PERIOD).await,
             }
@@ -294,17 +312,21 @@ impl Drill {
                 }
             }
         }
-        let (code, said) = tidegate(
-            &["backup", "verify", text(self.site.store.folder())?],
-            WELL_MAX,
-        )
-        .await?;
+        let (code, said) = self
+            .site
+            .run(
+                &["backup", "verify", text(self.site.store.folder())?],
+                WELL_MAX,
+            )
+            .await?;
         if code != 0 && !self.is_damaged {
             self.checker
                 .violated(Rule::GreenRestores, format!("backup verify: {said}"));
         }
         let mut all = self.checker.restores();
-        let mut repeated = all.split_off(all.len().saturating_sub(REPEATED));
+        let is_tour = matches!(self.site.shape.course, Course::Tour(_) | Course::Short);
+        let mut repeated =
+            all.split_off(all.len().saturating_sub(if is_tour { 1 } else { REPEATED }));
         repeated.extend(self.rng.choose(&all).cloned());
         for (cluster, second) in repeated {
             let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
@@ -381,7 +403,7 @@ impl Drill {
             "--output",
             "json",
         ];
-        let listed = first_json(&tidegate(&list, WELL_MAX).await?.1)?;
+        let listed = first_json(&self.site.run(&list, WELL_MAX).await?.1)?;
         let ends = listed
             .as_array()
             .into_iter()
@@ -412,7 +434,7 @@ impl Drill {
             cluster,
         ];
         command.extend(["--file", text(&file)?].into_iter().chain(at.as_deref()));
-        let (code, said) = tidegate(&command, WELL_MAX).await?;
+        let (code, said) = self.site.run(&command, WELL_MAX).await?;
         let keys = match code {
             0 | 2 => Ok(self.rows_of(&file)?.all),
             _ => Err(said.trim().to_owned()),

@@ -7,12 +7,13 @@ use anyhow::Result;
 use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
 
 use super::consumer::Consumer;
-use super::plan::Offer;
+use super::plan::{Course, Offer};
 use super::readers::Readers;
 use super::receipts;
 use super::shape::Shape;
 use super::site::{MYSQL_PORT, Targets};
 use super::syncers::Syncers;
+use super::tls::Tls;
 use crate::checker::guarantees::{Position, Write};
 use crate::client::{Client, Outcome, as_integer};
 use crate::history::{Fate, History};
@@ -78,9 +79,9 @@ impl Load {
     }
 
     /// Writes until the runtime ends. A write that waits holds up no other, except in a dense mode, whose load
-    /// shrinks on a busy machine.
-    pub fn start(&self, seed: u64, shape: Shape) {
-        let (offer, is_light) = (shape.offer, shape.has_shards || shape.dense.is_some());
+    /// shrinks on a busy machine. With `tls`, every second write uses it.
+    pub fn start(&self, seed: u64, shape: Shape, tls: Option<Arc<Tls>>) {
+        let (offer, is_light) = (shape.offer, shape.has_light_load());
         let (writes, targets, turn) =
             (self.writes.clone(), self.targets.clone(), self.turn.clone());
         self.start_beside(seed, shape);
@@ -97,9 +98,10 @@ impl Load {
                 let (writes, rng) = (writes.clone(), Rng::new(rng.next_u64()));
                 let (readers, targets) = (readers.clone(), targets.clone());
                 let is_read = offer >= Offer::Db && (shape.dense.is_none() || key % 4 == 0);
-                let started = Instant::now();
+                let (started, tls) = (Instant::now(), tls.clone().filter(|_| key % 2 == 1));
                 let writing = tokio::spawn(async move {
-                    let (outcome, position) = write(key, &via, &client, shape, rng).await;
+                    let (outcome, position) =
+                        write(key, &via, client, tls.as_deref(), shape, rng).await;
                     let fate = Fate::from(&outcome);
                     // Only a row of the ledger has a position.
                     if fate == Fate::Acknowledged && position.is_some() && is_read {
@@ -137,6 +139,11 @@ impl Load {
             tokio::spawn(fill_and_clear(
                 self.targets.clone(),
                 self.turn.clone(),
+                if shape.course == Course::Random {
+                    STAGING_PERIOD
+                } else {
+                    STAGING_PERIOD * 3
+                },
                 seed,
             ));
         }
@@ -149,10 +156,10 @@ impl Load {
 }
 
 /// Gives `staging` enough rows to be cleared with one record, and clears it, by turns. Either may fail.
-async fn fill_and_clear(targets: Targets, turn: Arc<RwLock<()>>, seed: u64) {
+async fn fill_and_clear(targets: Targets, turn: Arc<RwLock<()>>, period: Duration, seed: u64) {
     let mut rng = Rng::new(seed);
     for round in 0_u64.. {
-        tokio::time::sleep(STAGING_PERIOD).await;
+        tokio::time::sleep(period).await;
         let _turn = turn.read().await;
         let sql = match round % 2 {
             0 => format!(
@@ -170,7 +177,8 @@ async fn fill_and_clear(targets: Targets, turn: Arc<RwLock<()>>, seed: u64) {
 async fn write(
     key: i64,
     via: &str,
-    client: &Client,
+    client: Client,
+    tls: Option<&Tls>,
     shape: Shape,
     mut rng: Rng,
 ) -> (Outcome, Option<Position>) {
@@ -181,23 +189,43 @@ async fn write(
         target: (source + 1 + rng.integer_below(ACCOUNTS - 1)) % ACCOUNTS,
         amount: 1 + rng.integer_below(100),
     };
-    match rng.below(6) {
+    let way = rng.below(6);
+    let is_mysql = matches!(way, 1 | 2) && shape.offer >= Offer::Backup && shape.dense.is_none();
+    let client = match tls.filter(|_| !is_mysql) {
+        Some(tls) => match tls.client(via).await {
+            Ok(client) => client,
+            Err(why) => return (Outcome::Failed("CONNECT".to_owned(), why.to_string()), None),
+        },
+        None => client,
+    };
+    let written = match way {
         0 => (client.transaction(&bank::statements(&transfer)).await, None),
-        1 | 2 if shape.offer >= Offer::Backup && shape.dense.is_none() => {
-            (over_mysql(via, &transfer, shape.offer, rng).await, None)
-        }
+        _ if is_mysql => (
+            over_mysql(via, tls, &transfer, shape.offer, rng).await,
+            None,
+        ),
         _ => {
             let (outcome, at) = client
                 .execute_at(&format!("INSERT INTO ledger VALUES ({key})"))
                 .await;
             (outcome, at.as_deref().and_then(Position::parse))
         }
+    };
+    if let Some(tls) = tls.filter(|_| written.0.is_acknowledged()) {
+        tls.note_write(is_mysql);
     }
+    written
 }
 
-async fn over_mysql(host: &str, transfer: &Transfer, offer: Offer, rng: Rng) -> Outcome {
+async fn over_mysql(
+    host: &str,
+    tls: Option<&Tls>,
+    transfer: &Transfer,
+    offer: Offer,
+    rng: Rng,
+) -> Outcome {
     let Ok(Ok(mut wire)) =
-        tokio::time::timeout(MYSQL_PATIENCE, begin(host, transfer, offer, rng)).await
+        tokio::time::timeout(MYSQL_PATIENCE, begin(host, tls, transfer, offer, rng)).await
     else {
         return Outcome::Failed("MySQL".to_owned(), "no COMMIT was sent".to_owned());
     };
@@ -212,8 +240,17 @@ async fn over_mysql(host: &str, transfer: &Transfer, offer: Offer, rng: Rng) -> 
 }
 
 /// A connection on which only the COMMIT of a transfer is missing.
-async fn begin(host: &str, transfer: &Transfer, offer: Offer, mut rng: Rng) -> Result<Wire> {
-    let mut wire = connect(host).await?;
+async fn begin(
+    host: &str,
+    tls: Option<&Tls>,
+    transfer: &Transfer,
+    offer: Offer,
+    mut rng: Rng,
+) -> Result<Wire> {
+    let mut wire = match tls {
+        Some(tls) => tls.wire(host).await?,
+        None => connect(host).await?,
+    };
     for sql in BEGINNINGS[rng.below(BEGINNINGS.len() as u64) as usize] {
         wire.run(sql).await?;
     }

@@ -3,18 +3,21 @@
 //! A seed chooses the cluster's shape, and then a few episodes. In each, faults strike, and the operator carries out a
 //! procedure while they last; another fault may interrupt it. After most episodes the faults end, the manual's steps
 //! must make every node ready, and the [checker](crate::checker::guarantees) gets the rows. A seed repeats the choices,
-//! not the timing.
+//! not the timing. A tour has every fault and every procedure, and leaves only their meetings to the seed.
 //!
 //! | module | contents |
 //! |---|---|
 //! | `shape`, `site`, `security` | the kind of cluster, its machines, processes and the store |
-//! | `load`, `readers`, `receipts`, `stamps`, `consumer`, `keyed`, `syncers`, `pusher` | the clients |
+//! | `load`, `readers`, `receipts`, `stamps`, `consumer`, `keyed`, `syncers`, `pusher`, `tls` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
 //! | `shards` | a second shard, moves and reclaims |
 //! | `faults`, `slowness`, `outages` | what strikes, and how it ends |
 //! | `streams`, `backfills` | long jobs that the faults interrupt |
 //! | `damage`, `canaries` | damaged files, and the rows that show whether the damage has spread |
-//! | `dense`, `tally` | many damages or crashes in a row, and their outcomes |
+//! | `dense` | many damages or crashes in a row |
+//! | `route`, `tour` | the legs of a tour, and how one is played |
+//! | `soak`, `usage` | a long run, and its use of resources |
+//! | `tally`, `report` | what has happened, and what was due |
 //! | `plan`, `update` | what is to be played, what an earlier release lacks, and the update from it |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
@@ -37,40 +40,46 @@ mod procedures;
 mod pusher;
 mod readers;
 mod receipts;
+mod report;
+mod route;
 mod security;
 mod shape;
 mod shards;
 mod site;
 mod slowness;
+mod soak;
 mod stamps;
 mod streams;
 mod syncers;
 mod tally;
 mod tenants;
+mod tls;
+mod tour;
 mod update;
+mod usage;
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 
-use crate::checker::guarantees::{Checker, Rule};
+use crate::checker::guarantees::{Checker, LATE, Rule};
 use crate::lab::DelayLine;
 use crate::rng::Rng;
-use crate::sizes::number;
+use crate::sizes::sized;
 use faults::Fault;
 use load::Load;
 use plan::Offer;
-pub use plan::{Dense, Plan};
+pub use plan::{Course, Dense, Plan, Share};
 use procedures::Procedure;
+use route::Stop;
 use shape::Shape;
 use site::Site;
 pub use tally::Tally;
 use tenants::{Customers, Tenants};
-
-const EPISODES: u64 = 5;
 
 /// A drill under way.
 struct Drill {
@@ -90,8 +99,12 @@ struct Drill {
     backfill: Option<backfills::Backfill>,
     began: Instant,
     steps: Vec<String>,
-    /// How often each fault and procedure ran.
-    counts: BTreeMap<String, usize>,
+    /// This file in the lab has the steps even of a drill that is killed.
+    journal: std::fs::File,
+    /// No fault interrupts a procedure.
+    is_spared: bool,
+    had_long_jobs: bool,
+    usage: usage::Usage,
     /// The faults that have not ended.
     faults: Vec<Fault>,
     /// When something last stood in the way of archiving.
@@ -114,44 +127,33 @@ struct Drill {
 /// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
 /// The outcomes are added to `tally`.
 pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
-    let (seed, keep_in) = (plan.seed, plan.keep_in.as_deref());
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(2).enable_all().build()?;
-    let mut seeds = Rng::new(seed);
-    let shape = Shape::of(plan, &mut seeds)?;
+    let legs = plan.route()?;
+    let leg = (!legs.is_empty()).then(|| legs.get(plan.leg).context("the tour has no such leg"));
+    let (leg, mut seeds) = (leg.transpose()?, Rng::new(plan.own_seed()));
+    let shape = Shape::of(plan, leg, &mut seeds)?;
+    let stops = leg.map_or(&[][..], |it| &it.stops);
     let mut drill = runtime.block_on(Drill::new(dir, shape, plan))?;
-    let ran = runtime.block_on(drill.run(&mut seeds));
+    drill.tally.owe(stops.iter().flat_map(|it| it.names()));
+    let ran = runtime.block_on(drill.run(stops, &mut seeds));
     drill.check_alarms();
     if let Err(error) = ran {
         drill.checker.violated(Rule::WayOut, format!("{error:#}"));
     }
     drill.step("the end");
-    let summary = format!("seed {seed}, {}", drill.summary());
-    tally.note_runs(std::mem::take(&mut drill.counts));
-    tally.add(std::mem::take(&mut drill.tally));
-    if let Some(keep_in) = keep_in {
-        std::fs::create_dir_all(keep_in)?;
-        std::fs::write(
-            keep_in.join(format!("{seed}.steps")),
-            drill.steps.join("\n"),
-        )?;
-    }
-    if drill.checker.is_content() {
-        println!("{summary}");
-        return Ok(());
-    }
-    let (latest, causes) = (&drill.latest, drill.checker.causes());
-    (tally.failures).push(format!("FAILED seed {seed} after {latest}: {causes}"));
-    let (steps, account) = (
-        drill.steps.join("\n"),
-        runtime.block_on(drill.site.account()),
-    );
-    let report = format!("FAILED {summary}\n{steps}\n{}{account}", drill.checker);
-    if let Some(keep_in) = keep_in {
-        drill.site.keep(&keep_in.join(seed.to_string()))?;
-        std::fs::write(keep_in.join(format!("{seed}.steps")), &report)?;
-    }
-    bail!(report)
+    runtime.block_on(drill.report(plan, tally))
+}
+
+/// Tells whether this machine has the daemon of a released commit.
+pub fn has_release(commit: &str) -> bool {
+    let all = crate::data::outside("TIDEGATE_TEST_RELEASED", "released");
+    all.join(commit).join("tidegate.xz").exists()
+}
+
+/// Rewords the expired waits in a text, so that the test runner does not take them for the only cause of a failure.
+pub fn without_lateness(text: &str) -> String {
+    text.replace(LATE, "expired wait")
 }
 
 impl Drill {
@@ -164,19 +166,23 @@ impl Drill {
         let site = Site::new(dir, shape, plan.from.as_deref()).await?;
         Ok(Self {
             load: Load::new(site.targets(), began),
-            keyed: keyed::Keyed::choose(plan.seed, shape.offer).filter(|_| shape.dense.is_none()),
+            keyed: keyed::Keyed::choose(plan.own_seed(), shape.offer)
+                .filter(|_| shape.dense.is_none()),
             pusher: pusher::Pusher::default(),
             tenants,
             customers: None,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
-            side_seeds: Rng::new(!plan.seed),
+            side_seeds: Rng::new(!plan.own_seed()),
             delay_line: None,
             streaming: None,
             backfill: None,
             began,
             steps: Vec::new(),
-            counts: BTreeMap::new(),
+            journal: std::fs::File::create(dir.join("steps"))?,
+            is_spared: false,
+            had_long_jobs: false,
+            usage: usage::Usage::default(),
             faults: Vec::new(),
             disturbed: Duration::ZERO,
             calm: Duration::ZERO,
@@ -190,7 +196,7 @@ impl Drill {
         })
     }
 
-    async fn run(&mut self, seeds: &mut Rng) -> Result<()> {
+    async fn run(&mut self, stops: &[Stop], seeds: &mut Rng) -> Result<()> {
         let shape = self.site.shape;
         // The nodes' logs have the time of day.
         self.step(format!(
@@ -215,13 +221,21 @@ impl Drill {
             self.execute(&sql).await?;
         }
         let seed = seeds.next_u64();
-        self.load.start(seed, shape);
+        self.load.start(seed, shape, self.site.tls());
         if let Some(dense) = shape.dense {
             return self.run_densely(dense, seeds).await;
         }
         self.start_other_clients(seed).await?;
         self.settle().await?;
-        let episodes = number("TIDEGATE_DRILL_EPISODES", EPISODES);
+        match shape.course {
+            Course::Random => self.run_randomly(seeds).await,
+            Course::Tour(_) | Course::Short => self.tour(stops, seeds).await,
+            Course::Soak => self.soak().await,
+        }
+    }
+
+    async fn run_randomly(&mut self, seeds: &mut Rng) -> Result<()> {
+        let (shape, episodes) = (self.site.shape, sized(3, 5, 15));
         for episode in 1..=episodes {
             self.rng = Rng::new(seeds.next_u64());
             let is_updated = self.site.outdated().is_empty();
@@ -295,13 +309,7 @@ impl Drill {
             self.pause(4_000).await;
         }
         self.let_faults_work().await?;
-        self.inspect_archive().await?;
-        let shard = self.any_shard();
-        self.site
-            .turn_to(if procedure.needs_default() { 0 } else { shard });
-        self.carry_out(procedure).await?;
-        self.site.turn_to(0);
-        self.disturbed = self.now();
+        self.operate(procedure).await?;
         if !settles {
             return Ok(());
         }
@@ -312,6 +320,18 @@ impl Drill {
             self.outage().await?;
             self.settle().await?;
         }
+        Ok(())
+    }
+
+    /// Carries a procedure out on either shard.
+    async fn operate(&mut self, procedure: Procedure) -> Result<()> {
+        self.inspect_archive().await?;
+        let shard = self.any_shard();
+        self.site
+            .turn_to(if procedure.needs_default() { 0 } else { shard });
+        self.carry_out(procedure).await?;
+        self.site.turn_to(0);
+        self.disturbed = self.now();
         Ok(())
     }
 
@@ -330,31 +350,6 @@ impl Drill {
         Rng::new(self.side_seeds.next_u64())
     }
 
-    fn summary(&self) -> String {
-        let shape = self.site.shape;
-        let (writes, lost) = (self.load.writes.tally(), self.checker.lost());
-        let mut summary = format!(
-            "{shape}: {} steps in {} s, {} writes acknowledged, {lost} of them lost",
-            self.steps.len(),
-            self.now().as_secs(),
-            writes.acknowledged
-        );
-        summary += &format!(
-            "\n  faults and procedures: {}",
-            serde_json::json!(self.counts)
-        );
-        summary += &format!(
-            "\n  {}; {}",
-            self.load.readers.summary(),
-            self.load.syncers.summary()
-        );
-        summary += &format!("\n  {}", self.site.summary());
-        if let Some(tenants) = &self.tenants {
-            summary += &format!("\n  {}", tenants.summary());
-        }
-        summary
-    }
-
     fn now(&self) -> Duration {
         self.began.elapsed()
     }
@@ -362,13 +357,22 @@ impl Drill {
     fn step(&mut self, what: impl std::fmt::Display) {
         let earlier = self.tenants.iter().flat_map(|it| it.take_steps());
         for (at, what) in earlier.chain([(self.now(), what.to_string())]) {
-            self.steps
-                .push(format!("{:7.1} s  {what}", at.as_secs_f64()));
+            let line = format!("{:7.1} s  {what}", at.as_secs_f64());
+            writeln!(self.journal, "{}", without_lateness(&line)).ok();
+            self.steps.push(line);
         }
     }
 
     fn count(&mut self, what: String) {
-        *self.counts.entry(what).or_default() += 1;
+        self.tally.note_runs([(what, 1)]);
+    }
+
+    /// A fault or a procedure counts under its name only if it has taken effect.
+    fn count_if(&mut self, has_happened: bool, what: impl std::fmt::Debug) {
+        self.count(match has_happened {
+            true => format!("{what:?}"),
+            false => format!("{what:?}: not possible"),
+        });
     }
 
     /// Lets the clients work for up to so many milliseconds.

@@ -1,6 +1,6 @@
 //! All members lose power together while they commit with `--overlap-syncs`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
@@ -10,6 +10,8 @@ use super::Drill;
 use super::canaries::Database;
 use super::damage::LOG_FILE;
 use super::dense::keep_updating;
+use super::plan::Course;
+use super::route::Stop;
 use super::tally::FAILED;
 use crate::checker::guarantees::Rule;
 use crate::checker::stored::DATABASE_FILE;
@@ -32,7 +34,7 @@ impl Drill {
         let folder = self.folder_of(&old, database).await?;
         let mark = format!("outage-{:016x}", self.rng.next_u64());
         let mut moment = "any moment";
-        if self.rng.percent(70) {
+        if self.owed("at", &[("a held sync", 70), (moment, 30)]) != moment {
             due += self.update_canary(&old, database).await;
             if self.kill_in_sync(&old, database, &folder, &mark).await? {
                 moment = "a held sync";
@@ -49,7 +51,10 @@ impl Drill {
         let holders = self.holders(&folder, &mark);
         self.latest = format!("a shared {kind} at {moment} of {old}, with {mark} on {holders:?}");
         self.step(format!("outage: {}", self.latest));
-        self.count("Outage".to_owned());
+        self.count_if(kind == "power cut", Stop::Outage);
+        if self.site.shape.course != Course::Random {
+            self.tally.owe(Stop::Outage.names());
+        }
         let mut down = self.site.members.clone();
         while !down.is_empty() {
             let node = down.remove(self.rng.below(down.len() as u64) as usize);
@@ -135,9 +140,20 @@ impl Drill {
         let mut is_cut = true;
         for node in self.site.members.clone() {
             let written = Vec::from_iter(self.rng.percent(15).then(|| folder.join(LOG_FILE)));
-            is_cut &= self.site.machine(&node).disk.cut_power(&written)?;
+            is_cut &= self.cut_power(&node, &written)?;
         }
         Ok(if is_cut { "power cut" } else { "kill" })
+    }
+
+    /// The result is false where a disk has no cache.
+    pub(super) fn cut_power(&mut self, node: &str, written: &[PathBuf]) -> Result<bool> {
+        let is_cut = self.site.machine(node).disk.cut_power(written)?;
+        if !is_cut {
+            for what in ["Outage", "kind: power cut"] {
+                self.tally.note_need(what, "root and a loop device");
+            }
+        }
+        Ok(is_cut)
     }
 
     /// The members whose files contain the mark.

@@ -2,8 +2,13 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::str::FromStr;
 
 use anyhow::{Context, Result};
+
+use super::route::{self, Leg};
+use super::shape::Shape;
+use crate::node::binary;
 
 /// What is to be played.
 #[derive(Debug, Clone, Default)]
@@ -18,8 +23,82 @@ pub struct Plan {
     pub from: Option<PathBuf>,
     /// These faults take the place of the episodes.
     pub dense: Option<Dense>,
-    /// This directory gets the steps of any seed, and the logs and the archive of a failed one.
+    /// This directory gets the steps of any seed, and the logs, the data and the archive of a failed one.
     pub keep_in: Option<PathBuf>,
+    /// How the faults and procedures are chosen.
+    pub course: Course,
+    /// This leg of a tour is played. The first is 0.
+    pub leg: usize,
+}
+
+/// How the faults and procedures are chosen.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Course {
+    /// The seed draws them.
+    #[default]
+    Random,
+    /// Each one of this share must happen.
+    Tour(Share),
+    /// A few fixed ones must happen, under a load that an unoptimized daemon can bear.
+    Short,
+    /// Switchovers, compactions and failovers take turns for a long time.
+    Soak,
+}
+
+/// One of several shares that together make a tour, written as in `2/3`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Share {
+    pub(super) number: usize,
+    pub(super) of: usize,
+}
+
+impl FromStr for Share {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        match text.split_once('/').map(|it| (it.0.parse(), it.1.parse())) {
+            Some((Ok(number @ 1..), Ok(of @ 1..=8))) if number <= of => Ok(Self { number, of }),
+            _ => Err("write 2/3 for the second of three shares; there are at most 8"),
+        }
+    }
+}
+
+impl Plan {
+    /// The number of clusters that one seed needs.
+    pub fn legs(&self) -> Result<usize> {
+        Ok(self.route()?.len().max(1))
+    }
+
+    /// The seed, and the leg if there may be several.
+    pub fn name(&self) -> String {
+        match (self.course, self.dense) {
+            (Course::Tour(_), None) => format!("{} leg {}", self.seed, self.leg),
+            _ => self.seed.to_string(),
+        }
+    }
+
+    /// Each leg makes choices of its own.
+    pub(super) fn own_seed(&self) -> u64 {
+        self.seed + self.leg as u64
+    }
+
+    /// What the release offers with which the nodes begin.
+    pub(super) fn offer(&self) -> Result<Offer> {
+        Offer::of(&self.from.clone().map_or_else(binary, Ok)?)
+    }
+
+    /// The legs, if the episodes are planned.
+    pub(super) fn route(&self) -> Result<Vec<Leg>> {
+        Ok(match (self.course, self.dense) {
+            (Course::Tour(share), None) => {
+                let shapes = Shape::of_tour(self, self.offer()?, can_overlap(&binary()?)?);
+                route::deal(&shapes, share, self.from.is_some(), self.seed)
+            }
+            (Course::Short, _) => vec![route::short()],
+            _ => Vec::new(),
+        })
+    }
 }
 
 /// So many faults of one kind in a row.

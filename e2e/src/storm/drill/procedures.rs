@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use super::plan::Offer;
+use super::plan::{Course, Offer};
+use super::shape::Shape;
 use super::site::SHARDS;
 use super::{Drill, load};
 use crate::checker::guarantees::Rule;
@@ -34,7 +35,11 @@ pub(super) enum Procedure {
     LoseObject,
     ReplaceDisk,
     ManualFailover,
-    LoseQuorum,
+    /// A majority is lost, and `tidegate recover` follows.
+    Recover,
+    /// The same, but the machines come back at once with empty disks.
+    RecoverDisks,
+    RecoverByHand,
     ReplaceCluster,
     RestoreAtStartup,
     FillWithRows,
@@ -53,6 +58,7 @@ impl Procedure {
             Self::OnDemandBackup | Self::LoseObject | Self::ReplaceCluster => Offer::Backup,
             // These need the reserve of disk space, and a read lock that stops writes.
             Self::FillWithRows | Self::Dump => Offer::Db,
+            Self::Recover | Self::RecoverDisks => Offer::Db,
             _ => Offer::Changes,
         }
     }
@@ -70,11 +76,21 @@ impl Procedure {
             Restart | Switchover | Compact | BaseBackup | OnDemandBackup | Dump
         )
     }
-}
 
-impl Drill {
-    pub(super) fn choose_procedure(&mut self) -> Procedure {
-        let shape = self.site.shape;
+    /// An earlier release need not open what this one has restored.
+    pub fn needs_update(self) -> bool {
+        self == Self::ReplaceCluster
+    }
+
+    pub fn replaces_machines(self) -> bool {
+        matches!(
+            self,
+            Self::ReplaceMember | Self::Recover | Self::RecoverByHand | Self::ReplaceCluster
+        )
+    }
+
+    /// How often each is drawn for such a cluster. A tour has every one whose weight is not zero.
+    pub fn weights(shape: Shape) -> Vec<(Self, u64)> {
         let [lone, pair, managed, archives] = [
             shape.nodes == 1,
             shape.nodes == 2,
@@ -85,31 +101,37 @@ impl Drill {
         let shards = u64::from(shape.has_shards);
         let spare_holder = u64::from(shape.is_managed() && !shape.has_witness);
         let mut choices = vec![
-            (Procedure::Restart, 2),
-            (Procedure::Switchover, 2 * (pair + managed)),
-            (Procedure::PauseFailover, managed),
-            (Procedure::NeverPrimary, spare_holder),
-            (Procedure::ReplaceMember, 2 * managed),
-            (Procedure::Compact, 1),
-            (Procedure::BaseBackup, archives),
-            (Procedure::OnDemandBackup, archives),
-            (Procedure::Dump, 2),
-            (Procedure::RecoverTable, archives),
-            (Procedure::LoseObject, archives),
-            (Procedure::ReplaceDisk, 2 * (pair + managed)),
-            (Procedure::ManualFailover, 6 * pair),
-            (Procedure::LoseQuorum, 8 * managed),
-            (Procedure::ReplaceCluster, archives + 6 * shards),
-            (Procedure::RestoreAtStartup, 9 * lone),
-            (Procedure::FillWithRows, 3 * lone + pair),
-            (Procedure::DisturbMoves, 12 * shards),
-            (Procedure::Reclaim, 4 * shards),
+            (Self::Restart, 2),
+            (Self::Switchover, 2 * (pair + managed)),
+            (Self::PauseFailover, managed),
+            (Self::NeverPrimary, spare_holder),
+            (Self::ReplaceMember, 2 * managed),
+            (Self::Compact, 1),
+            (Self::BaseBackup, archives),
+            (Self::OnDemandBackup, archives),
+            (Self::Dump, 2),
+            (Self::RecoverTable, archives),
+            (Self::LoseObject, archives),
+            (Self::ReplaceDisk, 2 * (pair + managed)),
+            (Self::ManualFailover, 6 * pair),
+            (Self::Recover, 3 * managed),
+            (Self::RecoverDisks, 2 * managed),
+            (Self::RecoverByHand, 3 * managed),
+            (Self::ReplaceCluster, archives + 6 * shards),
+            (Self::RestoreAtStartup, 9 * lone),
+            (Self::FillWithRows, 3 * lone + pair),
+            (Self::DisturbMoves, 12 * shards),
+            (Self::Reclaim, 4 * shards),
         ];
-        // An earlier release need not open what this one has restored.
-        let may_restore = self.site.outdated().is_empty();
-        choices.retain(|(it, _)| {
-            it.since() <= shape.offer && (may_restore || *it != Procedure::ReplaceCluster)
-        });
+        choices.retain(|(it, _)| it.since() <= shape.offer);
+        choices
+    }
+}
+
+impl Drill {
+    pub(super) fn choose_procedure(&mut self) -> Procedure {
+        let mut choices = Procedure::weights(self.site.shape);
+        choices.retain(|(it, _)| !it.needs_update() || self.site.outdated().is_empty());
         self.weighted(&choices)
     }
 
@@ -121,54 +143,71 @@ impl Drill {
             false => format!("{procedure:?}"),
         };
         self.step(format!("procedure: {what}"));
-        self.count(what);
-        let node = self.one_of(&self.site.with_rows());
-        let url = self.site.url(&node);
+        let mut nodes = self.site.with_rows();
+        let needs_replica = matches!(procedure, Procedure::Switchover | Procedure::NeverPrimary);
+        if needs_replica && self.site.shape.course != Course::Random {
+            let primary = self.site.primary().await;
+            nodes.retain(|it| Some(it) != primary.as_ref());
+        }
+        let node = self.one_of(&nodes);
+        let has_happened = self.follow_manual(procedure, &node).await?;
+        self.count_if(has_happened, procedure);
+        Ok(())
+    }
+
+    /// Tells whether the procedure has taken effect.
+    async fn follow_manual(&mut self, procedure: Procedure, node: &str) -> Result<bool> {
+        let url = self.site.url(node);
         match procedure {
-            Procedure::Restart => self.restart(&node).await,
-            Procedure::Switchover => self.switch_over(&node).await,
+            Procedure::Restart => self.restart(node).await?,
+            Procedure::Switchover => return self.switch_over(node).await,
             Procedure::PauseFailover => {
                 self.insist(&["members", "pause", "--url", &url], &[])
                     .await?;
                 self.strike().await?;
                 self.pause(5_000).await;
                 self.insist(&["members", "resume", "--url", &url], &[])
-                    .await
+                    .await?;
             }
             Procedure::NeverPrimary => {
-                let command = ["members", "never-primary", &node, "--url", &url, "--off"];
-                self.attempt(&command[..5]).await?;
+                let command = ["members", "never-primary", node, "--url", &url, "--off"];
+                let (code, _) = self.attempt(&command[..5]).await?;
                 self.pause(3_000).await;
-                self.insist(&command, &[]).await
+                self.insist(&command, &[]).await?;
+                return Ok(code == 0);
             }
-            Procedure::ReplaceMember => self.replace_member().await,
-            Procedure::Compact => self.insist(&["compact", &url], &[]).await,
+            Procedure::ReplaceMember => self.replace_member().await?,
+            Procedure::Compact => self.insist(&["compact", &url], &[]).await?,
             Procedure::BaseBackup if self.tenants.is_some() => {
                 // Databases keep moving, and the command rightly reports each one that it may have missed.
                 let moved = "run it again: database `";
                 self.insist(&["backup", "base", &url, "--all"], &[moved])
-                    .await
+                    .await?;
             }
-            Procedure::BaseBackup => self.insist(&["backup", "base", &url], &[]).await,
-            Procedure::OnDemandBackup => self.insist(&["backup", &url], &[]).await,
-            Procedure::Dump => self.dump(&node).await,
-            Procedure::RecoverTable => self.recover_table(&url).await,
-            Procedure::LoseObject => self.lose_object().await,
-            Procedure::ReplaceDisk => self.replace_disk().await,
-            Procedure::ManualFailover => self.fail_over_by_hand(false).await,
-            Procedure::LoseQuorum => self.lose_quorum().await,
-            Procedure::ReplaceCluster => self.replace_cluster().await,
-            Procedure::RestoreAtStartup => self.restore_at_startup().await,
-            Procedure::FillWithRows => self.fill_with_rows().await,
-            Procedure::DisturbMoves => self.disturb_moves().await,
-            Procedure::Reclaim => self.reclaim().await,
-            Procedure::RollingUpdate => self.update().await,
+            Procedure::BaseBackup => self.insist(&["backup", "base", &url], &[]).await?,
+            Procedure::OnDemandBackup => self.insist(&["backup", &url], &[]).await?,
+            Procedure::Dump => return Ok(self.dump(node).await),
+            Procedure::RecoverTable => self.recover_table(&url).await?,
+            Procedure::LoseObject => return self.lose_object().await,
+            Procedure::ReplaceDisk => self.replace_disk().await?,
+            Procedure::ManualFailover => return self.fail_over_by_hand(false).await,
+            Procedure::Recover | Procedure::RecoverDisks | Procedure::RecoverByHand => {
+                self.lose_quorum(procedure).await?;
+            }
+            Procedure::ReplaceCluster => self.replace_cluster().await?,
+            Procedure::RestoreAtStartup => self.restore_at_startup().await?,
+            Procedure::FillWithRows => self.fill_with_rows().await?,
+            Procedure::DisturbMoves => return self.disturb_moves().await,
+            Procedure::Reclaim => return self.reclaim().await,
+            Procedure::RollingUpdate => self.update().await?,
         }
+        Ok(true)
     }
 
     /// It may fail, but must not succeed with two moments.
-    async fn dump(&mut self, node: &str) -> Result<()> {
-        match tokio::time::timeout(PATIENCE, load::dump(node)).await {
+    async fn dump(&mut self, node: &str) -> bool {
+        let dumped = tokio::time::timeout(PATIENCE, load::dump(node)).await;
+        match &dumped {
             Ok(Ok([first, second])) if first != second => {
                 let what = format!("the snapshots of one dump hold {first} and {second} writes");
                 self.checker.violated(Rule::CommittedState, what);
@@ -177,7 +216,7 @@ impl Drill {
             Ok(Err(error)) => self.step(format!("the dump failed: {error:.160}")),
             Err(_) => self.step("the dump was given up".to_owned()),
         }
-        Ok(())
+        matches!(dumped, Ok(Ok(_)))
     }
 
     pub(super) async fn restart(&mut self, node: &str) -> Result<()> {
@@ -187,22 +226,25 @@ impl Drill {
         self.site.start(node)
     }
 
-    /// Makes this node the primary.
-    pub(super) async fn switch_over(&mut self, to: &str) -> Result<()> {
+    /// Makes this node the primary. Tells whether a command has succeeded in that.
+    pub(super) async fn switch_over(&mut self, to: &str) -> Result<bool> {
         let deadline = Instant::now() + REPEAT_MAX;
         loop {
             let primary = self.site.primary().await;
             if primary.as_deref() == Some(to) {
-                return Ok(());
+                return Ok(false);
             }
             let url = self.site.url(primary.as_deref().unwrap_or(to));
             let (code, said) = self
                 .attempt(&["switchover", "--to", to, "--url", &url])
                 .await?;
             if code == 0 {
-                return Ok(());
+                return Ok(true);
             }
-            ensure!(Instant::now() < deadline, "no switchover to {to}: {said}");
+            ensure!(
+                Instant::now() < deadline,
+                "missed deadline: no switchover to {to}: {said}"
+            );
             self.wait_until_well().await?;
         }
     }
@@ -280,7 +322,7 @@ impl Drill {
 
     /// Runs a command once. Now and then a fault strikes while it runs.
     pub(super) async fn attempt(&mut self, command: &[&str]) -> Result<(i32, String)> {
-        let is_interrupted = self.rng.percent(25);
+        let is_interrupted = self.rng.percent(25) && !self.is_spared;
         let limit = if is_interrupted || !self.faults.is_empty() {
             PATIENCE
         } else {
@@ -327,7 +369,11 @@ impl Drill {
             match is_done {
                 true => return Ok(ran.1),
                 false if Instant::now() > deadline => {
-                    bail!("`{}` keeps failing: {}", command.join(" "), ran.1)
+                    bail!(
+                        "missed deadline: `{}` keeps failing: {}",
+                        command.join(" "),
+                        ran.1
+                    )
                 }
                 false => tokio::time::sleep(REPEAT_PAUSE).await,
             }

@@ -4,7 +4,8 @@ use std::fmt;
 
 use anyhow::{Result, ensure};
 
-use super::plan::{Dense, Offer, Plan, can_overlap};
+use super::plan::{Course, Dense, Offer, Plan, can_overlap};
+use super::route::{Leg, Stop};
 use crate::node::binary;
 use crate::rng::Rng;
 use crate::sizes::number;
@@ -39,35 +40,66 @@ pub(super) struct Shape {
     /// Nodes of the release under test have `--overlap-syncs`.
     pub overlaps: bool,
     pub dense: Option<Dense>,
+    pub course: Course,
     /// What the release offers with which the nodes begin.
     pub offer: Offer,
 }
 
 impl Shape {
-    pub fn of(plan: &Plan, rng: &mut Rng) -> Result<Self> {
-        let offer = Offer::of(&plan.from.clone().map_or_else(binary, Ok)?)?;
+    pub fn of(plan: &Plan, leg: Option<&Leg>, rng: &mut Rng) -> Result<Self> {
+        let (offer, seed) = (plan.offer()?, plan.own_seed());
+        let has = |stop| leg.is_some_and(|it| it.stops.contains(&stop));
         ensure!(
             offer >= Offer::Db || !plan.has_shards,
             "this release has no shards"
         );
         let shape = match plan.dense {
-            Some(dense) => Self::of_dense(rng, dense, plan.has_databases),
+            Some(dense) => Self::of_dense(rng, dense, plan),
+            None if plan.course != Course::Random => {
+                Self::planned(plan, leg.map_or(3, |it| it.nodes), rng)
+            }
             None if plan.has_shards => Self::of_shards(rng),
             None => Self::choose(rng, plan.has_databases),
         };
-        let is_needed = matches!(plan.dense, Some(Dense::Outages(_)));
+        let is_needed = matches!(plan.dense, Some(Dense::Outages(_))) || has(Stop::Outage);
         // A generator of its own leaves the seed's other choices as they are.
-        let is_chosen = is_needed || Rng::new(plan.seed.rotate_left(32)).percent(50);
+        let is_chosen = is_needed || Rng::new(seed.rotate_left(32)).percent(50);
         let is_full = std::env::var("TIDEGATE_SYNCHRONOUS")
             .ok()
             .is_none_or(|it| it == "full");
         let overlaps =
             is_chosen && is_full && shape.is_managed() && shape.ack > 0 && can_overlap(&binary()?)?;
         ensure!(overlaps || !is_needed, "outages need --overlap-syncs");
+        let shape = shape.with_options(seed, offer);
         Ok(Self {
             overlaps,
-            ..shape.with_options(plan.seed, offer)
+            has_damage: shape.has_damage || has(Stop::Damage),
+            ..shape
         })
+    }
+
+    /// The kinds of cluster among which a tour is dealt.
+    pub fn of_tour(plan: &Plan, offer: Offer, overlaps: bool) -> Vec<Self> {
+        let sizes: &[usize] = if plan.has_shards { &[3] } else { &[3, 1, 2] };
+        let shape = |nodes: &usize| Self {
+            overlaps: overlaps && *nodes == 3,
+            ..Self::planned(plan, *nodes, &mut Rng::new(0)).with_options(0, offer)
+        };
+        sizes.iter().map(shape).collect()
+    }
+
+    /// A cluster that can have every fault and procedure that is possible with so many nodes.
+    fn planned(plan: &Plan, nodes: usize, rng: &mut Rng) -> Self {
+        Self {
+            nodes,
+            ack: u64::from(nodes > 1),
+            has_witness: false,
+            has_archive: true,
+            is_store_slow: false,
+            has_shards: plan.has_shards,
+            course: plan.course,
+            ..Self::choose(rng, plan.has_databases || plan.has_shards)
+        }
     }
 
     fn choose(rng: &mut Rng, has_databases: bool) -> Self {
@@ -93,6 +125,7 @@ impl Shape {
             has_damage: false,
             overlaps: false,
             dense: None,
+            course: Course::Random,
             offer: Offer::Serve,
         }
     }
@@ -108,8 +141,8 @@ impl Shape {
         }
     }
 
-    fn of_dense(rng: &mut Rng, dense: Dense, has_databases: bool) -> Self {
-        let any = Self::choose(rng, has_databases);
+    fn of_dense(rng: &mut Rng, dense: Dense, plan: &Plan) -> Self {
+        let any = Self::choose(rng, plan.has_databases);
         let nodes = match dense {
             Dense::Damages(_) | Dense::Outages(_) => 3,
             Dense::Crashes(_) => any.nodes.min(3),
@@ -118,7 +151,8 @@ impl Shape {
             nodes,
             ack: u64::from(nodes > 1),
             has_witness: any.has_witness && matches!(dense, Dense::Outages(_)),
-            has_archive: rng.percent(40),
+            has_archive: rng.percent(40) || plan.course != Course::Random,
+            course: plan.course,
             is_store_slow: false,
             dense: Some(dense),
             ..any
@@ -127,7 +161,9 @@ impl Shape {
 
     /// Turns options on, and leaves out what the release lacks. The seed's other choices stay as they are.
     fn with_options(self, seed: u64, offer: Offer) -> Self {
-        let acts_alone = offer >= Offer::Db && self.dense.is_none();
+        let is_soak = self.course == Course::Soak;
+        let is_drawn = self.course == Course::Random && self.dense.is_none();
+        let acts_alone = offer >= Offer::Db && self.dense.is_none() && !is_soak;
         let has_archive = self.has_archive && offer >= Offer::Backup;
         Self {
             has_archive,
@@ -137,8 +173,8 @@ impl Shape {
             has_priorities: acts_alone && self.is_managed() && seed % 2 == 1,
             syncs: offer >= Offer::Db,
             compacts: acts_alone && seed % 4 >= 2,
-            is_secure: offer >= Offer::Backup && seed % 5 == 4,
-            has_damage: self.dense.is_none() && seed % 10 >= 6 && (has_archive || self.nodes > 1),
+            is_secure: offer >= Offer::Backup && (seed % 5 == 4 || is_soak),
+            has_damage: is_drawn && seed % 10 >= 6 && (has_archive || self.nodes > 1),
             offer,
             ..self
         }
@@ -146,7 +182,7 @@ impl Shape {
 
     /// The flags that all nodes have, apart from those that name files and addresses.
     pub fn flags(self) -> Vec<&'static str> {
-        let is_dense = self.dense.is_some();
+        let (is_dense, is_soak) = (self.dense.is_some(), self.course == Course::Soak);
         let restores = self.nodes == 1 && self.has_archive && self.offer >= Offer::Changes;
         let all = [
             (self.is_concurrent, "--transactions=concurrent"),
@@ -162,7 +198,11 @@ impl Shape {
             (self.has_witness, "--ack-when-alone=go_on"),
             (restores, "--backup-restore-if-empty"),
             (self.has_archive, "--backup-every=1s"),
-            (self.has_archive && !is_dense, "--backup-base-every=8s"),
+            (
+                self.has_archive && !is_dense && !is_soak,
+                "--backup-base-every=8s",
+            ),
+            (is_soak, super::soak::FLAGS),
         ];
         let chosen = all.into_iter().filter(|(is_on, _)| *is_on);
         chosen.flat_map(|(_, flags)| flags.split(' ')).collect()
@@ -172,6 +212,11 @@ impl Shape {
     pub fn lease(self) -> u64 {
         let is_busy = self.has_shards || self.dense.is_some();
         number("TIDEGATE_DRILL_LEASE", 3 * u64::from(is_busy))
+    }
+
+    /// The writers pause longer.
+    pub fn has_light_load(self) -> bool {
+        self.has_shards || self.dense.is_some() || self.course != Course::Random
     }
 
     /// Transfers over MySQL write receipts.
@@ -186,7 +231,7 @@ impl Shape {
 
     /// Streamed results and backfills run beside the episodes.
     pub fn has_long_jobs(self) -> bool {
-        self.offer >= Offer::Backfill && self.dense.is_none()
+        self.offer >= Offer::Backfill && self.dense.is_none() && self.course != Course::Short
     }
 
     /// The cluster must survive one damaged copy by itself.
@@ -198,6 +243,7 @@ impl Shape {
     pub fn loses_power(self) -> bool {
         match self.dense {
             Some(dense) => !matches!(dense, Dense::Damages(_)),
+            None if matches!(self.course, Course::Short | Course::Soak) => false,
             None => self.overlaps && !self.has_shards,
         }
     }

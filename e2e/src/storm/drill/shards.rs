@@ -9,6 +9,7 @@ use super::Drill;
 use super::faults::Kind;
 use super::site::SHARDS;
 use super::tenants::{LASTING, Loss};
+use crate::checker::losses::Disaster;
 
 const ORDER_MAX: Duration = Duration::from_secs(90);
 const PERIOD: Duration = Duration::from_millis(250);
@@ -46,12 +47,21 @@ impl Drill {
     }
 
     /// The only copies of what this shard has committed since the last calm may be gone.
-    pub(super) fn note_destroyed(&mut self, until: Duration, is_told: bool) {
+    pub(super) fn note_destroyed(&mut self, what: &'static str, until: Duration, is_told: bool) {
         if self.site.shard == 0 {
-            self.checker.destroyed(self.calm..until, is_told);
+            let (at, during) = (self.now(), self.calm..until);
+            self.checker.causes.destroyed(Disaster {
+                what,
+                at,
+                during,
+                is_told,
+            });
         }
         if let Some(tenants) = &self.tenants {
-            tenants.accept(Loss::Shard(SHARDS[self.site.shard]), self.calm..self.now());
+            tenants.accept(
+                Loss::Shard(SHARDS[self.site.shard], what),
+                self.calm..self.now(),
+            );
         }
     }
 
@@ -70,8 +80,9 @@ impl Drill {
         Some(from)
     }
 
-    /// A few moves, each with a cancel, or a fault of either primary, in its middle.
-    pub(super) async fn disturb_moves(&mut self) -> Result<()> {
+    /// A few moves, each with a cancel, or a fault of either primary, in its middle. Tells whether one was disturbed.
+    pub(super) async fn disturb_moves(&mut self) -> Result<bool> {
+        let mut is_disturbed = false;
         for _ in 0..3 {
             let kind = self.weighted(&[
                 (Some(Kind::Killed), 3),
@@ -103,9 +114,11 @@ impl Drill {
                 self.count(format!("{kind:?} in a move"));
                 self.strike_with(kind, &victim).await?;
                 self.pause(5_000).await;
+                is_disturbed = true;
             } else {
                 let body = json!({"name": LASTING, "cancel": true});
                 let answer = self.post(&victim, MOVE, &body, AIM_MAX).await;
+                is_disturbed |= answer.is_ok();
                 self.count(
                     answer
                         .map_or("Cancel refused", |()| "Cancel in a move")
@@ -113,14 +126,14 @@ impl Drill {
                 );
             }
         }
-        Ok(())
+        Ok(is_disturbed)
     }
 
     /// The target of a move is given up, and returns after its source has taken the database back.
-    pub(super) async fn reclaim(&mut self) -> Result<()> {
+    pub(super) async fn reclaim(&mut self) -> Result<bool> {
         self.settle().await?;
         let Some(from) = self.begin_move().await else {
-            return Ok(());
+            return Ok(false);
         };
         let (began, via) = (self.now(), self.site.members_of(from)[0].clone());
         while self
@@ -128,7 +141,10 @@ impl Drill {
             .await
             .is_none_or(|row| row["shard"] == SHARDS[from])
         {
-            ensure!(self.now() < began + ORDER_MAX, "the move does not end");
+            ensure!(
+                self.now() < began + ORDER_MAX,
+                "missed deadline: the move does not end"
+            );
             tokio::time::sleep(PERIOD).await;
         }
         self.pause(2_000).await;
@@ -142,9 +158,8 @@ impl Drill {
         let body = json!({"name": LASTING, "reclaim": true});
         self.order(from, MOVE, &body, &["TIDEGATE_DATABASE_EXISTS"])
             .await?;
-        self.count("Reclaim done".to_owned());
         self.pause(3_000).await;
-        Ok(())
+        Ok(true)
     }
 
     /// Its row, where it is live.
@@ -172,7 +187,7 @@ impl Drill {
             }
             ensure!(
                 Instant::now() < deadline,
-                "{route} {body} keeps failing: {error:#}"
+                "missed deadline: {route} {body} keeps failing: {error:#}"
             );
             tokio::time::sleep(PERIOD * 2).await;
         }

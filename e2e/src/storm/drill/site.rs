@@ -10,9 +10,10 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use super::brake::Brake;
-use super::plan::Offer;
+use super::plan::{Course, Offer};
 use super::security::Security;
 use super::shape::Shape;
+use super::tls::Tls;
 use crate::client::Client;
 use crate::lab::{Disk, Family, Lab};
 use crate::node::{Node, NodeOptions, tidegate};
@@ -24,6 +25,7 @@ pub(super) const MYSQL_PORT: u16 = 3306;
 pub(super) const TOKENS_FILE: &str = "tokens";
 pub(super) const SHARDS: [&str; 2] = ["s1", "s2"];
 const DISK_MIB: u32 = 160;
+const SOAK_DISK_MIB: u32 = 2_048;
 /// A frozen node does not answer at all.
 const PATIENCE: Duration = Duration::from_millis(1_500);
 
@@ -103,7 +105,10 @@ impl Site {
             others: Vec::new(),
             clusters: [None, None],
             security: match shape.is_secure {
-                true => Some(Security::new(dir, &dir.join(TOKENS_FILE)).await?),
+                true => Some(
+                    Security::new(dir, &dir.join(TOKENS_FILE), shape.course == Course::Soak)
+                        .await?,
+                ),
                 false => None,
             },
             machines: BTreeMap::new(),
@@ -155,6 +160,10 @@ impl Site {
         [self.members_of(0), self.members_of(1)].concat()
     }
 
+    pub fn tls(&self) -> Option<Arc<Tls>> {
+        self.security.as_ref().map(|it| it.tls.clone())
+    }
+
     pub fn targets(&self) -> Targets {
         self.targets.subscribe()
     }
@@ -177,6 +186,7 @@ impl Site {
                 println!("{name} cannot lose power: {why:#}");
                 Disk::mount(&data_dir, DISK_MIB)?
             }
+            None if self.shape.course == Course::Soak => Disk::mount(&data_dir, SOAK_DISK_MIB)?,
             None => Disk::mount(&data_dir, DISK_MIB)?,
         };
         let machine = Machine {
@@ -308,6 +318,12 @@ impl Site {
         let mut words = Vec::from_iter(command.iter().map(|word| (*word).to_owned()));
         if let Some(security) = &self.security {
             security.secure(&mut words);
+            if command
+                .iter()
+                .any(|word| Path::new(word) == self.store.folder())
+            {
+                words.extend(security.key_flag.clone());
+            }
         }
         async move { tidegate(&Vec::from_iter(words.iter().map(String::as_str)), limit).await }
     }
@@ -398,19 +414,20 @@ impl Site {
         text
     }
 
-    /// Copies the logs and the archive.
-    pub fn keep(&self, to: &Path) -> Result<()> {
-        let logs = self
-            .machines
-            .keys()
-            .map(|name| self.dir.join(name).with_extension("log"));
-        for file in logs
-            .filter(|log| log.exists())
-            .chain(files(self.store.folder())?)
-        {
+    /// Ends the nodes, and copies their logs, their data and the archive, because the disks end with the lab.
+    pub fn keep(&mut self, to: &Path) -> Result<()> {
+        let names = Vec::from_iter(self.machines.keys().cloned());
+        names.iter().for_each(|name| drop(self.take(name)));
+        self.free_disks();
+        let mut all = files(self.store.folder())?;
+        for dir in names.iter().map(|name| self.dir.join(name)) {
+            all.extend(files(&dir)?);
+            all.push(dir.with_extension("log"));
+        }
+        for file in all {
             let copy = to.join(file.strip_prefix(&self.dir)?);
             std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
-            // The nodes still run, and may remove an object.
+            // A machine that has never run has no log.
             std::fs::copy(file, copy).ok();
         }
         Ok(())

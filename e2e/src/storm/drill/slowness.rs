@@ -9,9 +9,10 @@ use anyhow::Result;
 use super::Drill;
 use super::faults::Kind;
 use super::plan::Offer;
+use super::shape::Shape;
 use crate::lab::DelayLine;
 
-const KINDS: [Kind; 3] = [Kind::SlowDisk, Kind::Starved, Kind::SlowLink];
+pub(super) const KINDS: [Kind; 3] = [Kind::SlowDisk, Kind::Starved, Kind::SlowLink];
 /// The time of a sync, a stop or a round trip.
 const DELAYS_MS: [u64; 4] = [50, 150, 300, 300];
 /// Clients meet the slowness for so long before anything else happens.
@@ -19,6 +20,14 @@ const ALONE: Duration = Duration::from_secs(2);
 /// The episode goes on without a primary after this time.
 const ELECTION_MAX: Duration = Duration::from_secs(20);
 const PERIOD: Duration = Duration::from_millis(250);
+
+impl Kind {
+    /// The same as [`Self::weights`] for the kinds of slowness.
+    pub fn slow_weights(shape: Shape) -> Vec<(Self, u64)> {
+        let fits = |it| shape.offer >= Offer::Backfill && (it != Self::SlowLink || shape.nodes > 1);
+        KINDS.map(|it| (it, u64::from(fits(it)))).to_vec()
+    }
+}
 
 impl Drill {
     pub(super) fn is_slowed(&self) -> bool {
@@ -68,11 +77,12 @@ impl Drill {
         };
         if !self.impose(kind, &nodes, delay) {
             self.end_slowness();
-            self.count(format!("{kind:?}: not possible"));
+            self.count_if(false, kind);
             return false;
         }
         self.step(format!("fault: {kind:?} {}, {delay:?}", nodes.join(" ")));
         self.count(format!("{kind:?}"));
+        self.note_hindrance(kind);
         self.note_fault(kind, node);
         true
     }
@@ -87,7 +97,9 @@ impl Drill {
             let each_way = if nodes.len() > 1 { delay / 2 } else { delay };
             match DelayLine::start(nodes, each_way) {
                 Ok(line) => self.delay_line = Some(line),
-                Err(why) => println!("links cannot be slowed: {why:#}"),
+                Err(why) => self
+                    .tally
+                    .note_need("SlowLink", &format!("Python and /dev/net/tun ({why:#})")),
             }
             return self.delay_line.is_some();
         }
@@ -98,6 +110,10 @@ impl Drill {
             brake.sync = (kind == Kind::SlowDisk).then_some(delay);
             brake.stop = (kind == Kind::Starved).then_some(delay);
             is_imposed |= brake.apply(pid);
+            if !is_imposed && pid.is_some() {
+                self.tally
+                    .note_need("SlowDisk", "strace, and the right to attach it");
+            }
         }
         is_imposed
     }

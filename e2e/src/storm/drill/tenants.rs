@@ -76,6 +76,8 @@ struct Notes {
     repeated: Option<String>,
     homes: Homes,
     lives: Lives,
+    /// The causes for which rows may be lost, by their keys.
+    excuses: BTreeMap<i64, String>,
     counts: BTreeMap<String, usize>,
     /// The orders that did not fail, and the first error of each kind, as lines among the drill's steps.
     steps: Vec<(Duration, String)>,
@@ -186,6 +188,13 @@ impl Tenants {
             self.readers.summary(),
             self.syncers.summary()
         )
+    }
+
+    /// Counts the acknowledged rows, and the causes of those that were lost.
+    pub fn add_to(&self, tally: &mut super::Tally) {
+        let Notes { lives, excuses, .. } = &*self.notes();
+        tally.compared += lives.confirmed.union(&lives.lost).count() as u64;
+        tally.note_losses(lives.lost.iter().filter_map(|key| excuses.get(key)));
     }
 
     /// The steps since the last call, with their times.

@@ -44,34 +44,46 @@ impl Drill {
     pub(super) fn choose_damage(&mut self) -> Choice {
         let shape = self.site.shape;
         let named = u64::from(shape.has_databases && !shape.has_shards);
-        let database = self.weighted(&[
-            (Database::Default, 4),
-            (Database::Named, 4 * named),
-            (Database::Catalog, 2 * named),
-        ]);
+        let database = self.owed(
+            "database",
+            &[
+                (Database::Default, 4),
+                (Database::Named, 4 * named),
+                (Database::Catalog, 2 * named),
+            ],
+        );
         let mirrored = u64::from(shape.syncs && database != Database::Catalog);
-        let part = self.weighted(&[
-            (Part::Table, 7),
-            (Part::Index, 4),
-            (Part::Log, 5),
-            (Part::Sums, 2),
-            (Part::Mirror, 2 * mirrored),
-        ]);
-        let harm = self.weighted(&[
-            (Harm::Bit, 5),
-            (Harm::Zeroed, 3),
-            (Harm::Misplaced, 2),
-            (Harm::LostWrite, 3),
-            (Harm::Short, 2),
-            (Harm::Eio, 2),
-        ]);
+        let part = self.owed(
+            "part",
+            &[
+                (Part::Table, 7),
+                (Part::Index, 4),
+                (Part::Log, 5),
+                (Part::Sums, 2),
+                (Part::Mirror, 2 * mirrored),
+            ],
+        );
+        let harm = self.owed(
+            "harm",
+            &[
+                (Harm::Bit, 5),
+                (Harm::Zeroed, 3),
+                (Harm::Misplaced, 2),
+                (Harm::LostWrite, 3),
+                (Harm::Short, 2),
+                (Harm::Eio, 2),
+            ],
+        );
         // A start deletes the mirrors, and a stop empties the log.
         let lasts = u64::from(harm != Harm::Eio && part != Part::Mirror);
-        let moment = self.weighted(&[
-            (Moment::Running, 3),
-            (Moment::Stopped, lasts * u64::from(part != Part::Log)),
-            (Moment::Killed, lasts * (1 + u64::from(part == Part::Log))),
-        ]);
+        let moment = self.owed(
+            "node",
+            &[
+                (Moment::Running, 3),
+                (Moment::Stopped, lasts * u64::from(part != Part::Log)),
+                (Moment::Killed, lasts * (1 + u64::from(part == Part::Log))),
+            ],
+        );
         let second_fault_percent = match database {
             _ if !shape.is_managed() => 0,
             _ if shape.dense.is_none() => 50,
@@ -96,28 +108,32 @@ impl Drill {
         let shape = self.site.shape;
         let offered = u64::from(shape.offer >= Offer::Changes);
         let has_rows = offered * u64::from(database != Database::Catalog);
-        self.weighted(&[
-            (Meeting::Query, 2),
-            (Meeting::Switchover, u64::from(shape.is_managed())),
-            (Meeting::Update, 3),
-            (Meeting::Feed, 2 * offered),
-            (Meeting::Sync, has_rows * u64::from(shape.syncs)),
-            (Meeting::Converge, u64::from(shape.nodes > 1)),
-            (Meeting::Repair, u64::from(shape.nodes > 1)),
-            (Meeting::Compact, has_rows),
-            (Meeting::Base, 6 * has_rows * u64::from(shape.has_archive)),
-        ])
+        self.owed(
+            "met by",
+            &[
+                (Meeting::Query, 2),
+                (Meeting::Switchover, u64::from(shape.is_managed())),
+                (Meeting::Update, 3),
+                (Meeting::Feed, 2 * offered),
+                (Meeting::Sync, has_rows * u64::from(shape.syncs)),
+                (Meeting::Converge, u64::from(shape.nodes > 1)),
+                (Meeting::Repair, u64::from(shape.nodes > 1)),
+                (Meeting::Compact, has_rows),
+                (Meeting::Base, 6 * has_rows * u64::from(shape.has_archive)),
+            ],
+        )
     }
 }
 
 impl Choice {
     /// The lines of the report in which this damage counts.
-    pub fn circumstances(&self, role: &str) -> [String; 6] {
+    pub fn circumstances(&self, role: &str) -> [String; 7] {
         [
             format!("harm: {:?}", self.harm),
             format!("part: {:?}", self.part),
             format!("database: {:?}", self.database),
             format!("node: {:?}", self.moment),
+            format!("met by: {:?}", self.meeting),
             format!("role: {role}"),
             format!("second fault: {}", self.has_second_fault),
         ]

@@ -10,6 +10,7 @@ use crate::client::Client;
 use crate::lab::{Harm, Part, Wound};
 use crate::storm::drill::Drill;
 use crate::storm::drill::canaries::Database;
+use crate::storm::drill::clock::unix_time;
 
 pub(super) const HEALED: &str = "healed";
 const HEALING_MAX: Duration = Duration::from_secs(45);
@@ -96,7 +97,7 @@ impl Drill {
             if began.elapsed() > limit {
                 let status = self.site.status(&case.node).await;
                 bail!(
-                    "{} has not healed (ready: {}, alarms: {}): {why:#}",
+                    "missed deadline: {} has not healed (ready: {}, alarms: {}): {why:#}",
                     case.node,
                     status["ready"],
                     status["alarms"]
@@ -128,12 +129,28 @@ impl Drill {
         Ok(())
     }
 
+    /// A damaged lone node must go on archiving, unless it is out of service, or says that its archive stands still.
+    async fn note_stopped_archive(&mut self, case: &Case) {
+        let status = self.site.status(&case.node).await;
+        let backup = &status["backup"];
+        self.step(format!("the archive of the damaged node: {backup}"));
+        let reached = Duration::from_millis(backup["recoverable_ms"].as_u64().unwrap_or(0));
+        let is_stalled = !backup["problem"].is_null() && reached + UNHELPED / 2 < unix_time();
+        let fault = match status["ready"] == true {
+            false => "damage that took the node out of service",
+            true if is_stalled => "damage that stalled the archive, with an alarm",
+            true => return,
+        };
+        self.checker.causes.hindered(fault.to_owned(), case.since);
+    }
+
     /// Takes the manual's way out, if it has one for this cluster. A replica gets no help.
     async fn help(&mut self, case: &Case) -> Result<bool> {
         let (shape, primary) = (self.site.shape, self.site.primary().await);
         let other = (self.site.with_rows().into_iter()).find(|it| *it != case.node);
         match (other, primary) {
             (None, _) => {
+                self.note_stopped_archive(case).await;
                 drop(self.site.take(&case.node));
                 self.replace_cluster().await?;
                 self.end_faults()?;

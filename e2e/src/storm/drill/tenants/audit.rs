@@ -8,7 +8,7 @@ use rusqlite::Connection;
 
 use super::{LASTING, NAMES, Tenants, Visit, customers};
 use crate::checker::databases::{Act, Found, Kind, late_owner};
-use crate::checker::guarantees::{Epoch, Keys, Rule};
+use crate::checker::guarantees::{CAST_OUT, Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer};
 use crate::history::Record;
 use crate::node::tidegate;
@@ -59,12 +59,16 @@ impl Drill {
                 .iter()
                 .map(|(name, at)| (*name, SHARDS[*at]))
                 .collect();
-            let may_be_lost = |act: &Record<Act>| match tenants.has_shards {
-                true => before.excuses(act) || self.checker.was_cast_out(&act.op.via, act.started),
-                false => self
-                    .checker
-                    .excuses(&act.op.via, act.started, act.op.epoch, history),
+            let excuse = |act: &Record<Act>| match tenants.has_shards {
+                _ if self.checker.was_cast_out(&act.op.via, act.started) => {
+                    Some(CAST_OUT.to_owned())
+                }
+                true => before.excuse(act),
+                false => (self.checker).excuse(act.started..act.ended, act.op.epoch, history),
             };
+            let named = |act| Some(format!("in a named database, {}", excuse(act)?));
+            (notes.excuses).extend(acts.iter().filter_map(|it| key_of(&it.op).zip(named(it))));
+            let may_be_lost = |act: &Record<Act>| excuse(act).is_some();
             let mut all = notes.lives.calm(&acts, may_be_lost, &found, self.now());
             all.extend(notes.repeated.take());
             all.extend(late_owner(acts.iter().filter(|act| {

@@ -14,7 +14,8 @@ use crate::storm::drill::site::SHARDS;
 /// What an operator has given up.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::storm::drill) enum Loss {
-    Shard(&'static str),
+    /// The shard, and what has happened to it.
+    Shard(&'static str, &'static str),
     Database(&'static str),
 }
 
@@ -28,21 +29,26 @@ pub(super) struct Homes {
 }
 
 impl Homes {
-    pub fn excuses(&self, act: &Record<Act>) -> bool {
-        self.losses_of(act.op.name)
-            .any(|during| during.contains(&act.started))
+    /// Names the cause for which this change may be lost.
+    pub fn excuse(&self, act: &Record<Act>) -> Option<String> {
+        let mut losses = self.losses_of(act.op.name);
+        Some(
+            match losses.find(|(_, during)| during.contains(&act.started))?.0 {
+                Loss::Shard(shard, what) => format!("{what} in {shard}"),
+                Loss::Database(_) => "the source of a move reclaimed it".to_owned(),
+            },
+        )
     }
 
     pub fn excuses_reset(&self) -> bool {
         self.is_reset_allowed || self.losses_of(LASTING).next().is_some()
     }
 
-    fn losses_of(&self, name: &str) -> impl Iterator<Item = &Range<Duration>> {
-        let concerning = self.losses.iter().filter(move |(loss, _)| match loss {
-            Loss::Shard(shard) => self.certain.get(name).is_none_or(|it| it == shard),
+    fn losses_of(&self, name: &str) -> impl Iterator<Item = &(Loss, Range<Duration>)> {
+        self.losses.iter().filter(move |(loss, _)| match loss {
+            Loss::Shard(shard, _) => self.certain.get(name).is_none_or(|it| it == shard),
             Loss::Database(lost) => *lost == name,
-        });
-        concerning.map(|(_, during)| during)
+        })
     }
 }
 

@@ -1,0 +1,108 @@
+use super::super::losses::Disaster;
+use super::super::testing::record;
+use super::*;
+
+fn write(key: u64, via: &str, epoch: u64) -> Record<Write> {
+    let write = Write {
+        key: key as i64,
+        via: via.to_owned(),
+        error: String::new(),
+        position: Position::parse(&format!("c:{epoch}:{key}")),
+    };
+    record(write, Fate::Acknowledged, key)
+}
+
+fn epoch(first_seq: u64, why: &str) -> Epoch {
+    let why = why.to_owned();
+    Epoch {
+        epoch: 2,
+        first_seq,
+        why,
+    }
+}
+
+fn rules(checker: &Checker) -> Vec<Rule> {
+    checker.violations.keys().copied().collect()
+}
+
+#[test]
+fn a_write_may_be_lost_only_with_its_copies_and_with_a_record() {
+    let writes = [write(1, "n1", 1), write(2, "n1", 1)];
+    for (is_destroyed, is_archived, epoch, is_allowed) in [
+        (true, false, epoch(2, "later commits are lost"), true),
+        (true, false, epoch(3, "later commits are lost"), false),
+        (true, false, epoch(2, "elected"), false),
+        (true, true, epoch(2, "later commits are lost"), false),
+        (false, false, epoch(2, "later commits are lost"), false),
+    ] {
+        let mut checker = Checker::new(true);
+        if is_destroyed {
+            checker.causes.destroyed(Disaster {
+                what: "fire",
+                at: Duration::from_secs(3),
+                during: Duration::ZERO..Duration::MAX,
+                is_told: false,
+            });
+        }
+        if is_archived {
+            checker.archived(&writes, &[1, 2].into());
+        }
+        let first = Epoch {
+            epoch: 1,
+            first_seq: 1,
+            why: String::new(),
+        };
+        checker.live(&writes, &[1].into(), &[first, epoch.clone()]);
+        assert_eq!(checker.is_content(), is_allowed, "{epoch:?}: {checker}");
+        assert_eq!(checker.excused().count(), usize::from(is_allowed));
+    }
+}
+
+#[test]
+fn a_failover_without_acknowledgements_takes_only_the_end_of_an_epoch() {
+    let mut writes = [1, 2, 3].map(|key| write(key, "n1", 1));
+    writes[1].op.position = None;
+    for (live, is_allowed) in [(Keys::from([1]), true), (Keys::from([1, 3]), false)] {
+        let mut checker = Checker::new(false);
+        checker.live(&writes, &live, &[epoch(2, "elected")]);
+        assert_eq!(checker.is_content(), is_allowed, "{checker}");
+    }
+}
+
+#[test]
+fn an_expired_wait_hides_no_other_violation() {
+    let mut checker = Checker::new(true);
+    checker.violated(Rule::WayOut, format!("{LATE}: n1 is not ready"));
+    assert!(checker.is_only_late());
+    checker.violated(Rule::WayOut, "the nodes differ".to_owned());
+    assert!(!checker.is_only_late());
+}
+
+#[test]
+fn an_old_side_may_acknowledge_until_it_could_know() {
+    let writes = [write(1, "n2", 9), write(2, "n1", 1)];
+    for (knows, expected) in [(3, vec![]), (1, vec![Rule::OnePrimary])] {
+        let mut checker = Checker::new(true);
+        checker.given_up("n1", Duration::ZERO);
+        checker.could_know("n1", Duration::from_secs(knows));
+        checker.live(&writes, &[1].into(), &[]);
+        assert_eq!(rules(&checker), expected);
+    }
+    let mut checker = Checker::new(true);
+    checker.live(&writes, &[1, 2].into(), &[]);
+    assert_eq!(
+        rules(&checker),
+        [Rule::OnePrimary],
+        "a member of the cluster never may"
+    );
+}
+
+#[test]
+fn a_restore_binds_later_ones_unless_it_warned() {
+    for (has_warned, expected) in [(true, vec![]), (false, vec![Rule::SameRestore])] {
+        let mut checker = Checker::new(true);
+        checker.restored(("c".to_owned(), 5), Ok([1].into()), has_warned);
+        checker.restored(("c".to_owned(), 5), Ok([1, 2].into()), false);
+        assert_eq!(rules(&checker), expected);
+    }
+}
