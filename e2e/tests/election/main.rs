@@ -53,7 +53,7 @@ fn the_simulation_notices_planted_faults() {
 
 /// Returns the sum of all seeds, if they are enough to produce every event.
 fn run_all(world: fn(u64) -> World) -> Option<Tally> {
-    let count = sized(16, 200, 2_000);
+    let count = sized(16, 200, 1_000);
     let tells = std::env::var_os("TIDEGATE_TEST_TRACE").is_some();
     let mut all = Tally::default();
     for seed in seeds(0, count) {

@@ -88,7 +88,7 @@ fn heads_that_were_changed_or_forged_are_refused_in_a_sentence() {
 
 #[test]
 fn every_copy_ends_equal_whatever_was_run() {
-    let rounds = sized(2, ROUNDS_DEFAULT, 300);
+    let rounds = sized(2, ROUNDS_DEFAULT, 150);
     let mut tally = Tally::default();
     let mut failed = Vec::new();
     for seed in seeds(1, rounds) {

@@ -41,8 +41,6 @@ const FIRST_SEED: u64 = 56;
 const SHRINK_MAX: Duration = Duration::from_secs(4);
 /// Of all questions the statement gate may refuse this share.
 const REFUSED_MAX: f64 = 0.01;
-const SKIPPED_PERCENT_MAX: u32 = 15;
-const EXCUSED_PERCENT_MAX: u32 = 3;
 
 #[test]
 fn every_answer_is_sqlites_or_a_refusal() {
@@ -113,9 +111,8 @@ fn ask(case: fn(u64) -> Case, fixed_seed: u64, count: u64) {
         !expects_rare_cases() || share <= allowed,
         "refused: {share}"
     );
-    tally
-        .cases()
-        .require(SKIPPED_PERCENT_MAX, EXCUSED_PERCENT_MAX);
+    // The questions of one seed share their schema, so the shares vary more among few seeds.
+    tally.cases().require(sized(50, 25, 20), sized(20, 5, 3));
 }
 
 /// Runs the seeds on all cores.

@@ -42,7 +42,7 @@ fn assert_same_tokens(tokenizer: &str, text: &[u8]) {
 
 #[test]
 fn characters_are_classified_and_folded_as_in_sqlite() {
-    // The scripts with most case and diacritics, and a sample of the rest unless more seeds are asked for.
+    // The scripts with most case and diacritics, and a sample of the rest unless the size is large.
     let step = sized(101, 101, 1);
     let codes = (0..0x600)
         .chain(0x1e00..0x2200)

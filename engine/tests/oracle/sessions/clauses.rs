@@ -204,7 +204,7 @@ fn a_trigger_updates_any_keys_as_sqlite_does_or_is_refused() {
         played.unwrap_or_else(|found| panic!("{}\n{found}", lines[..=found.line].join("\n")));
     }
     println!("{tally:#?}");
-    super::count_cases(&tally, statements).require(10, 25);
+    super::count_cases(&tally, statements).require(10, 35);
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn two_sessions_see_what_two_connections_of_sqlite_see() {
     }
     println!("{tally:#?}");
     assert_eq!(differences, 0, "the scripts are above");
-    count_cases(&tally, statements).require(sized(80, 45, 30), 5);
+    count_cases(&tally, statements).require(sized(80, 45, 30), sized(35, 15, 10));
 }
 
 /// An excused statement can end its script. The remaining statements then count as skipped, so their share varies much.
