@@ -2,6 +2,8 @@
 
 mod folder;
 mod names;
+mod older_node;
+mod squash;
 mod summary;
 
 use std::path::PathBuf;
@@ -10,8 +12,6 @@ use std::time::Instant;
 use clap::Args;
 use encoding_rs::Encoding;
 use serde_json::{Value, json};
-use tidegate_databases::migration_text::Format;
-use tidegate_databases::migration_text::markers::UpPart;
 
 use super::sweep::{PATIENCE, PAUSE, Sweep};
 use super::{Via, judge};
@@ -70,6 +70,16 @@ pub(super) async fn run(mut args: MigrateArgs, output: Output) -> Result<Exit, F
     if args.status || args.dry_run {
         args.sweep.failures_max = 0;
     }
+    if let Some(baseline) = &args.baseline {
+        let read = async |name: String| {
+            Ok(squash::position(
+                &folder,
+                baseline,
+                &records(&node, &name).await?,
+            ))
+        };
+        squash::check(&args.sweep.run(&node, output, &read).await?)?;
+    }
     let visit = async |name: String| args.visit(&node, &folder, &name).await;
     let report = args.sweep.run(&node, output, &visit).await?;
     let summary = Summary::of(&report);
@@ -114,27 +124,33 @@ impl MigrateArgs {
                     .contains("invalid request body: unknown field") => {}
             outcome => return outcome,
         }
-        if !self.suits_older_node(folder) {
-            return Err(Failure::failed(
-                "a node runs 0.4.0, which lacks these flags or would run an undo part: finish the upgrade first",
-            ));
+        if self.foreign_keys.is_some()
+            || self.baseline.is_some()
+            || self.accept_history
+            || !self.plain_file.is_empty()
+        {
+            return Err(older_node::refusal("lacks these flags"));
+        }
+        if !only_looks {
+            let mut look = basic();
+            look["dry_run"] = json!(true);
+            let (look, records) = (send(node, &look).await?, records(node, name).await?);
+            older_node::check(folder, &look["pending"], &records, self.dialect == "mysql")?;
         }
         let mut answer = send(node, &basic()).await?;
         answer["warnings"] =
-            json!(["a node runs 0.4.0, which checks neither the whole history nor foreign keys"]);
+            json!(["a node runs 0.4.0, which makes fewer checks of histories and foreign keys"]);
         Ok(answer)
     }
+}
 
-    fn suits_older_node(&self, folder: &Folder) -> bool {
-        let is_clear = |sql| {
-            UpPart::of(sql, Format::Plain)
-                .is_ok_and(|it| it.undo_marker(self.dialect == "mysql").is_none())
-        };
-        self.foreign_keys.is_none()
-            && self.baseline.is_none()
-            && !self.accept_history
-            && folder.files.iter().all(|it| !it.plain && is_clear(&it.sql))
-    }
+/// Returns the rows of a database's `tidegate_migrations`, oldest first.
+async fn records(node: &Node, name: &str) -> Result<Vec<Value>, Failure> {
+    let answer = node
+        .get_json(&format!("/admin/v1/databases/migrations?name={name}"))
+        .await?;
+    let files = answer["files"].as_array().cloned();
+    files.ok_or_else(|| Failure::failed(format!("the history could not be read: {answer}")))
 }
 
 /// Repeats the request while its outcome is open. That is safe, because the node reads the record first.

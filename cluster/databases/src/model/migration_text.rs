@@ -2,6 +2,7 @@
 
 pub mod markers;
 pub mod tokens;
+pub mod undoing;
 
 use serde::{Deserialize, Serialize};
 

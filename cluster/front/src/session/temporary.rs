@@ -10,6 +10,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tidegate_engine::foreign_key_switch::with_foreign_keys;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::Kind;
@@ -72,6 +73,18 @@ impl Session {
     /// True when this statement must go through [`Self::execute_with_temporary`].
     pub(super) fn may_name_temporary(&self, sql: &str) -> bool {
         self.temporary.is_some() || creates_table(sql)
+    }
+
+    /// Runs a write of a transaction with its own foreign key setting. The write may name TEMP tables.
+    #[doc(hidden)]
+    pub async fn execute_with_foreign_keys(
+        &mut self,
+        write: &str,
+        on: bool,
+    ) -> Result<(), WireError> {
+        self.execute_of_stream(&switched(write, on), Params::default(), false)
+            .await
+            .map(drop)
     }
 
     /// Runs a statement in which the names of TEMP objects hide others.
@@ -145,7 +158,15 @@ impl Session {
             );
             return Err(WireError::new("TIDEGATE_TOO_LARGE", message));
         }
-        let (resolved, prefix) = (tables.own.resolve(sql)?, tables.own.prefix.clone());
+        let (mut resolved, prefix) = (tables.own.resolve(sql)?, tables.own.prefix.clone());
+        // The switch is a comment, which the resolved text has lost.
+        if let Some(resolved) = &mut resolved
+            && let Some(on) = [true, false]
+                .into_iter()
+                .find(|on| sql.ends_with(&with_foreign_keys("", *on)))
+        {
+            resolved.sql = switched(&resolved.sql, on);
+        }
         let text = resolved.as_ref().map_or(sql, |resolved| &resolved.sql);
         let kind = self.local.classify(text);
         let mut outcome = self.execute(text, params, wants_rows).await;
@@ -198,6 +219,10 @@ impl Session {
         }
         Ok(())
     }
+}
+
+fn switched(write: &str, on: bool) -> String {
+    with_foreign_keys(&format!("{}\n", write.trim_end().trim_end_matches(';')), on)
 }
 
 /// Listings name indexes and the parents of foreign keys.

@@ -1,6 +1,6 @@
 //! Compares a database's history with a whole folder, before any file runs (ADR 410).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_databases::migration_text::{Format, digits_of, padded, version_of};
 
@@ -10,17 +10,27 @@ use super::{Order, Result, about, refused};
 
 pub(super) const WAYS_OUT: &str = "If the database already has a file's changes, record it with --baseline FILE. To run it, pass --accept-history";
 
+/// Larger versions are taken for dates, between which a gap means nothing.
+const SERIAL_MAX: u64 = 9999;
+
 pub(super) struct Agreement<'a> {
     order: &'a Order,
     history: &'a History,
     /// These files are applied, or are about to be recorded by a baseline.
     applied: &'a [&'a File],
+    /// These of them are about to be recorded.
+    baseline: &'a [&'a File],
     /// The history has these names, and the folder does not.
     pub missing: Vec<&'a str>,
 }
 
 impl<'a> Agreement<'a> {
-    pub fn of(order: &'a Order, history: &'a History, applied: &'a [&'a File]) -> Self {
+    pub fn of(
+        order: &'a Order,
+        history: &'a History,
+        applied: &'a [&'a File],
+        baseline: &'a [&'a File],
+    ) -> Self {
         let files = BTreeMap::from_iter(order.files.iter().map(|it| (&it.name, it)));
         let mut missing = history.missing_of_tools(order);
         for record in &history.records {
@@ -41,6 +51,7 @@ impl<'a> Agreement<'a> {
             order,
             history,
             applied,
+            baseline,
             missing,
         }
     }
@@ -57,6 +68,11 @@ impl<'a> Agreement<'a> {
                 begun.name
             )));
         }
+        self.check_squash()?;
+        let begins_anew = self.begins_anew(pending);
+        let hole = self.holes().pop().map(|it| {
+            format!("`{it}`, which is applied, has left the folder while older files remain, so it could run twice under this name")
+        });
         for file in pending
             .iter()
             .filter(|it| self.history.record(it).is_none())
@@ -64,10 +80,84 @@ impl<'a> Agreement<'a> {
             let conflict = self
                 .missing
                 .iter()
+                .filter(|it| !begins_anew || share_a_word(&file.name, it))
                 .find_map(|it| self.conflict(&file.name, it));
-            if let Some(why) = conflict.or_else(|| self.doubt(file)) {
+            if let Some(why) = conflict
+                .or_else(|| hole.clone())
+                .or_else(|| self.doubt(file))
+            {
                 return Err(about(&file.name, refused(format!("{why}. {WAYS_OUT}"))));
             }
+        }
+        Ok(())
+    }
+
+    /// Tells whether the numbering starts again after a squash, so that equal versions alone mean nothing.
+    fn begins_anew(&self, pending: &[&File]) -> bool {
+        let first = pending.first().map(|it| self.version(&it.name));
+        !self.baseline.is_empty()
+            && self.applied.len() == self.baseline.len()
+            && self.missing.len() > 1
+            && first == self.missing.iter().map(|it| self.version(it)).min()
+    }
+
+    /// Returns the missing files that come after one that remains. Removing the oldest files leaves no such hole.
+    pub fn holes(&self) -> Vec<&'a str> {
+        let place = |name: &str| (self.version(name), padded(name));
+        let has_numbers = self
+            .applied
+            .iter()
+            .any(|it| !self.version(&it.name).is_empty());
+        let new = BTreeSet::from_iter(self.baseline.iter().map(|it| &it.name));
+        let remaining = self
+            .applied
+            .iter()
+            .filter(|it| !new.contains(&it.name))
+            .map(|it| place(&it.name));
+        let Some(oldest) = remaining
+            .filter(|it| !has_numbers || !it.0.is_empty())
+            .min()
+        else {
+            return Vec::new();
+        };
+        let covered = self.baseline.last().map(|it| self.version(&it.name));
+        // The history of another tool is judged by the first run.
+        let records = &self.history.records;
+        let open = BTreeSet::from_iter(
+            records
+                .iter()
+                .filter(|it| !it.is_removed)
+                .map(|it| it.name.as_str()),
+        );
+        let mut holes = self.missing.clone();
+        holes.retain(|it| {
+            (records.is_empty() || open.contains(it))
+                && place(it) > oldest
+                && Some(self.version(it)) > covered
+        });
+        holes
+    }
+
+    /// Fails if a baseline replaces the oldest files, and the versions suggest that the database lacks some of them.
+    fn check_squash(&self) -> Result<()> {
+        let newest = self.missing.iter().max_by_key(|it| self.version(it));
+        let (Some(base), Some(newest)) = (self.baseline.last(), newest) else {
+            return Ok(());
+        };
+        let (ours, theirs) = (self.version(&base.name), self.version(newest));
+        if self.applied.len() > self.baseline.len() || theirs.is_empty() || ours == theirs {
+            return Ok(());
+        }
+        let next = self.order.files.get(self.order.baseline_length());
+        let next = next.and_then(|it| self.version(&it.name).first().copied());
+        if ours > theirs
+            || next.is_some_and(|it| it <= SERIAL_MAX && it.saturating_sub(theirs[0]) > 1)
+        {
+            return Err(refused(format!(
+                "the history ends with `{newest}`, and `{}` may stand for later files: apply the old folder first. If \
+                 the database lacks nothing, give the baseline the version of `{newest}`, or pass --accept-history",
+                base.name
+            )));
         }
         Ok(())
     }
@@ -163,6 +253,16 @@ pub(super) fn check_order(format: Option<Format>, pending: &[&File]) -> Result<(
         ))),
         None => Ok(()),
     }
+}
+
+fn share_a_word(one: &str, other: &str) -> bool {
+    let words = |name: &str| {
+        let all = name
+            .split(|it: char| !it.is_alphabetic())
+            .map(str::to_lowercase);
+        BTreeSet::from_iter(all.filter(|it| !matches!(it.as_str(), "" | "v" | "up")))
+    };
+    !words(one).is_disjoint(&words(other))
 }
 
 /// Tells whether two names are equal after their versions.

@@ -1,11 +1,12 @@
 //! Runs a file together with its record.
 
+use tidegate_databases::migration_text::tokens::tokens;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session;
 use tidegate_mysql_server::Script;
 
-use super::file::{File, Plan};
-use super::history::{CREATE, Record, query};
+use super::file::{File, Plan, verb};
+use super::history::{CREATE, REMOVED, Record, query, texts};
 use super::keys::{Trial, advised, execute, unproven};
 use super::resume::lost;
 use super::survey::Task;
@@ -146,9 +147,14 @@ impl Worker {
             if done == task.plan.statements.len() {
                 return Err(refused("the file ends inside a transaction: add COMMIT"));
             }
-            if let Err(error) = self.run(task, done).await {
+            if let Err(mut error) = self.run(task, done).await {
                 if done == start && error.code != INDETERMINATE && self.is_committed() {
-                    advance(records, task, ("running", start), ("paused", start)).await?;
+                    if may_be_half_done(records, &task.plan, start, &error).await? {
+                        error.message += ". A part of the statement may have taken effect. Undo that part and set the \
+                            file's `state` in tidegate_migrations to 'paused', or complete it and set 'ran'";
+                    } else {
+                        advance(records, task, ("running", start), ("paused", start)).await?;
+                    }
                 }
                 return Err(error);
             }
@@ -157,6 +163,43 @@ impl Worker {
         advance(records, task, ("running", start), ("paused", done)).await?;
         Ok(done)
     }
+}
+
+/// Tells whether a failed statement may have kept changes. Programs do that, and so does SQLite's resolution FAIL.
+async fn may_be_half_done(
+    session: &mut Session,
+    plan: &Plan,
+    index: usize,
+    error: &WireError,
+) -> Result<bool> {
+    let sql = &plan.statements[index];
+    if plan.is_mysql {
+        return Ok(match verb(sql).as_str() {
+            "call" | "begin" | "if" | "case" | "loop" | "while" | "repeat" | "for" => true,
+            "execute" => plan.statements[..=index]
+                .iter()
+                .any(|it| it.to_lowercase().contains("call ")),
+            _ => tokens(sql, true).nth(1).is_some_and(|it| it == ":"),
+        });
+    }
+    let has_fail = |sql: &String| {
+        let all = Vec::from_iter(tokens(sql, false));
+        all.windows(2)
+            .any(|it| matches!(it[0].as_str(), "or" | "conflict" | "(") && it[1] == "fail")
+    };
+    let definitions = "SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'";
+    Ok(has_fail(sql)
+        || error.code.starts_with("SQLITE_CONSTRAINT")
+            && texts(session, definitions).await?.iter().any(has_fail))
+}
+
+/// Notes that the operator has removed these applied files on purpose.
+pub(super) async fn record_removal(session: &mut Session, names: &[String]) -> Result<()> {
+    let names = Vec::from_iter(names.iter().map(|it| it.replace('\'', "''"))).join("', '");
+    let sql = format!(
+        "UPDATE tidegate_migrations SET checksum = checksum || '{REMOVED}' WHERE name IN ('{names}')"
+    );
+    query(session, &sql).await.map(drop)
 }
 
 /// Records files as applied, all or none, without running them.

@@ -1,8 +1,9 @@
 //! One migration file, and the statements that it stands for.
 
 use serde::Deserialize;
-use tidegate_databases::migration_text::markers::{Markers, UpPart};
+use tidegate_databases::migration_text::markers::{Markers, UpPart, may_expect_keys_off};
 use tidegate_databases::migration_text::tokens::{on_one_line, tokens};
+use tidegate_databases::migration_text::undoing::is_named_like_undo;
 use tidegate_databases::migration_text::{Format, digits_of};
 use tidegate_engine::statement_gate::{self, Limits};
 use tidegate_mysql_server::Script;
@@ -27,13 +28,15 @@ pub(super) struct File {
     sql: String,
     /// Drizzle knows its files by this time, in milliseconds.
     pub drizzle_time: Option<i64>,
-    /// The caller vouches that a comment which resembles an undo marker is an ordinary one.
+    /// The caller vouches that a name or a comment which resembles an undo marker is an ordinary one.
     #[serde(default)]
     plain: bool,
 }
 
 pub(super) struct Plan {
     pub statements: Vec<String>,
+    /// These are the places of the PRAGMAs among the statements.
+    pub pragmas: Vec<usize>,
     pub is_atomic: bool,
     pub is_mysql: bool,
     /// Foreign keys are on when the session begins.
@@ -42,6 +45,8 @@ pub(super) struct Plan {
     pub keys: Vec<bool>,
     /// This says the same of the file's own tool. It equals `keys` when the caller has chosen a setting.
     pub keys_of_tool: Vec<bool>,
+    /// The caller has chosen this foreign key setting.
+    chosen_keys: Option<bool>,
 }
 
 /// Line ends do not count, because Git converts them.
@@ -84,9 +89,15 @@ pub(super) fn verb(sql: &str) -> String {
 
 /// Returns the value to which a statement sets `PRAGMA foreign_keys`.
 fn keys_set_by(sql: &str) -> Option<bool> {
+    pragma_set_by("foreign_keys", sql)
+}
+
+pub(super) fn pragma_set_by(pragma: &str, sql: &str) -> Option<bool> {
     let words = first_words(sql);
     match Vec::from_iter(words.iter().map(String::as_str).filter(|it| *it != "main"))[..] {
-        ["pragma", "foreign_keys", value] => Some(!matches!(value, "off" | "0" | "false" | "no")),
+        ["pragma", name, value] if name == pragma => {
+            Some(!matches!(value, "off" | "0" | "false" | "no"))
+        }
         _ => None,
     }
 }
@@ -164,7 +175,25 @@ impl File {
         })
     }
 
+    fn check_name(&self, order: &Order) -> Result<()> {
+        let is_named_freely = match order.format {
+            Some(Format::Plain) => self.dbmate_version().is_none(),
+            Some(Format::Prisma | Format::Drizzle) => self.number().is_none(),
+            Some(format) => !Markers::of(self.text(), format).has_up,
+            None => false,
+        };
+        let names = order.files.iter().map(|it| it.name.as_str());
+        if is_named_freely && !self.plain && is_named_like_undo(&self.name, names) {
+            return Err(refused(format!(
+                "the file is named like an undo file: move it out of the folder, or pass --plain-file {} to run it",
+                self.name
+            )));
+        }
+        Ok(())
+    }
+
     pub fn plan(&self, order: &Order, limits: &Limits) -> Result<Plan> {
+        self.check_name(order)?;
         let is_mysql = order.dialect == Dialect::Mysql;
         let up = UpPart::of(self.text(), order.format.unwrap_or(Format::Plain)).map_err(refused)?;
         if let Some(marker) = up.undo_marker(is_mysql).filter(|_| !self.plain) {
@@ -183,6 +212,7 @@ impl File {
         }
         let mut plan = Plan {
             statements: Vec::new(),
+            pragmas: Vec::new(),
             is_atomic: up.wants_transaction && !is_mysql,
             is_mysql,
             begins_with_keys: order
@@ -190,6 +220,7 @@ impl File {
                 .unwrap_or(is_mysql || self.drizzle_time.is_none()),
             keys: Vec::new(),
             keys_of_tool: Vec::new(),
+            chosen_keys: order.foreign_keys,
         };
         let keys = plan.keys_for(&all, order);
         let keys_of_tool = self
@@ -197,6 +228,9 @@ impl File {
             .unwrap_or_else(|| keys.clone());
         for (index, sql) in all.into_iter().enumerate() {
             if plan.keeps(&sql)? {
+                if verb(&sql) == "pragma" {
+                    plan.pragmas.push(plan.statements.len());
+                }
                 plan.statements.push(sql);
                 plan.keys.push(keys[index]);
                 plan.keys_of_tool.push(keys_of_tool[index]);
@@ -214,7 +248,7 @@ impl File {
             // Prisma runs a file outside a transaction.
             Format::Prisma => Some(keys_in_sqlite(all, true)),
             Format::Drizzle => None,
-            Format::Plain if !Markers::of(self.text(), Format::Dbmate).has_down => None,
+            Format::Plain if !may_expect_keys_off(self.text()) => None,
             _ if plan.is_atomic => Some(vec![false; all.len()]),
             _ => Some(keys_in_sqlite(all, false)),
         }
@@ -251,9 +285,17 @@ impl Plan {
         }
     }
 
-    /// Returns the checksum of the first `count` statements.
+    /// Returns the checksum of the first `count` statements, and of the foreign key setting if one is chosen.
     pub fn checksum_of(&self, count: usize) -> String {
-        checksum(&self.statements[..count].join("\n"))
+        self.checksum_with(count, self.chosen_keys)
+    }
+
+    pub fn checksum_with(&self, count: usize, keys: Option<bool>) -> String {
+        let plain = checksum(&self.statements[..count].join("\n"));
+        match keys {
+            Some(on) => digest(&format!("{plain} {on}")),
+            None => plain,
+        }
     }
 
     /// Tells whether any statement has this word outside its strings and comments.

@@ -14,6 +14,9 @@ use super::{Order, Result, refused};
 pub(super) const CREATE: &str = "CREATE TABLE IF NOT EXISTS tidegate_migrations (name TEXT PRIMARY KEY, \
     checksum TEXT NOT NULL, state TEXT NOT NULL, statements INTEGER NOT NULL, at TEXT NOT NULL)";
 
+/// This follows the checksum of a file whose removal is accepted. The table must keep the columns that 0.4.0 writes.
+pub(super) const REMOVED: &str = " removed";
+
 /// Other migrators keep histories in these tables, which Tidegate cannot match with files.
 const UNREADABLE: [&str; 8] = [
     "flyway_schema_history",
@@ -34,6 +37,8 @@ pub(super) struct Record {
     pub state: String,
     pub statements: usize,
     at: String,
+    #[serde(skip)]
+    pub is_removed: bool,
 }
 
 #[derive(Default)]
@@ -109,7 +114,8 @@ impl History {
             for row in query(session, sql).await? {
                 history.records.push(Record {
                     name: text(&row[0]),
-                    checksum: text(&row[1]),
+                    checksum: text(&row[1]).replace(REMOVED, ""),
+                    is_removed: text(&row[1]).ends_with(REMOVED),
                     state: text(&row[2]),
                     statements: row[3].as_integer().unwrap_or(0) as usize,
                     at: text(&row[4]),

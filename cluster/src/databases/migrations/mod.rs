@@ -231,6 +231,10 @@ impl Run<'_> {
             outcome?;
             tracing::info!(target: "audit", who, database = %order.name, file = %last.name, "recorded a baseline of migrations");
         }
+        if !survey.removed.is_empty() {
+            let mut session = self.frontend.open_session(self.who)?;
+            apply::record_removal(&mut session, &survey.removed).await?;
+        }
         for task in &survey.tasks {
             let file = &task.file.name;
             let warnings = Box::pin(self.one(task, &history))

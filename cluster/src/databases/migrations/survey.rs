@@ -23,6 +23,8 @@ pub(super) struct Task<'a> {
 pub(super) struct Survey<'a> {
     /// These files are recorded without running.
     pub baseline: Vec<&'a File>,
+    /// The caller accepts that these applied files have left the middle of the folder.
+    pub removed: Vec<String>,
     pub tasks: Vec<Task<'a>>,
     pub warnings: Vec<String>,
     last_applied: Option<&'a str>,
@@ -66,13 +68,7 @@ impl<'a> Survey<'a> {
             }
         }
         check_order(order.format, &pending)?;
-        if order.format.is_some() && survey.baseline.is_empty() {
-            let agreement = Agreement::of(order, history, &applied);
-            if !order.accept_history {
-                agreement.check(&pending)?;
-            }
-            survey.missing = agreement.missing.into_iter().map(str::to_owned).collect();
-        }
+        survey.compare(order, history, &applied, &pending)?;
         if history.has_tables
             && history.records.is_empty()
             && applied.is_empty()
@@ -83,11 +79,6 @@ impl<'a> Survey<'a> {
                     .to_owned(),
             );
         }
-        if !history.has_tables && !survey.baseline.is_empty() {
-            survey
-                .warnings
-                .push("the database has no tables, and --baseline does not create them".to_owned());
-        }
         for file in pending {
             let task = Task::of(file, order, history, limits);
             survey
@@ -95,6 +86,33 @@ impl<'a> Survey<'a> {
                 .push(task.map_err(|error| about(&file.name, error))?);
         }
         Ok(survey)
+    }
+
+    fn compare(
+        &mut self,
+        order: &Order,
+        history: &History,
+        applied: &[&File],
+        pending: &[&File],
+    ) -> Result<()> {
+        if !history.has_tables && !self.baseline.is_empty() {
+            return Err(refused(
+                "the database has no tables, so it lacks the changes of the baseline: migrate it without --baseline",
+            ));
+        }
+        if order.format.is_none() {
+            return Ok(());
+        }
+        let agreement = Agreement::of(order, history, applied, &self.baseline);
+        if !order.accept_history {
+            agreement.check(pending)?;
+        } else if !history.records.is_empty() {
+            self.removed = agreement.holes().into_iter().map(str::to_owned).collect();
+        }
+        if self.baseline.is_empty() {
+            self.missing = agreement.missing.into_iter().map(str::to_owned).collect();
+        }
+        Ok(())
     }
 
     /// Returns the answer to a dry run, or to an order that has been carried out.
@@ -156,12 +174,18 @@ impl<'a> Task<'a> {
             done = record
                 .statements
                 .saturating_add(usize::from(record.state == "ran"));
-            if done > plan.statements.len()
-                || plan.checksum_of(record.statements) != record.checksum
-            {
-                return Err(refused(
-                    "statements that have run have changed since: restore them",
-                ));
+            let begun_with = [None, Some(true), Some(false)].into_iter().find(|keys| {
+                done <= plan.statements.len()
+                    && plan.checksum_with(record.statements, *keys) == record.checksum
+            });
+            let begun_with = begun_with.ok_or_else(|| {
+                refused("statements that have run have changed since: restore them")
+            })?;
+            if let Some(on) = begun_with.filter(|_| done > 0 && begun_with != order.foreign_keys) {
+                return Err(refused(format!(
+                    "the file was begun with --foreign-keys {}: pass that again to finish it",
+                    if on { "on" } else { "off" }
+                )));
             }
         }
         let resumption = Resumption::of(&plan, done, &history.programs)?;

@@ -5,7 +5,9 @@ use std::path::Path;
 
 use encoding_rs::Encoding;
 use serde::{Deserialize, Serialize};
-use tidegate_databases::migration_text::markers::Markers;
+use tidegate_databases::migration_text::markers::{
+    Markers, has_comment_in_string, may_expect_keys_off,
+};
 use tidegate_databases::migration_text::{Format, digits_of, padded, version_of};
 
 use super::names::{is_undo, may_be_undo, time_of};
@@ -75,7 +77,7 @@ impl Folder {
         let format = told.map_or_else(|| reader.format(), Ok)?;
         let mut files = match format {
             Format::Drizzle => reader.of_drizzle()?,
-            Format::Prisma => reader.files(|it| it.contains('/'))?,
+            Format::Prisma => reader.of_prisma()?,
             Format::Dbmate | Format::NpmSqlite => reader.of_marking_tool(format)?,
             _ => reader.of_plain()?,
         };
@@ -245,11 +247,32 @@ impl Reader<'_> {
         let is_possible = others.iter().all(|it| !it.path.contains('/'))
             && BTreeSet::from_iter(own.iter().map(|it| leading_number(&it.name))).len()
                 == own.len();
-        if !is_possible || !(has_pair || are_marked && format == Format::Dbmate) {
+        // npm's `sqlite` needs no undo part. In golang-migrate's `1_a.up.sql`, `-- Up` is only a heading.
+        let is_up_enough = format == Format::Dbmate
+            || own
+                .iter()
+                .all(|it| may_expect_keys_off(&it.sql) && !it.name.ends_with(".up"));
+        if !is_possible || !(has_pair || are_marked && is_up_enough) {
             return Ok(false);
         }
-        let is_doubtful =
-            |it: &File| !(has_pair && are_marked) || Markers::of(&it.sql, format).has_up;
+        // People also write `-- Up` and `-- Down` without a tool, and then comment out the undo statements.
+        let needs_tool =
+            format == Format::Dbmate || markers.iter().any(|it| it.has_up && it.has_undo);
+        if !needs_tool && markers.iter().any(|it| it.has_quoted_undo) {
+            return Ok(false);
+        }
+        let is_certain = has_pair && are_marked && needs_tool;
+        if !is_certain
+            && format == Format::NpmSqlite
+            && let Some(file) = own.iter().find(|it| has_comment_in_string(&it.sql))
+        {
+            return Err(self.wrong(&format!(
+                "the folder has the markers of {flag}, which would remove a line from a string in {}: pass \
+                 --format {flag} to remove it, or --format plain to keep it",
+                file.path
+            )));
+        }
+        let is_doubtful = |it: &File| !is_certain || Markers::of(&it.sql, format).has_up;
         match others.into_iter().find(|it| is_doubtful(it)) {
             Some(file) => Err(self.wrong(&format!(
                 "the folder has the markers of {flag}, which would pass over {}: pass --format {flag} to skip that \
@@ -284,6 +307,16 @@ impl Reader<'_> {
             return Err(self.wrong(&format!("{} {why}", file.path)));
         }
         self.with_distinct_versions(files, leading_number)
+    }
+
+    fn of_prisma(&self) -> Result<Vec<File>, Failure> {
+        match self.paths.iter().find(|it| !self.is_told && is_numbered(it) && !self.is_undo(it)) {
+            Some(path) => Err(self.wrong(&format!(
+                "{path} is numbered like a migration, but Prisma would pass over it: pass --format prisma to skip that \
+                 file, or --format plain to run it"
+            ))),
+            None => self.files(|it| it.contains('/')),
+        }
     }
 
     fn of_drizzle(&self) -> Result<Vec<File>, Failure> {

@@ -26,7 +26,7 @@ pub(super) struct Summary<'a> {
     destructive: BTreeMap<&'a str, Vec<&'a str>>,
 }
 
-fn texts(array: &Value) -> impl Iterator<Item = &str> {
+pub(super) fn texts(array: &Value) -> impl Iterator<Item = &str> {
     array
         .as_array()
         .into_iter()
@@ -34,7 +34,7 @@ fn texts(array: &Value) -> impl Iterator<Item = &str> {
         .filter_map(Value::as_str)
 }
 
-fn some_of(names: &[&str]) -> String {
+pub(super) fn some_of(names: &[&str]) -> String {
     match names.split_at(NAMED_MAX.min(names.len())) {
         (all, []) => all.join(", "),
         (first, rest) => format!("{} and {} more", first.join(", "), rest.len()),

@@ -3,7 +3,8 @@
 //! Only a tool's exact markers divide a file. Comments that merely resemble a marker are recognised much more widely, and
 //! are a reason to refuse it.
 
-use super::tokens::{Kind, pieces};
+use super::tokens::{Kind, pieces, tokens};
+use super::undoing::{self, quotes_sql};
 use super::{Format, UNDO_WORDS};
 
 /// These words say nothing about the statements, so a comment with only them and a direction is a marker.
@@ -11,7 +12,7 @@ const FILLERS: &str = "migrate migration migrations goose script section part bl
     of for to the this step steps here below above change changes statement statements transaction true false";
 
 #[derive(Clone, Copy, PartialEq)]
-enum Direction {
+pub(super) enum Direction {
     Up,
     Down,
 }
@@ -22,6 +23,10 @@ enum Direction {
 pub struct Markers {
     pub has_up: bool,
     pub has_down: bool,
+    /// Statements follow the down marker.
+    pub has_undo: bool,
+    /// Statements that are commented out follow the down marker.
+    pub has_quoted_undo: bool,
 }
 
 /// The part of a file that runs.
@@ -29,19 +34,32 @@ pub struct Markers {
 pub struct UpPart {
     pub sql: String,
     pub wants_transaction: bool,
+    /// This text also has the comments that the tool removes.
+    written: String,
+    /// An exact marker has shown where the undo part is.
+    is_divided: bool,
 }
 
 impl Markers {
     /// Looks for dbmate's markers, or for those of npm's `sqlite` with any other format.
     pub fn of(text: &str, format: Format) -> Self {
         let mut found = Self::default();
-        for line in text.lines().filter(|it| it.trim_start().starts_with("--")) {
+        let mut undo = String::new();
+        for line in text.split_inclusive('\n') {
+            if found.has_down {
+                undo.push_str(line);
+            }
+            if !line.trim_start().starts_with("--") {
+                continue;
+            }
             let is_dbmate = words(line).first().is_some_and(|it| it == "migrate");
             if is_dbmate == (format == Format::Dbmate) && !line.contains(['+', '!', '@']) {
                 found.has_up |= direction(line) == Some(Direction::Up);
                 found.has_down |= direction(line) == Some(Direction::Down);
             }
         }
+        found.has_undo = tokens(&undo, false).any(|it| !is_closing(&it));
+        found.has_quoted_undo = !found.has_undo && undo.lines().any(quotes_sql);
         found
     }
 }
@@ -50,6 +68,7 @@ impl UpPart {
     /// Divides a file at its markers. dbmate's count in every format, because they cannot mean anything else.
     pub fn of(text: &str, format: Format) -> Result<Self, String> {
         let (mut sql, mut is_up, mut wants_transaction) = (String::new(), true, true);
+        let mut written = String::new();
         let is_npm = format == Format::NpmSqlite;
         for line in text.split_inclusive('\n') {
             let comment = line.trim_start().strip_prefix("--");
@@ -80,14 +99,19 @@ impl UpPart {
                     is_up = false;
                 }
                 // That tool removes such lines, also from strings.
-                _ if is_npm && is_up && line.starts_with("-- ") && direction(line).is_none() => {
+                _ if is_npm && is_up && line.starts_with("-- ") => {
                     sql.push_str(&line[line.trim_end_matches(['\r', '\n']).len()..]);
                 }
                 _ if is_up => sql.push_str(line),
                 _ => {}
             }
+            if is_up && !comment.is_some_and(|it| it.trim_start().starts_with("migrate:up")) {
+                written.push_str(line);
+            }
         }
         Ok(Self {
+            written,
+            is_divided: !is_up,
             sql,
             wants_transaction,
         })
@@ -95,45 +119,35 @@ impl UpPart {
 
     /// Returns a comment that looks like the start of an undo part, if statements follow it.
     pub fn undo_marker(&self, is_mysql: bool) -> Option<&str> {
-        let (mut marker, mut last_code, mut depth, mut begins_line) = (None, "", 0_usize, true);
-        let mut has_up = false;
-        for (kind, piece) in pieces(&self.sql, is_mysql) {
-            match kind {
-                Kind::Space => begins_line |= piece.contains('\n'),
-                Kind::Comment if depth > 0 || last_code == "," => {}
-                Kind::Comment if !begins_line && !piece.contains("migrate") => {}
-                Kind::Comment => match direction(piece) {
-                    Some(Direction::Down) => marker = Some(piece.trim()),
-                    Some(Direction::Up) => (has_up, marker) = (true, None),
-                    None if has_up && words(piece).first().is_some_and(|it| it == "down") => {
-                        marker = Some(piece.trim())
-                    }
-                    // The head of a file may describe its undoing in statements that are commented out.
-                    None if last_code.is_empty() && !has_up && piece.trim_end().ends_with(';') => {
-                        marker = None
-                    }
-                    None => {}
-                },
-                _ if marker.is_some() && !is_closing(piece) => return marker,
-                _ => {
-                    depth = (depth + usize::from(piece == "("))
-                        .saturating_sub(usize::from(piece == ")"));
-                    (last_code, begins_line) = (piece, false);
-                }
-            }
-        }
-        None
+        undoing::marker(&self.written, is_mysql, self.is_divided)
     }
 }
 
-fn is_closing(piece: &str) -> bool {
+pub(super) fn is_closing(piece: &str) -> bool {
     piece == ";" || piece.eq_ignore_ascii_case("commit")
 }
 
-fn words(comment: &str) -> Vec<String> {
+pub(super) fn words(comment: &str) -> Vec<String> {
     let lower = comment.to_lowercase().replace("roll back", "rollback");
     let all = lower.split(|it: char| !it.is_alphabetic());
     all.filter(|it| !it.is_empty()).map(str::to_owned).collect()
+}
+
+pub(super) fn is_filler(word: &str) -> bool {
+    FILLERS.split(' ').any(|it| it == word)
+}
+
+/// Tells whether a file of a plain folder may be written for dbmate or npm's `sqlite`, which have foreign keys off.
+pub fn may_expect_keys_off(text: &str) -> bool {
+    let is_npm_up = |line: &str| {
+        Markers::of(line, Format::NpmSqlite).has_up && words(line).iter().any(|it| it == "up")
+    };
+    Markers::of(text, Format::Dbmate).has_down || text.lines().any(is_npm_up)
+}
+
+/// Tells whether npm's `sqlite` would take a line of a string for a comment, and remove it.
+pub fn has_comment_in_string(text: &str) -> bool {
+    pieces(text, false).any(|(kind, piece)| kind == Kind::Text && piece.contains("\n-- "))
 }
 
 fn ends_npm_part(line: &str) -> bool {
@@ -157,14 +171,13 @@ fn direction_of_word(word: &str) -> Option<Direction> {
 }
 
 /// Returns the direction of a comment that says little else.
-fn direction(comment: &str) -> Option<Direction> {
+pub(super) fn direction(comment: &str) -> Option<Direction> {
     let body = comment.trim_matches(|it: char| it.is_whitespace() || "-#/*=".contains(it));
     let mut said = words(body);
     // This is the marker of tern.
     if said == ["create", "above", "drop", "below"] {
         return Some(Direction::Down);
     }
-    let is_filler = |word: &String| FILLERS.split(' ').any(|it| it == word);
     said.retain(|it| !is_filler(it));
     let head = body
         .split([':', '('])
