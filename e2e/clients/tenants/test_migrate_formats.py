@@ -59,6 +59,13 @@ class Formats(MigrationCase):
                 self.migrate(files, f"--format={flag}")
                 self.assertEqual(self.books(), books)
 
+    def test_up_markers_alone_put_an_unnumbered_file_in_doubt(self):
+        self.begin(BOOKS)
+        files = {"1-revert_prices.sql": f"-- Up\n{ADD}"}
+        self.assertIn("--format npm-sqlite", self.migrate(files | {"reset.sql": "DELETE FROM book"}, code=3))
+        self.migrate(files)
+        self.assertEqual(self.books(), 3)
+
     def test_a_repeatable_file_runs_last(self):
         self.begin()
         self.migrate({"R__seed.sql": ADD, "V1__a.sql": BOOKS})
