@@ -272,7 +272,8 @@ impl Drill {
                 self.add_shard(1, false).await?;
                 self.wait_for_shards().await?;
             }
-            tenants.start(&self.site.targets(), &self.load.turn, seed);
+            let is_light = self.site.shape.course != Course::Random;
+            tenants.start(&self.site.targets(), &self.load.turn, is_light, seed);
             if plan::can_sign_up(&crate::node::binary()?)? {
                 self.customers = Some(Customers::new(tenants, &self.site.dir, seed)?);
             }

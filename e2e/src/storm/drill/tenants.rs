@@ -136,13 +136,20 @@ impl Tenants {
         }))
     }
 
-    /// Works until the runtime ends. Whatever changes a database holds `turn` for reading.
-    pub fn start(self: &Arc<Self>, targets: &Targets, turn: &Arc<RwLock<()>>, seed: u64) {
+    /// Works until the runtime ends. Whatever changes a database holds `turn` for reading. A light load has half the
+    /// writes and probes.
+    pub fn start(
+        self: &Arc<Self>,
+        targets: &Targets,
+        turn: &Arc<RwLock<()>>,
+        is_light: bool,
+        seed: u64,
+    ) {
         let mut seeds = Rng::new(seed);
         let mut rng = || Rng::new(seeds.next_u64());
         tokio::spawn(
             self.clone()
-                .keep_writing(targets.clone(), turn.clone(), rng()),
+                .keep_writing(targets.clone(), turn.clone(), is_light, rng()),
         );
         if self.has_shards {
             let path = format!("/db/{LASTING}");
@@ -152,7 +159,7 @@ impl Tenants {
                     .follow(path, "items", targets.clone(), seed),
             );
         }
-        for _ in 0..2 {
+        for _ in 0..if is_light { 1 } else { 2 } {
             tokio::spawn(
                 self.clone()
                     .keep_probing(targets.clone(), turn.clone(), rng()),

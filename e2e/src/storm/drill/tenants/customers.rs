@@ -96,6 +96,7 @@ impl Drill {
                 tenants.count("rebalancings", answer.is_ok().into());
             }
             let outcome = tokio::time::timeout(PATIENCE, customer.order(&url)).await;
+            let outcome = outcome.map(|it| it.map_err(|error| format!("{error:#}")));
             let step = format!(
                 "    {} via {url}: {:?} -> {outcome:?}",
                 customer.name(),

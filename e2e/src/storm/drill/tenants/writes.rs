@@ -26,11 +26,12 @@ impl Tenants {
         self: Arc<Self>,
         targets: Targets,
         turn: Arc<RwLock<()>>,
+        is_light: bool,
         mut rng: Rng,
     ) {
         let places = Arc::new(Semaphore::new(AT_ONCE));
         for key in 1.. {
-            sleep(PERIOD).await;
+            sleep(if is_light { PERIOD * 2 } else { PERIOD }).await;
             let place = places.clone().acquire_owned().await;
             let turn = turn.clone().read_owned().await;
             if let Some(visit) = self.visit(self.busy_name(&mut rng), &targets, &mut rng) {
