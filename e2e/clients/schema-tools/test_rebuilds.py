@@ -87,6 +87,9 @@ def migration(rng):
     steps = [*before[:at], rng.choice(OFF), *before[at:], *rest]
     if rng.random() < 0.5:
         begin, end = sorted(rng.sample(range(at + 1, len(steps) + 1), 2))
+        # A transaction that takes a snapshot and ends with the DROP TABLE archives the parent, and rebuilds nothing.
+        if steps[end - 1] == rest[0] and f"CREATE TABLE {other} AS SELECT * FROM {parent}" in steps[begin:end]:
+            end += 1
         steps[begin:end] = ["BEGIN", *rng.sample(OFF, rng.randrange(2)), *steps[begin:end], "COMMIT"]
     return tables, steps, False
 

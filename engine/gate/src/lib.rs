@@ -97,6 +97,7 @@ mod trigger_body;
 mod type_names;
 mod types;
 mod unsupported;
+mod upsert_names;
 mod vectors;
 mod view_facts;
 mod walk;
@@ -193,10 +194,10 @@ pub fn inspect_with_outline(
     };
     let outline = command.as_ref().map(|c| Outline::of(c, &inspected, facts));
     let mut outline = outline.unwrap_or_default();
-    if matches!(inspected.kind, Kind::Ddl(_)) && inspected.sql != piece.text && sql.contains('"') {
+    if matches!(inspected.kind, Kind::Ddl(_)) && sql.contains('"') {
         let (mut declared, _) = parse_piece(&piece)?;
-        let strings = texts::settled(rewrite::statement_of(&mut declared), facts)?;
-        outline.named.defined_string = strings.into_iter().next();
+        let declared = rewrite::statement_of(&mut declared);
+        outline.named.known_string = texts::first(declared, piece.text, facts)?;
     }
     if inspected.uses_session_values && outline.inserts() && !facts.searches.is_empty() {
         outline.is_for_one_row =

@@ -1,9 +1,10 @@
 //! The tables that a statement reads, and the words in double quotes that it may be using as strings.
 
-use turso_parser::ast::{Expr, SelectTable, Stmt};
+use turso_parser::ast::{Expr, Name, SelectTable, Stmt};
 
 use super::object_traits::Mentions;
 use super::schema_facts::{SchemaFacts, TableFacts, TriggerFacts, key};
+use super::upsert_names;
 use super::walk::{self, Node, Reach, Tree};
 use crate::names;
 
@@ -18,8 +19,10 @@ pub struct Named {
     pub may_quote_string: bool,
     /// A view or a trigger within its reach has words in double quotes.
     pub reaches_quotes: bool,
-    /// The first string in double quotes in the table or index that it defines.
-    pub defined_string: Option<String>,
+    /// The first string in double quotes in the table or index that it defines, or in a DO UPDATE.
+    pub known_string: Option<String>,
+    /// The first name in a DO UPDATE that is neither a column nor in double quotes.
+    pub unknown_column: Option<String>,
 }
 
 impl Mentions {
@@ -91,14 +94,32 @@ impl Named {
             _ => None,
         };
         let is_unknown = |word: &String| !facts.tables().any(|it| has_column(it, word));
+        let upserted = upsert_names::of(statement);
+        let first_unbound = |is_quoted: bool| {
+            let direct = upserted
+                .iter()
+                .filter(|_| matches!(statement, Stmt::Insert { .. }));
+            direct
+                .chain(fired.iter().flat_map(|it| &it.body.upsert_names))
+                .find(|(table, name)| {
+                    name.quoted_with('"') == is_quoted && lacks(table, name, facts)
+                })
+                .map(|(_, name)| name.as_str().to_owned())
+        };
         Self {
             copied,
             may_quote_string: !own.quotes_only_columns(target, facts)
                 || stored.quoted.iter().any(is_unknown),
             reaches_quotes: !stored.quoted.is_empty(),
-            defined_string: None,
+            known_string: first_unbound(true),
+            unknown_column: first_unbound(false),
         }
     }
+}
+
+fn lacks(table: &Name, column: &Name, facts: &SchemaFacts) -> bool {
+    let (table, column) = (facts.table(table.as_str()), column.as_str());
+    !names::is_rowid_alias(column) && table.is_some_and(|it| !has_column(it, column))
 }
 
 fn has_column(table: &TableFacts, name: &str) -> bool {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use turso_parser::ast::Expr;
+use turso_parser::ast::{Expr, Name};
 
 use super::buffers::Buffers;
 
@@ -10,6 +10,8 @@ use super::buffers::Buffers;
 #[derive(Debug, Clone)]
 pub(super) struct TriggerBody {
     pub mentions: Mentions,
+    /// The unqualified names in its DO UPDATE clauses, each after the name of its table.
+    pub upsert_names: Vec<(Name, Name)>,
     /// Without the views that it reads.
     pub buffers: Buffers,
     /// It calls `total_changes()`.

@@ -9,14 +9,34 @@ use super::schema_facts::SchemaFacts;
 use super::walk::{self, Visitor};
 use crate::error::Result;
 use crate::names;
+use crate::stored_text::splice;
 
 /// Writes such texts in single quotes. Says whether there were any.
 pub(super) fn settle(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     Ok(!settled(statement, facts)?.is_empty())
 }
 
-/// Does the same, and returns the texts.
-pub(super) fn settled(statement: &mut Stmt, facts: &SchemaFacts) -> Result<Vec<String>> {
+/// Returns the first such text of a statement that was written as `sql`.
+pub(super) fn first(
+    statement: &mut Stmt,
+    sql: &str,
+    facts: &SchemaFacts,
+) -> Result<Option<String>> {
+    // The tree of an ALTER COLUMN may lack the constraints.
+    if let Stmt::AlterTable(alter) = &*statement
+        && matches!(alter.body, AlterTableBody::AlterColumn { .. })
+        && let Some(place) = splice::new_definition(sql)
+        && let Ok(mut alone) = super::parse(&format!("CREATE TABLE t ({})", &sql[place]))
+    {
+        let columns = Texts::of_table(alter.name.name.as_str(), facts).columns;
+        let mut found = settled(&mut alone, facts)?.into_iter();
+        return Ok(found.find(|text| !columns.iter().any(|it| names::same(it, text))));
+    }
+    Ok(settled(statement, facts)?.into_iter().next())
+}
+
+/// Writes such texts in single quotes, and returns them.
+fn settled(statement: &mut Stmt, facts: &SchemaFacts) -> Result<Vec<String>> {
     match statement {
         Stmt::CreateTable {
             body:

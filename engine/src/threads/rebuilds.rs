@@ -19,6 +19,7 @@ mod replaced;
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::path::Path;
+use std::time::Instant;
 
 use turso_parser::ast::{PragmaBody, RefAct, Stmt};
 use turso_parser::token::TokenType as T;
@@ -61,6 +62,8 @@ pub(crate) struct Rebuild {
     has_gone_unchecked: bool,
     was_exempted: bool,
     history: History,
+    /// When it said `PRAGMA foreign_keys = OFF`, unless it has said ON since.
+    pub(crate) off_since: Option<Instant>,
 }
 
 impl Wish {
@@ -136,6 +139,7 @@ impl Rebuild {
     /// The transaction has set `PRAGMA foreign_keys`.
     pub(crate) fn note_pragma(&mut self, on: bool) {
         self.history.note_pragma(on);
+        self.off_since = (!on).then(|| self.off_since.unwrap_or_else(Instant::now));
     }
 
     /// The transaction has gone back to a savepoint.

@@ -144,12 +144,16 @@ pub(super) fn supervised(
 }
 
 /// Lets `work` run a statement, which is refused or counted if it takes a word in double [`quotes`] as a string.
+/// It is always refused if the engine would take another name as one.
 pub(super) fn minding_quotes<T>(
     connection: &mut Connection,
     statement: &Statement,
     work: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
     let (known, cancel) = (&*statement.inspected, &*statement.cancel);
+    if let Some(name) = &known.outline.named.unknown_column {
+        return Err(no_such_column(name));
+    }
     let Some(&is_strict) = cancel
         .strict_quotes
         .get()
@@ -162,7 +166,8 @@ pub(super) fn minding_quotes<T>(
     let is_thorough = is_strict || known.outline.verb == Verb::Upsert && !named.reaches_quotes;
     let missing = match (known.missing_column.get(), &known.kind) {
         (Some(missing), _) => missing.clone(),
-        (_, Kind::Ddl(DdlInfo::Logged | DdlInfo::Trigger)) => named.defined_string.clone(),
+        _ if named.known_string.is_some() => named.known_string.clone(),
+        (_, Kind::Ddl(DdlInfo::Logged | DdlInfo::Trigger)) => None,
         // The engine applies a PRAGMA while it compiles it.
         (_, Kind::HeaderPragma { .. }) => None,
         _ if named.may_quote_string
@@ -173,10 +178,7 @@ pub(super) fn minding_quotes<T>(
         _ => return work(connection),
     };
     if let Some(name) = missing.as_ref().filter(|_| is_strict) {
-        return Err(Error::Sql {
-            code: "SQLITE_ERROR",
-            message: format!("no such column: {name}"),
-        });
+        return Err(no_such_column(name));
     }
     // Only a statement that runs proves that no other mistake has decided the answer.
     let (done, has_string) = (work(connection)?, missing.is_some());
@@ -188,6 +190,13 @@ pub(super) fn minding_quotes<T>(
         }
     }
     Ok(done)
+}
+
+fn no_such_column(name: &str) -> Error {
+    Error::Sql {
+        code: "SQLITE_ERROR",
+        message: format!("no such column: {name}"),
+    }
 }
 
 /// A query that lacks the results of stored functions fails with their list, so it locks none of the rows that it found.

@@ -9,7 +9,7 @@ use axum::http::Response;
 use tidegate_access::auth::Who;
 use tidegate_engine::Seq;
 
-use super::request::{Leaves, Pipeline, Request, Sql};
+use super::request::{Pipeline, Request, Sql};
 use super::response::{write_failed, write_quoted_number};
 use super::stream::{Reply, Stream};
 use super::value::{write_integer, write_string};
@@ -73,17 +73,17 @@ async fn run(
     }
     let mut reply = Reply::new(dialect, frontend.reply_bytes_max);
     reply.out.extend_from_slice(br#"{"results":["#);
-    let last = closing_statement(&pipeline.requests);
-    let is_unasked = last.is_some();
-    let closed = if last.is_some_and(|sql| would_be_lost(&stream, sql)) {
-        Box::pin(refuse_close(&mut stream, &mut reply)).await;
-        false
-    } else {
-        answer_all(&mut stream, pipeline.requests, &mut reply).await
+    let closed = match may_close(&stream, &pipeline.requests) {
+        Some(true) => answer_all(&mut stream, pipeline.requests, &mut reply).await,
+        Some(false) => {
+            Box::pin(refuse_close(&mut stream, &mut reply)).await;
+            false
+        }
+        None => Box::pin(answer_release(&mut stream, pipeline.requests, &mut reply)).await,
     };
     let is_continued = !closed && !stream.is_stateless();
     let baton = if closed {
-        stream.close_as(is_unasked).await;
+        stream.close().await;
         None
     } else {
         keep(frontend, stream, frontend.epoch())
@@ -129,19 +129,35 @@ fn closing_statement(requests: &[Request]) -> Option<&Sql> {
     }
 }
 
-/// True for a write that the end of the stream would roll back.
-fn would_be_lost(stream: &Stream, sql: &Sql) -> bool {
-    !stream.is_autocommit()
-        && stream.stored.resolve(sql).is_ok_and(|sql| {
-            (stream.session.is_write(sql)).unwrap_or_else(|| Leaves::of(sql) == Leaves::Values)
-        })
+/// False for such a request in the middle of a transaction, and `None` if its statement may be the end of it.
+fn may_close(stream: &Stream, requests: &[Request]) -> Option<bool> {
+    let sql = closing_statement(requests).filter(|_| !stream.is_autocommit());
+    let sql = sql.and_then(|sql| stream.stored.resolve(sql).ok());
+    sql.map_or(Some(true), |sql| stream.session.is_end(sql))
 }
 
-/// Fails such a write, and its transaction. The stream stays open, or the rest of the transaction would commit alone.
+/// Answers such a request with a RELEASE. Returns true if that has ended the transaction, so that the stream closes.
+async fn answer_release(
+    stream: &mut Stream,
+    mut requests: Vec<Request>,
+    reply: &mut Reply,
+) -> bool {
+    let start = reply.out.len();
+    stream.answer(requests.remove(0), reply).await;
+    if stream.is_autocommit() {
+        reply.out.push(b',');
+        return answer_all(stream, requests, reply).await;
+    }
+    reply.out.truncate(start);
+    refuse_close(stream, reply).await;
+    false
+}
+
+/// Fails such a request, and its transaction. The stream stays open, or the rest of the transaction would commit alone.
 async fn refuse_close(stream: &mut Stream, reply: &mut Reply) {
     let error = WireError::new(
         "TIDEGATE_REFUSED",
-        "a write could never commit, because its request also closes the stream. The `libsql` client does that with a \
+        "the transaction could never commit, because a request in it closes the stream. The `libsql` client does that with a \
          statement that was prepared before BEGIN: prepare it inside the transaction. None of the transaction's \
          statements took effect; end it with ROLLBACK",
     );

@@ -279,19 +279,9 @@ impl Stream {
         self.session.take_hold(Instant::now()).await;
     }
 
-    /// Rolls back what is open.
-    pub async fn close(self) {
-        self.close_as(false).await;
-    }
-
-    /// The same. A close that the application has not asked for, or that precedes any change, loses its
-    /// `PRAGMA foreign_keys = OFF`.
-    pub(super) async fn close_as(mut self, is_unasked: bool) {
-        let now = self.state();
-        if self.initial.has_foreign_keys()
-            && !now.foreign_keys
-            && (is_unasked || now.values.total_changes == 0)
-        {
+    /// Rolls back what is open. Its client may still rely on a `PRAGMA foreign_keys = OFF` that it has not taken back.
+    pub async fn close(mut self) {
+        if self.initial.has_foreign_keys() && !self.state().foreign_keys {
             Box::pin(self.session.report_lost_pragma()).await;
         }
         self.session.close().await;

@@ -10,20 +10,20 @@ use tidegate_engine::statement_gate::Kind;
 use tidegate_replica::wire::Call;
 
 use super::place::Stake;
-use super::{Forwarded, Session};
+use super::{Forwarded, Session, begins_with};
 use crate::error::WireError;
 
 /// A stream closes after this time even if the primary has not heard of its PRAGMA.
 const REPORT_MAX: Duration = Duration::from_secs(5);
 
 impl Session {
-    /// True for a statement that changes rows or the schema. `None` if the committed schema cannot tell.
-    pub(crate) fn is_write(&self, sql: &str) -> Option<bool> {
-        let kind = self.local.classify(sql).ok()?;
-        Some(matches!(
-            kind,
-            Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. }
-        ))
+    /// Tells whether a statement is meant to end the transaction. A RELEASE gives `None`, because only its run can tell.
+    pub(crate) fn is_end(&self, sql: &str) -> Option<bool> {
+        match self.local.classify(sql) {
+            Ok(Kind::Release(_)) => None,
+            Ok(kind) => Some(matches!(kind, Kind::Commit | Kind::Rollback)),
+            Err(_) => Some(begins_with(sql, &["COMMIT", "END", "ROLLBACK"])),
+        }
     }
 
     /// Rolls the transaction back, and answers its further statements with this error until the client ends it.

@@ -72,7 +72,7 @@ pub(super) fn check_recent(
     database: &Path,
     parent: &str,
 ) -> Result<()> {
-    let Some(copy) = recent::copy_of(database, facts, parent) else {
+    let Some(copy) = recent::copy_of(database, facts, parent, |_| false) else {
         return Ok(());
     };
     reached_child(connection, facts, parent)?

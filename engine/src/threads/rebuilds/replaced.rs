@@ -208,7 +208,8 @@ impl History {
                 continue;
             };
             // The other steps of the rebuild may lie outside this transaction.
-            let has_copy = recent::copy_of(database, facts, parent).is_some();
+            let is_own = |name: &str| self.gives_name(0, name) && self.is_copied(at, parent);
+            let has_copy = recent::copy_of(database, facts, parent, is_own).is_some();
             if children.is_empty() || !has_copy && self.is_reset(connection, facts, at, parent)? {
                 continue;
             }

@@ -11,7 +11,7 @@ use crate::result::{Params, ResultSet};
 use crate::store::set_foreign_keys;
 use crate::threads::commit::CommitFailure;
 use crate::threads::keys;
-use crate::threads::rebuilds::LateActions;
+use crate::threads::rebuilds::{LateActions, recent};
 use crate::threads::step::Request;
 
 impl Transaction<'_> {
@@ -47,6 +47,9 @@ impl Transaction<'_> {
 
     fn check_and_commit(&mut self) -> Result<ResultSet> {
         self.check_rebuild()?;
+        if let Some(asked) = self.state.rebuild.off_since.filter(|_| self.is_writing()) {
+            recent::note_ended_pragma(self.shared.store.dir(), asked);
+        }
         let Some(writing) = self.state.writing.take() else {
             self.state.pending = false;
             if self.stands() {
