@@ -9,7 +9,7 @@ use tidegate_e2e::listed::{LIMIT, run, run_soon, stop_and_compare};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{binary, converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{ALL, FOURTH, Stored, THIRD};
+use tidegate_e2e::released::{ALL, FIRST, SECOND, Stored};
 use tidegate_e2e::{Node, NodeOptions, certs, skipped};
 use tidegate_engine::clock;
 
@@ -58,9 +58,9 @@ async fn stopped_and_killed_pairs_of_every_release_hold_every_row() -> Result<()
             let (code, said) = converge(&primary, &[]).await?;
             ensure!(code == 0, "{} {pair}: {said}", release.commit);
             match release.commit {
-                // C SQLite lacks the function in the indexes of its MySQL tables, so it cannot check these files.
-                THIRD | FOURTH => replica.stop_in_order().and(primary.stop_in_order())?,
-                _ => stop_and_compare(&mut [&mut replica, &mut primary])?,
+                FIRST | SECOND => stop_and_compare(&mut [&mut replica, &mut primary])?,
+                // C SQLite lacks the function in the indexes of later MySQL tables, so it cannot check these files.
+                _ => replica.stop_in_order().and(primary.stop_in_order())?,
             }
         }
     }
