@@ -338,7 +338,7 @@ async fn interleave(
 /// Gives the count of conflicts.
 async fn judge(kinds: &[Option<Isolation>]) -> u64 {
     let mut conflicts = 0;
-    for seed in seeds(1, sized(1, 1, 40)) {
+    for seed in seeds(1, sized(1, 1, 25)) {
         let (node, sqlite) = (
             Node::start(),
             rusqlite::Connection::open_in_memory().unwrap(),

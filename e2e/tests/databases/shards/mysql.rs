@@ -39,8 +39,8 @@ impl Shards {
     }
 
     /// `default` and `a` on `s1`, `b` on `s2`. Each has a table `m` with its name in it.
-    async fn with_mysql() -> Result<Self> {
-        let shards = Self::start(&[SOCKET]).await?;
+    async fn with_mysql(extra: &[&str]) -> Result<Self> {
+        let shards = Self::start(&[&[SOCKET], extra].concat()).await?;
         shards.create("a", 0).await?;
         shards.create("b", 1).await?;
         for (node, name) in [("s2a", "tidegate"), ("s2b", "a"), ("s1a", "b")] {
@@ -69,7 +69,7 @@ async fn wait_for_sleep(wire: &mut Connection) -> Result<()> {
 
 #[tokio::test]
 async fn a_consistent_snapshot_is_taken_at_once_on_another_shard() -> Result<()> {
-    let shards = Shards::with_mysql().await?;
+    let shards = Shards::with_mysql(&[]).await?;
     for (node, selected, rows) in [("s2a", "", 1), ("s2b", "tidegate", 2), ("s1a", "b", 1)] {
         let mut reader = shards
             .mysql(
@@ -90,7 +90,7 @@ async fn a_consistent_snapshot_is_taken_at_once_on_another_shard() -> Result<()>
 
 #[tokio::test]
 async fn a_session_goes_to_its_shard_with_all_its_state() -> Result<()> {
-    let shards = Shards::with_mysql().await?;
+    let shards = Shards::with_mysql(&[]).await?;
     shards.mysql("s2a", "", "SELECT 1 + 1 => 2\nCOMMIT AND CHAIN\nSELECT v FROM m => tidegate\nCOMMIT\nUSE b\nSELECT v FROM m => b\nUSE a").await?;
     shards
         .mysql(
@@ -197,7 +197,8 @@ async fn a_session_goes_to_its_shard_with_all_its_state() -> Result<()> {
 
 #[tokio::test]
 async fn a_connection_follows_moves_and_a_failover_or_is_closed() -> Result<()> {
-    let mut shards = Shards::with_mysql().await?;
+    // The first move waits until the reader has reached the shipped idle limit.
+    let mut shards = Shards::with_mysql(&["--transaction-idle=30s"]).await?;
     let mut temporary = shards
         .mysql("s1a", "b", "CREATE TEMPORARY TABLE m (v INT)")
         .await?;
