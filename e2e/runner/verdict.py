@@ -50,7 +50,7 @@ def rust_failures(report: Path) -> list[Failure]:
             errors = [error for _, error in HEADING_OR_ERROR.findall(case.findtext("system-err", "")) if error]
             kind = failure.get("type", "")
             if not errors or not kind.startswith("test failure"):
-                errors.append(MISSED if kind == "test timeout" else kind)
+                errors.append(kind)
             failures += [Failure(case.attrib["name"], it) for it in errors]
     return failures
 
