@@ -121,7 +121,9 @@ class Rebuilds(PairTest):
                 self.assertEqual(run(self.nodes[0], name, CHILDREN), file.execute(CHILDREN).fetchall(), (error, steps))
                 if error:
                     self.assertFalse(is_intended, (error, steps))
-                    self.assertIn("would lose data", error, steps)
+                    # With the PRAGMA inside it, a transaction that has not copied every parent fails for its orphans.
+                    spares = "BEGIN" in steps and steps[steps.index("BEGIN") + 1] in OFF
+                    self.assertRegex(error, "would lose data" + "|rows would refer to rows" * spares, steps)
                 count("compared", 1)
                 count("refused", int(error is not None))
 
