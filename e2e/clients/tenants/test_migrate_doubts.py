@@ -61,10 +61,12 @@ class Doubts(MigrationCase):
         files = FIRST | {"3_c.sql": MORE}
         self.migrate(APPLIED | files)
         self.assertIn("--accept-history", self.migrate(files | {"4_cents.sql": f"-- 4\n{CENTS}"}, code=1))
+        files["4_d.sql"] = MORE
+        self.migrate(files)
         self.migrate(files, "--accept-history")
-        self.migrate(files | {"4_d.sql": MORE})
+        self.migrate(files | {"5_more_cents.sql": MORE})
         self.assertIn("1 already current", self.migrate(APPLIED | files))
-        self.assert_rows(502)
+        self.assert_rows(503)
 
     def test_a_baseline_does_not_hide_what_a_database_lacks(self):
         self.assertIn("has no tables", self.migrate({"0_base.sql": CLEAR}, "--baseline=0_base", code=1))

@@ -45,6 +45,17 @@ pub(crate) struct Extras {
     pub account: Option<Account>,
 }
 
+/// A build can learn settings from its original, which apply unless [`New`] has others.
+pub(super) struct Inherited {
+    pub size_limit: Option<u64>,
+}
+
+impl From<()> for Inherited {
+    fn from((): ()) -> Self {
+        Self { size_limit: None }
+    }
+}
+
 impl Lifecycle {
     pub(crate) async fn create_empty(
         &self,
@@ -105,7 +116,7 @@ impl Lifecycle {
     }
 
     /// Creates a database as [`Self::create`] does, and commits its account in the transaction that makes it live.
-    pub(super) async fn create_with<F: Future<Output = Result<()>>>(
+    pub(super) async fn create_with<F: Future<Output = Result<impl Into<Inherited>>>>(
         &self,
         term: &Term,
         new: New,
@@ -128,7 +139,7 @@ impl Lifecycle {
         self.create_reserved(term, new, None, origin, build).await
     }
 
-    async fn create_reserved<F: Future<Output = Result<()>>>(
+    async fn create_reserved<F: Future<Output = Result<impl Into<Inherited>>>>(
         &self,
         term: &Term,
         new: New,
@@ -202,7 +213,9 @@ impl Lifecycle {
         let files = self.host.files().clone();
         let staged = blocking(move || files.stage(id)).await?;
         let progress = underway::begin(Some(row.name.as_str()));
-        build(staged.dir().to_owned(), progress.clone()).await?;
+        let inherited: Inherited = build(staged.dir().to_owned(), progress.clone())
+            .await?
+            .into();
         progress.begin(Step::Syncing, 0);
         blocking(move || staged.install()).await?;
         let database = self.local.get(id);
@@ -229,6 +242,7 @@ impl Lifecycle {
             let replaced = view.named(&row.name).map(dropped);
             let row = Row {
                 state: State::Live,
+                size_limit: size_limit.or(inherited.size_limit),
                 created_ms: Some(clock::now_ms()),
                 ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
             };

@@ -68,14 +68,6 @@ impl Original {
         }
     }
 
-    /// Returns the engine of an original that may still change.
-    pub(super) fn slot(&self) -> Option<EngineSlot> {
-        match &self.content {
-            Content::Present(slot, _) => Some(slot.clone()),
-            Content::Archived(_) => None,
-        }
-    }
-
     /// Leaves a closed copy without a cluster id in `dir`.
     pub(super) async fn build(self, dir: PathBuf, progress: Arc<Progress>) -> Result<()> {
         match self.content {

@@ -3,15 +3,14 @@
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use tidegate_engine::Value;
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_node::blocking::blocking;
 
-use super::creation::{Extras, New};
-use super::{Lifecycle, templates};
+use super::Lifecycle;
+use super::creation::{Extras, Inherited, New};
 use crate::host::files::Staged;
 use crate::model::error::{Result, not_ready, too_many};
 use crate::model::locks::lock;
@@ -22,8 +21,6 @@ use crate::peers::parcels::{Loan, Shelf};
 
 /// No copy is begun while so many wait to be fetched.
 const LOANS_MAX: usize = 64;
-/// A fork fails as retryable when migrations have outdated so many of its copies.
-const COPIES_MAX: usize = 3;
 /// A copy that nobody has read for so long is deleted.
 const IDLE_MAX: Duration = Duration::from_secs(300);
 
@@ -38,28 +35,6 @@ impl Lifecycle {
         if lock(&self.loans).len() >= LOANS_MAX {
             return Err(too_many());
         }
-        if at.is_some() {
-            return self.copy_for_loan(from, at).await;
-        }
-        // No list has the fork yet, so a migrator that passes the original meanwhile would miss it.
-        for _ in 0..COPIES_MAX {
-            let before = self.migrated(from).await?;
-            let loan = self.copy_for_loan(from, None).await?;
-            if self.migrated(from).await? == before {
-                return Ok(loan);
-            }
-            self.end_loans(Some(loan.id));
-        }
-        Err(not_ready(templates::IS_MIGRATING).into())
-    }
-
-    async fn migrated(&self, name: &Name) -> Result<Option<Vec<Vec<Value>>>> {
-        let original = self.original(name, None).await?;
-        let slot = original.slot();
-        Ok(blocking(move || slot.as_ref().map(templates::progress).transpose()).await?)
-    }
-
-    async fn copy_for_loan(&self, from: &Name, at: Option<String>) -> Result<Loan> {
         let (id, files) = (Id::random()?, self.host.files().clone());
         let staged = blocking(move || files.stage(id)).await?;
         let original = self.original(from, at).await?;
@@ -97,28 +72,35 @@ impl Lifecycle {
         }
     }
 
-    /// Creates a database of the files that another shard lends.
+    /// Creates a database of the files that another shard lends, and leaves the loan in `taken`. The copy is made only once
+    /// the catalog lists the fork, because a migrator that passes the original meanwhile must not miss it.
     pub(crate) async fn fork_of_loan(
         &self,
         term: &Term,
         name: Name,
-        loan: &Loan,
+        borrow: impl Future<Output = Result<Loan>>,
+        taken: &OnceLock<Loan>,
         extras: Extras,
     ) -> Result<Done> {
         let new = New {
             name,
-            size_limit: extras.size_limit.or(loan.size_limit),
+            size_limit: extras.size_limit,
             replaces: None,
         };
         let build = |dir: PathBuf, progress: Arc<Progress>| async move {
             progress.begin(Step::Copying, 0);
+            let loan = borrow.await?;
+            let loan = taken.get_or_init(|| loan);
             self.host
                 .fetch_parcel(Shelf::Loan(loan.id), &loan.parcel, &dir)
-                .await
+                .await?;
+            Ok(Inherited {
+                size_limit: loan.size_limit,
+            })
         };
         Ok(done(
             self.create_with(term, new, extras.account, build).await?,
-            &loan.what,
+            taken.get().map_or("", |loan| &loan.what),
         ))
     }
 }

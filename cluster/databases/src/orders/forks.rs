@@ -1,5 +1,7 @@
 //! A fork is created on its own shard, wherever its original is.
 
+use std::sync::OnceLock;
+
 use std::sync::Arc;
 
 use super::Orders;
@@ -57,13 +59,21 @@ impl Orders {
             return self.lifecycle.fork(term, from, name, at, extras).await;
         };
         let lend = Call::Files(FileCall::Lend(from, at));
-        let loan: Loan = self.routing.call_at(&route, lend, ORDER_MAX).await?;
-        let done = self.lifecycle.fork_of_loan(term, name, &loan, extras).await;
-        let release = Call::Files(FileCall::Release(loan.id));
-        self.routing
-            .call_at::<()>(&route, release, ANSWER_MAX)
-            .await
-            .ok();
+        let (borrow, taken) = (
+            self.routing.call_at::<Loan>(&route, lend, ORDER_MAX),
+            OnceLock::new(),
+        );
+        let done = self
+            .lifecycle
+            .fork_of_loan(term, name, Box::pin(borrow), &taken, extras)
+            .await;
+        if let Some(loan) = taken.get() {
+            let release = Call::Files(FileCall::Release(loan.id));
+            self.routing
+                .call_at::<()>(&route, release, ANSWER_MAX)
+                .await
+                .ok();
+        }
         done
     }
 }

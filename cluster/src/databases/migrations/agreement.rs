@@ -70,9 +70,17 @@ impl<'a> Agreement<'a> {
         }
         self.check_squash()?;
         let begins_anew = self.begins_anew(pending);
-        let hole = self.holes().pop().map(|it| {
-            format!("`{it}`, which is applied, has left the folder while older files remain, so it could run twice under this name")
-        });
+        let holes = self.holes();
+        let newest = self.applied.iter().map(|it| self.version(&it.name)).max();
+        // An old file may be removed from the middle, unless a pending one resembles it.
+        let hole = |file: &File| {
+            let is_suspect =
+                |it: &str| Some(self.version(it)) >= newest || share_a_word(&file.name, it);
+            let it = holes.iter().rfind(|it| is_suspect(it))?;
+            Some(format!(
+                "`{it}`, which is applied, has left the folder while older files remain, so it could run twice under this name"
+            ))
+        };
         for file in pending
             .iter()
             .filter(|it| self.history.record(it).is_none())
@@ -82,10 +90,7 @@ impl<'a> Agreement<'a> {
                 .iter()
                 .filter(|it| !begins_anew || share_a_word(&file.name, it))
                 .find_map(|it| self.conflict(&file.name, it));
-            if let Some(why) = conflict
-                .or_else(|| hole.clone())
-                .or_else(|| self.doubt(file))
-            {
+            if let Some(why) = conflict.or_else(|| hole(file)).or_else(|| self.doubt(file)) {
                 return Err(about(&file.name, refused(format!("{why}. {WAYS_OUT}"))));
             }
         }
