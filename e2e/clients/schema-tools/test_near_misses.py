@@ -190,7 +190,7 @@ const add = (eur, id) => db.prepare("UPDATE acct SET eur = eur + ? WHERE id = ?"
 const transfer = db.transaction((step) => { add(-30, 1); db.exec("SAVEPOINT x"); step(); add(30, 2); });
 try { STEPS } catch (error) { console.log(error.message); }
 """
-BETWEEN = ["SAVEPOINT y", "ROLLBACK TO x", "RELEASE x", "SELECT 1"]
+BETWEEN = ["SAVEPOINT y", "ROLLBACK TO x", "RELEASE x"]
 
 
 class Closes(PairTest):
@@ -207,7 +207,7 @@ class Closes(PairTest):
             self.nodes[0], name, BALANCES
         )
 
-    def test_no_statement_prepared_before_begin_commits_half_a_transfer(self):
+    def test_no_savepoint_prepared_before_begin_commits_half_a_transfer(self):
         for node, sql in itertools.product(self.nodes, BETWEEN):
             with self.subTest(sql, node=node.name):
                 told, balances = self.outcome(

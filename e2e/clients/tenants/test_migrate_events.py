@@ -76,6 +76,12 @@ class Events(unittest.TestCase):
             self.assertEqual((report["migrated"], report["current"], report["dropped"]), (2, 3, []))
             self.assert_current(c, "a", "b", "on_s1", "on_s2")
 
+    def test_a_sign_up_on_another_shard_inherits_the_size_limit(self):
+        with two_shards() as c:
+            c.command("db", "create", "seed", "--shard=s1", "--size-limit=1MiB")
+            c.admin("databases/fork", {"name": "a", "from": "seed", "shard": "s2"})
+            self.assertIn("SQLITE_FULL", str(c.execute("a", "CREATE TABLE big AS SELECT zeroblob(2000000)").body))
+
     def test_a_refused_sign_up_does_not_hold_up_the_run(self):
         with node() as c:
             c.create("seed")

@@ -129,11 +129,11 @@ fn closing_statement(requests: &[Request]) -> Option<&Sql> {
     }
 }
 
-/// False for such a request in the middle of a transaction, and `None` if its statement may be the end of it.
+/// False for such a write in the middle of a transaction, and `None` if its statement may be the end of it.
 fn may_close(stream: &Stream, requests: &[Request]) -> Option<bool> {
     let sql = closing_statement(requests).filter(|_| !stream.is_autocommit());
     let sql = sql.and_then(|sql| stream.stored.resolve(sql).ok());
-    sql.map_or(Some(true), |sql| stream.session.is_end(sql))
+    sql.map_or(Some(true), |sql| stream.session.may_be_last(sql))
 }
 
 /// Answers such a request with a RELEASE. Returns true if that has ended the transaction, so that the stream closes.

@@ -17,12 +17,16 @@ use crate::error::WireError;
 const REPORT_MAX: Duration = Duration::from_secs(5);
 
 impl Session {
-    /// Tells whether a statement is meant to end the transaction. A RELEASE gives `None`, because only its run can tell.
-    pub(crate) fn is_end(&self, sql: &str) -> Option<bool> {
+    /// Tells whether a close after this statement discards nothing that the statement does. A RELEASE gives `None`,
+    /// because only its run can tell.
+    pub(crate) fn may_be_last(&self, sql: &str) -> Option<bool> {
         match self.local.classify(sql) {
             Ok(Kind::Release(_)) => None,
-            Ok(kind) => Some(matches!(kind, Kind::Commit | Kind::Rollback)),
-            Err(_) => Some(begins_with(sql, &["COMMIT", "END", "ROLLBACK"])),
+            Ok(kind) => Some(matches!(
+                kind,
+                Kind::Commit | Kind::Rollback | Kind::Read | Kind::Empty | Kind::ForeignKeys(None)
+            )),
+            Err(_) => Some(begins_with(sql, &["COMMIT", "END", "ROLLBACK", "SELECT"])),
         }
     }
 
