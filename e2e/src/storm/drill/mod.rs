@@ -18,7 +18,7 @@
 //! | `route`, `tour` | the legs of a tour, and how one is played |
 //! | `soak`, `usage` | a long run, and its use of resources |
 //! | `tally`, `report` | what has happened, and what was due |
-//! | `plan`, `update` | what is to be played, what an earlier release lacks, and the update from it |
+//! | `plan`, `playing`, `update` | what is to be played, its set-up, what an earlier release lacks, and the update from it |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
 
@@ -36,6 +36,7 @@ mod keyed;
 mod load;
 mod outages;
 mod plan;
+mod playing;
 mod procedures;
 mod pusher;
 mod readers;
@@ -64,9 +65,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
-use crate::checker::guarantees::{Checker, LATE, Rule};
+use crate::checker::guarantees::{Checker, LATE};
 use crate::lab::DelayLine;
 use crate::rng::Rng;
 use crate::sizes::sized;
@@ -74,8 +75,8 @@ use faults::Fault;
 use load::Load;
 use plan::Offer;
 pub use plan::{Course, Dense, Plan, Share};
+pub use playing::play;
 use procedures::Procedure;
-use route::Stop;
 use shape::Shape;
 use site::Site;
 pub use tally::Tally;
@@ -122,27 +123,6 @@ struct Drill {
     latest: String,
     /// So many bytes of each node's log may report damage.
     alarms_read: BTreeMap<String, usize>,
-}
-
-/// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
-/// The outcomes are added to `tally`.
-pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
-    let mut runtime = tokio::runtime::Builder::new_multi_thread();
-    let runtime = runtime.worker_threads(2).enable_all().build()?;
-    let legs = plan.route()?;
-    let leg = (!legs.is_empty()).then(|| legs.get(plan.leg).context("the tour has no such leg"));
-    let (leg, mut seeds) = (leg.transpose()?, Rng::new(plan.own_seed()));
-    let shape = Shape::of(plan, leg, &mut seeds)?;
-    let stops = leg.map_or(&[][..], |it| &it.stops);
-    let mut drill = runtime.block_on(Drill::new(dir, shape, plan))?;
-    drill.tally.owe(stops.iter().flat_map(|it| it.names()));
-    let ran = runtime.block_on(drill.run(stops, &mut seeds));
-    drill.check_alarms();
-    if let Err(error) = ran {
-        drill.checker.violated(Rule::WayOut, format!("{error:#}"));
-    }
-    drill.step("the end");
-    runtime.block_on(drill.report(plan, tally))
 }
 
 /// Tells whether this machine has the daemon of a released commit.
@@ -194,44 +174,6 @@ impl Drill {
             alarms_read: BTreeMap::new(),
             site,
         })
-    }
-
-    async fn run(&mut self, stops: &[Stop], seeds: &mut Rng) -> Result<()> {
-        let shape = self.site.shape;
-        // The nodes' logs have the time of day.
-        self.step(format!(
-            "the time is @{:.1}",
-            clock::unix_time().as_secs_f64()
-        ));
-        for sql in receipts::SETUP.iter().filter(|_| shape.has_receipts()) {
-            self.over_mysql(None, async |wire| wire.run(sql).await)
-                .await?;
-        }
-        for sql in stamps::SETUP.iter().filter(|_| shape.has_stamps()) {
-            self.over_mysql(None, async |wire| wire.run(sql).await)
-                .await?;
-        }
-        self.start_keyed().await?;
-        if shape.has_long_jobs() {
-            for sql in streams::SETUP.into_iter().chain(backfills::SETUP) {
-                self.execute(sql).await?;
-            }
-        }
-        for sql in load::setup() {
-            self.execute(&sql).await?;
-        }
-        let seed = seeds.next_u64();
-        self.load.start(seed, shape, self.site.tls());
-        if let Some(dense) = shape.dense {
-            return self.run_densely(dense, seeds).await;
-        }
-        self.start_other_clients(seed).await?;
-        self.settle().await?;
-        match shape.course {
-            Course::Random => self.run_randomly(seeds).await,
-            Course::Tour(_) | Course::Short => self.tour(stops, seeds).await,
-            Course::Soak => self.soak().await,
-        }
     }
 
     async fn run_randomly(&mut self, seeds: &mut Rng) -> Result<()> {

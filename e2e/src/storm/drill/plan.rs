@@ -6,8 +6,6 @@ use std::str::FromStr;
 
 use anyhow::{Context, Result};
 
-use super::route::{self, Leg};
-use super::shape::Shape;
 use crate::node::binary;
 
 /// What is to be played.
@@ -65,11 +63,6 @@ impl FromStr for Share {
 }
 
 impl Plan {
-    /// The number of clusters that one seed needs.
-    pub fn legs(&self) -> Result<usize> {
-        Ok(self.route()?.len().max(1))
-    }
-
     /// The seed, and the leg if there may be several.
     pub fn name(&self) -> String {
         match (self.course, self.dense) {
@@ -86,18 +79,6 @@ impl Plan {
     /// What the release offers with which the nodes begin.
     pub(super) fn offer(&self) -> Result<Offer> {
         Offer::of(&self.from.clone().map_or_else(binary, Ok)?)
-    }
-
-    /// The legs, if the episodes are planned.
-    pub(super) fn route(&self) -> Result<Vec<Leg>> {
-        Ok(match (self.course, self.dense) {
-            (Course::Tour(share), None) => {
-                let shapes = Shape::of_tour(self, self.offer()?, can_overlap(&binary()?)?);
-                route::deal(&shapes, share, self.from.is_some(), self.seed)
-            }
-            (Course::Short, _) => vec![route::short()],
-            _ => Vec::new(),
-        })
     }
 }
 

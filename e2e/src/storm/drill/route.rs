@@ -1,11 +1,14 @@
-//! Deals every fault and every procedure to the legs of a tour. Each leg has a cluster of its own. No I/O.
+//! Deals every fault and every procedure to the legs of a tour. Each leg has a cluster of its own.
 //!
 //! The tables from which a random drill draws are the only lists, so whatever joins them joins the tour.
 
+use anyhow::Result;
+
 use super::faults::Kind;
-use super::plan::Share;
+use super::plan::{Course, Plan, Share, can_overlap};
 use super::procedures::Procedure;
-use super::shape::Shape;
+use super::shape::{Needs, Shape};
+use crate::node::binary;
 use crate::rng::Rng;
 
 /// A leg has at most so many procedures. Legs mostly wait, so several short ones at once end sooner than a long one.
@@ -26,6 +29,35 @@ pub(super) struct Leg {
     pub stops: Vec<Stop>,
 }
 
+impl Plan {
+    /// The number of clusters that one seed needs.
+    pub fn legs(&self) -> Result<usize> {
+        Ok(self.route()?.len().max(1))
+    }
+
+    /// The legs, if the episodes are planned.
+    pub(super) fn route(&self) -> Result<Vec<Leg>> {
+        Ok(match (self.course, self.dense) {
+            (Course::Tour(share), None) => {
+                let shapes = Shape::of_tour(self, self.offer()?, can_overlap(&binary()?)?);
+                deal(&shapes, share, self.from.is_some(), self.seed)
+            }
+            (Course::Short, _) => vec![short()],
+            _ => Vec::new(),
+        })
+    }
+}
+
+impl Leg {
+    pub fn needs(&self) -> Needs {
+        Needs {
+            nodes: self.nodes,
+            has_damage: self.stops.contains(&Stop::Damage),
+            has_outage: self.stops.contains(&Stop::Outage),
+        }
+    }
+}
+
 impl Stop {
     /// The names under which the tally must come to have it.
     pub fn names(self) -> Vec<String> {
@@ -38,7 +70,7 @@ impl Stop {
 }
 
 /// The one leg of the short drill.
-pub(super) fn short() -> Leg {
+fn short() -> Leg {
     let stops = vec![
         Stop::Episode(Some(Kind::Killed), Procedure::Switchover),
         Stop::Episode(Some(Kind::CutOff), Procedure::Compact),
@@ -49,7 +81,7 @@ pub(super) fn short() -> Leg {
 
 /// Gives each fault and procedure to the first of these shapes that can have it. The seed decides which of them meet, but
 /// not which belong to the share, so shares with different seeds still make a whole tour.
-pub(super) fn deal(shapes: &[Shape], share: Share, upgrades: bool, seed: u64) -> Vec<Leg> {
+fn deal(shapes: &[Shape], share: Share, upgrades: bool, seed: u64) -> Vec<Leg> {
     let (mut rng, mut legs) = (Rng::new(seed), Vec::new());
     let (mut dealt_kinds, mut dealt_procedures) = (Vec::new(), Vec::new());
     for shape in shapes {
@@ -109,7 +141,7 @@ fn add_update(leg: &mut Leg) {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::super::plan::{Offer, Plan};
+    use super::super::plan::Offer;
     use super::*;
 
     #[test]

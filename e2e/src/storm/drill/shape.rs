@@ -5,7 +5,6 @@ use std::fmt;
 use anyhow::{Result, ensure};
 
 use super::plan::{Course, Dense, Offer, Plan, can_overlap};
-use super::route::{Leg, Stop};
 use crate::node::binary;
 use crate::rng::Rng;
 use crate::sizes::number;
@@ -13,6 +12,17 @@ use crate::sizes::number;
 /// A node that has lost its client unawares must not hold up a compaction for the default ten minutes.
 const STREAMING_FLAGS: &str =
     "--result-bytes-max=1MiB --streaming-bytes-max=1GiB --streaming-idle=10s";
+/// In a soak, the nodes' periodic work runs every few minutes.
+const SOAK_FLAGS: &str = "--proof-renewal=2m --checkpoint-bytes=1MiB --backup-base-every=2m \
+    --backup-exam-every=4m --backup-keep=5m";
+
+/// A leg of a tour asks this of its cluster.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Needs {
+    pub nodes: usize,
+    pub has_damage: bool,
+    pub has_outage: bool,
+}
 
 /// What kind of cluster it is.
 #[derive(Debug, Clone, Copy)]
@@ -46,9 +56,8 @@ pub(super) struct Shape {
 }
 
 impl Shape {
-    pub fn of(plan: &Plan, leg: Option<&Leg>, rng: &mut Rng) -> Result<Self> {
+    pub fn of(plan: &Plan, leg: Option<Needs>, rng: &mut Rng) -> Result<Self> {
         let (offer, seed) = (plan.offer()?, plan.own_seed());
-        let has = |stop| leg.is_some_and(|it| it.stops.contains(&stop));
         ensure!(
             offer >= Offer::Db || !plan.has_shards,
             "this release has no shards"
@@ -61,7 +70,8 @@ impl Shape {
             None if plan.has_shards => Self::of_shards(rng),
             None => Self::choose(rng, plan.has_databases),
         };
-        let is_needed = matches!(plan.dense, Some(Dense::Outages(_))) || has(Stop::Outage);
+        let is_needed =
+            matches!(plan.dense, Some(Dense::Outages(_))) || leg.is_some_and(|it| it.has_outage);
         // A generator of its own leaves the seed's other choices as they are.
         let is_chosen = is_needed || Rng::new(seed.rotate_left(32)).percent(50);
         let is_full = std::env::var("TIDEGATE_SYNCHRONOUS")
@@ -73,7 +83,7 @@ impl Shape {
         let shape = shape.with_options(seed, offer);
         Ok(Self {
             overlaps,
-            has_damage: shape.has_damage || has(Stop::Damage),
+            has_damage: shape.has_damage || leg.is_some_and(|it| it.has_damage),
             ..shape
         })
     }
@@ -202,7 +212,7 @@ impl Shape {
                 self.has_archive && !is_dense && !is_soak,
                 "--backup-base-every=8s",
             ),
-            (is_soak, super::soak::FLAGS),
+            (is_soak, SOAK_FLAGS),
         ];
         let chosen = all.into_iter().filter(|(is_on, _)| *is_on);
         chosen.flat_map(|(_, flags)| flags.split(' ')).collect()

@@ -9,9 +9,6 @@ use super::faults::Kind;
 use crate::checker::guarantees::Rule;
 use crate::sizes::sized;
 
-/// The nodes' periodic work runs every few minutes.
-pub(super) const FLAGS: &str = "--proof-renewal=2m --checkpoint-bytes=1MiB --backup-base-every=2m \
-    --backup-exam-every=4m --backup-keep=5m";
 /// A restore must be repeatable for so long, which is well within the retention.
 const RESTORABLE_SECONDS: u64 = 200;
 const KILLED: &str = "n1";
