@@ -170,6 +170,14 @@ CREATE TABLE t (a);
 CREATE UNIQUE INDEX i ON t (a) WHERE rowid NOT IN (7);
 INSERT INTO t VALUES (1); -- engine: error: no such column: rowid
 
+-- ## UnknownNamesInUpserts
+-- The engine takes an unknown name in DO UPDATE for a string.
+-- in: adapter/quoted_strings.rs#inner_queries
+CREATE TABLE t (id INTEGER PRIMARY KEY, n);
+INSERT INTO t VALUES (1, 500);
+INSERT INTO t VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET n = hits + 1; -- engine: done
+SELECT n FROM t; -- engine: 1
+
 -- ## GeneratedKeys
 -- The engine cannot rebuild a UNIQUE constraint on a generated column.
 -- in: adapter/reindex.rs
