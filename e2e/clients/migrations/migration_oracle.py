@@ -13,6 +13,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 from random import Random
@@ -29,6 +30,8 @@ from real_tools import Tables
 REFUSED_SHARE_MAX = 0.33
 REFUSED_ALLOWANCE = 10
 COMMAND_SECONDS = 120
+# Each of these seeds has found a fault.
+FIXED_SEEDS = (392, 766, 1486, 10175)
 
 
 class Comparison:
@@ -197,7 +200,7 @@ def main() -> None:
     counts: Counter[str] = Counter()
     with single_node("--databases-keep-dropped=1m") as node:
         wait_for("named databases", lambda: node.call("/admin/v1/databases/enable", {}).status == 200)
-        chosen = arguments.seeds or seeds(1, sized(12, 60, 200))
+        chosen: Iterable[int] = arguments.seeds or dict.fromkeys([*FIXED_SEEDS, *seeds(1, sized(12, 60, 200))])
         if arguments.minutes:
             end = time.monotonic() + 60 * arguments.minutes
             chosen = itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(first_seed(1)))

@@ -121,6 +121,8 @@ impl Trial<'_> {
             match verb(sql).as_str() {
                 "begin" => return execute(self.session, "SAVEPOINT tidegate_begin").await,
                 "commit" | "end" | "vacuum" => return Ok(()),
+                // The plan has each statement's setting. Inside the trial, this would also reach the next run.
+                _ if pragma_set_by("foreign_keys", sql).is_some() => return Ok(()),
                 _ if is_rollback(sql) => {
                     return execute(self.session, "ROLLBACK TO tidegate_begin").await;
                 }
