@@ -129,6 +129,8 @@ pub struct Checker {
     /// What the drill has done that can explain a loss.
     pub causes: Causes,
     epochs: BTreeSet<Epoch>,
+    /// When all disks last went back. Epochs are not compared across that moment.
+    rewound: Duration,
     outcasts: Vec<(String, Outcast)>,
     restores: BTreeMap<(String, u64), Keys>,
     violations: BTreeMap<Rule, String>,
@@ -149,7 +151,11 @@ impl Position {
 impl Epoch {
     fn records_loss(&self) -> bool {
         let mut words = self.why.split(|it: char| !it.is_alphabetic());
-        words.any(|word| word.starts_with("los"))
+        words.any(|word| word.starts_with("los")) || self.records_rollback()
+    }
+
+    fn records_rollback(&self) -> bool {
+        self.why.contains("after a rollback")
     }
 }
 
@@ -203,6 +209,11 @@ impl Checker {
         self.lost.len()
     }
 
+    /// Tells whether any of these writes is known to be lost.
+    pub(crate) fn has_lost_any(&self, keys: &Keys) -> bool {
+        !self.lost.is_disjoint(keys)
+    }
+
     /// True if there are violations, and each is an expired wait.
     pub fn is_only_late(&self) -> bool {
         !self.is_content() && self.violations.values().all(|it| it.contains(LATE))
@@ -244,7 +255,19 @@ impl Checker {
 
     /// The cluster is calm: no write is under way, and all nodes hold these rows and this history.
     pub fn live(&mut self, writes: &[Record<Write>], keys: &Keys, history: &[Epoch]) {
-        self.check_primaries(writes);
+        if let Some(discarded) = self.causes.total_rollback() {
+            self.check_primaries(writes, self.rewound..discarded.end);
+            self.rewound = discarded.end;
+        }
+        self.check_primaries(writes, self.rewound..Duration::MAX);
+        let mut new = history.iter().filter(|it| !self.epochs.contains(it));
+        if let Some(epoch) = new.find(|it| it.records_rollback())
+            && self.causes.rollbacks.is_empty()
+            && self.causes.disasters.is_empty()
+        {
+            let what = format!("no disk went back, and the history has {epoch:?}");
+            self.violated(Rule::NoFalseDamage, what);
+        }
         self.judge_losses(writes, keys, history);
         let mut failed = writes.iter().filter(|write| write.fate == Fate::Failed);
         if let Some(write) = failed.find(|write| keys.contains(&write.op.key)) {
@@ -401,7 +424,9 @@ impl Checker {
                 _ if self.cast_out(write).is_some() => Ok(CAST_OUT.to_owned()),
                 key if !self.lost.insert(key) => continue,
                 key if self.kept.contains(&key) => Err("although a copy survived"),
-                _ if is_hole(write, &live) => Err("although later ones of their epoch are live"),
+                _ if is_hole(write, &live, self.rewound) => {
+                    Err("although later ones of their epoch are live")
+                }
                 _ => (self.cause(write, history)).ok_or("without an established cause"),
             };
             match cause {
@@ -435,7 +460,7 @@ impl Checker {
         cause.or_else(|| is_unreplicated.then(|| UNREPLICATED.to_owned()))
     }
 
-    fn check_primaries(&mut self, writes: &[Record<Write>]) {
+    fn check_primaries(&mut self, writes: &[Record<Write>], during: Range<Duration>) {
         let mut acknowledged = writes
             .iter()
             .filter(|write| write.fate == Fate::Acknowledged);
@@ -450,6 +475,7 @@ impl Checker {
         }
         let placed = self.acknowledged(writes);
         let placed: Vec<_> = placed
+            .filter(|write| during.contains(&write.started))
             .filter_map(|write| Some((write, write.op.position.as_ref()?)))
             .collect();
         // Records are in the order of their ends, so this is the first answer of each epoch.
@@ -504,10 +530,10 @@ fn committed_by(write: &Record<Write>) -> Duration {
 }
 
 /// Tells whether one epoch has live writes from before and from after this one. A loss takes only the end of an epoch.
-fn is_hole(write: &Record<Write>, live: &[&Record<Write>]) -> bool {
+fn is_hole(write: &Record<Write>, live: &[&Record<Write>], rewound: Duration) -> bool {
     let mut placed = live.iter().filter_map(|it| {
         let at = it.op.position.as_ref()?;
-        Some((it, (&at.cluster, at.epoch)))
+        Some((it, (&at.cluster, at.epoch, it.started < rewound)))
     });
     let before = placed.clone().rfind(|(it, _)| it.ended < write.started);
     before.is_some_and(|(_, epoch)| {

@@ -20,10 +20,32 @@ pub struct Disaster {
     pub is_told: bool,
 }
 
+/// The way in which disks that went back may take writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rollback {
+    /// No node can know of the writes since the snapshot, and their epochs may be used again.
+    Total,
+    /// A witness knows of them, so the history must record their loss.
+    OfEveryCopy,
+    /// Another copy is left. Only the last writes can be lost, of which the voters had not yet heard.
+    Unnoticed,
+}
+
+impl Rollback {
+    pub fn cause(self) -> &'static str {
+        match self {
+            Self::Total => "every disk went back to before it",
+            Self::OfEveryCopy => "every copy went back to before it, as the history records",
+            Self::Unnoticed => "a disk went back before the voters had heard of it",
+        }
+    }
+}
+
 /// The disasters since the last calm, and the faults that may have kept writes from being copied.
 #[derive(Debug, Default)]
 pub struct Causes {
     pub(super) disasters: Vec<Disaster>,
+    pub(super) rollbacks: Vec<(Rollback, Range<Duration>)>,
     hindrances: Vec<(String, Range<Duration>)>,
 }
 
@@ -31,6 +53,17 @@ impl Causes {
     /// Notes a disaster.
     pub fn destroyed(&mut self, disaster: Disaster) {
         self.disasters.push(disaster);
+    }
+
+    /// Notes a rollback, which may take the writes that were under way in this time.
+    pub(crate) fn rolled_back(&mut self, rollback: Rollback, during: Range<Duration>) {
+        self.rollbacks.push((rollback, during));
+    }
+
+    /// The time that was discarded, if all disks have gone back.
+    pub(crate) fn total_rollback(&self) -> Option<Range<Duration>> {
+        let found = self.rollbacks.iter().find(|it| it.0 == Rollback::Total);
+        found.map(|(_, during)| during.clone())
     }
 
     /// Notes a fault, which counts until the cluster is well again.
@@ -54,6 +87,12 @@ impl Causes {
         copying_max: Duration,
         is_recorded: bool,
     ) -> Option<String> {
+        for (rollback, during) in &self.rollbacks {
+            let is_told = is_recorded || *rollback != Rollback::OfEveryCopy;
+            if is_told && during.start <= write.end && write.start < during.end {
+                return Some(rollback.cause().to_owned());
+            }
+        }
         let concerns =
             |it: &&Disaster| it.during.contains(&write.start) && (it.is_told || is_recorded);
         self.disasters.iter().filter(concerns).find_map(|disaster| {

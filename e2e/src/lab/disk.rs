@@ -10,13 +10,13 @@ use super::tool::tool;
 use crate::paths::text;
 
 /// Name of the file that fills it.
-const BALLAST: &str = "ballast";
+pub(super) const BALLAST: &str = "ballast";
 /// Neither ordered data nor a timer makes up for a missing sync.
 const EXT4: &str = "loop,data=writeback,noauto_da_alloc,noinit_itable,commit=600";
 
 /// A file system in memory, of a fixed size.
 pub struct Disk {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// The file that has what was synced, if the disk has a cache.
     image: Option<PathBuf>,
 }

@@ -13,6 +13,7 @@
 mod delay_line;
 mod disk;
 mod enter;
+mod snapshot;
 mod starver;
 mod tool;
 mod tracer;
@@ -28,6 +29,7 @@ use anyhow::{Context, Result};
 pub(crate) use delay_line::DelayLine;
 pub use disk::Disk;
 pub use enter::{Entered, enter, enter_with, run};
+pub(crate) use snapshot::Snapshot;
 pub(crate) use starver::Starver;
 pub use tracer::Tracer;
 pub use wound::{Aim, Harm, Part, Wound};

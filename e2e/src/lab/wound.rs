@@ -13,6 +13,8 @@ use crate::rng::Rng;
 const BLOCK: usize = 4096;
 const LOG_HEADER: usize = 32;
 const FRAME: usize = 24 + BLOCK;
+/// [`Harm::Bits`] strikes this many blocks, and sometimes up to twice as many.
+const SEVERAL: u64 = 3;
 const SALTS: Range<usize> = 16..24;
 
 /// What a disk does wrong.
@@ -20,6 +22,8 @@ const SALTS: Range<usize> = 16..24;
 pub enum Harm {
     /// One bit changes.
     Bit,
+    /// One bit changes in each of several blocks, if possible in a value that no index has.
+    Bits,
     /// A block reads as zeros.
     Zeroed,
     /// A block has the bytes of another.
@@ -72,16 +76,33 @@ pub struct Wound {
     left: Vec<u8>,
     /// A log that has restarted has other salts, and its old frames are dead.
     salts: Option<Vec<u8>>,
+    /// The other blocks that were damaged at the same time.
+    further: Vec<Wound>,
 }
 
 impl Aim<'_> {
     /// Damages the file, and keeps its modification time. The result is `None` if it has no such part.
     pub fn inflict(&self, path: &Path, rng: &mut Rng) -> Result<Option<Wound>> {
+        let count = match self.harm {
+            Harm::Bits if rng.percent(30) => SEVERAL + 1 + rng.below(SEVERAL),
+            Harm::Bits => SEVERAL,
+            _ => 1,
+        };
+        let mut further = Vec::new();
+        for _ in 0..count {
+            let wound = self.strike(path, &further, rng)?;
+            further.extend(wound);
+        }
+        Ok(further.pop().map(|last| Wound { further, ..last }))
+    }
+
+    /// Damages one block that has no wound yet.
+    fn strike(&self, path: &Path, wounds: &[Wound], rng: &mut Rng) -> Result<Option<Wound>> {
         let Ok(file) = File::options().write(true).open(path) else {
             return Ok(None);
         };
         let mut bytes = std::fs::read(path).unwrap_or_default();
-        let Some((harm, start)) = self.choose(&bytes, rng) else {
+        let Some((harm, start)) = self.choose(&bytes, wounds, rng) else {
             return Ok(None);
         };
         let (old, modified) = (block(&bytes, start), file.metadata()?.modified()?);
@@ -89,7 +110,7 @@ impl Aim<'_> {
         let others: Vec<_> = bytes.chunks(BLOCK).filter(|it| *it != old).collect();
         let filled = |from: &[u8]| [from, &[0; BLOCK]].concat()[..old.len()].to_vec();
         let (at, new) = match harm {
-            Harm::Bit => (start + inside, vec![old[inside] ^ (1 << rng.below(4))]),
+            Harm::Bit | Harm::Bits => (start + inside, vec![old[inside] ^ (1 << rng.below(4))]),
             Harm::Zeroed => (start, filled(&[])),
             Harm::Misplaced => (start, filled(rng.choose(&others).unwrap_or(&&[][..]))),
             Harm::LostWrite => (start, filled(block(self.earlier, start))),
@@ -108,17 +129,19 @@ impl Aim<'_> {
             file: path.to_owned(),
             left: block(&bytes, start).to_vec(),
             salts: (bytes.get(SALTS).filter(|_| self.part == Part::Log)).map(<[u8]>::to_vec),
+            further: Vec::new(),
         }))
     }
 
     /// Gives the harm that is possible, and the offset of its block.
-    fn choose(&self, bytes: &[u8], rng: &mut Rng) -> Option<(Harm, usize)> {
+    fn choose(&self, bytes: &[u8], wounds: &[Wound], rng: &mut Rng) -> Option<(Harm, usize)> {
         let mut starts: Vec<usize> = (0..bytes.len()).step_by(BLOCK).collect();
         starts.retain(|at| match self.part {
             Part::Table | Part::Mirror => *at == 0 || matches!(bytes[*at], 0x05 | 0x0d),
             Part::Index => matches!(bytes[*at], 0x02 | 0x0a),
             Part::Log | Part::Sums => block(bytes, *at).iter().any(|byte| *byte != 0),
         });
+        starts.retain(|at| wounds.iter().all(|it| it.at / BLOCK != at / BLOCK));
         let mut prefer = |is_wanted: &dyn Fn(usize) -> bool| {
             let is_any = starts.iter().any(|at| is_wanted(*at));
             starts.retain(|at| !is_any || is_wanted(*at));
@@ -133,7 +156,7 @@ impl Aim<'_> {
             let end = end_of_log(bytes);
             prefer(&|at| at < end);
         }
-        if rng.percent(75) {
+        if rng.percent(75) || harm == Harm::Bits {
             let leaves = self
                 .root
                 .map_or(Vec::new(), |it| children(block(bytes, (it - 1) * BLOCK)));
@@ -145,6 +168,10 @@ impl Aim<'_> {
 
     fn offset_in(&self, block: &[u8], rng: &mut Rng) -> usize {
         let mut places = self.marks(block);
+        // The last mark of a page is in the last text of a row.
+        if let Some(last) = places.last().filter(|_| self.harm == Harm::Bits) {
+            return *last;
+        }
         if places.is_empty() || rng.percent(20) {
             places = (0..block.len()).filter(|at| block[*at] != 0).collect();
         }
@@ -168,8 +195,11 @@ impl Aim<'_> {
 }
 
 impl Wound {
-    /// Tells whether the damaged bytes are still part of the file.
+    /// Tells whether any of the damaged bytes are still part of the file.
     pub fn remains(&self) -> bool {
+        if self.further.iter().any(Self::remains) {
+            return true;
+        }
         let Ok(bytes) = std::fs::read(&self.file) else {
             return false;
         };

@@ -5,7 +5,6 @@ mod away;
 mod clocks;
 mod cuts;
 mod disks;
-mod drill;
 mod full;
 mod managed;
 mod names;

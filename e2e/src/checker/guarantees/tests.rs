@@ -1,4 +1,4 @@
-use super::super::losses::Disaster;
+use super::super::losses::{Disaster, Rollback};
 use super::super::testing::record;
 use super::*;
 
@@ -104,5 +104,60 @@ fn a_restore_binds_later_ones_unless_it_warned() {
         checker.restored(("c".to_owned(), 5), Ok([1].into()), has_warned);
         checker.restored(("c".to_owned(), 5), Ok([1, 2].into()), false);
         assert_eq!(rules(&checker), expected);
+    }
+}
+
+#[test]
+fn a_rollback_takes_only_the_writes_of_its_time_and_only_a_total_one_repeats_epochs() {
+    let recorded = "elected by the members, after a rollback: n1 is the farthest";
+    for (rollback, live, last_epoch, why, expected) in [
+        (Some(Rollback::Total), [10, 30], 1, "elected", None),
+        (
+            Some(Rollback::Total),
+            [30, 30],
+            1,
+            "elected",
+            Some(Rule::EveryWrite),
+        ),
+        (
+            Some(Rollback::Total),
+            [10, 10],
+            1,
+            "elected",
+            Some(Rule::EveryWrite),
+        ),
+        (Some(Rollback::OfEveryCopy), [10, 30], 3, recorded, None),
+        (
+            Some(Rollback::OfEveryCopy),
+            [10, 30],
+            3,
+            "elected",
+            Some(Rule::EveryWrite),
+        ),
+        (
+            Some(Rollback::Unnoticed),
+            [10, 30],
+            1,
+            "elected",
+            Some(Rule::OnePrimary),
+        ),
+        (None, [10, 30], 3, recorded, Some(Rule::NoFalseDamage)),
+    ] {
+        let writes = [
+            write(10, "n1", 1),
+            write(20, "n1", 2),
+            write(30, "n1", last_epoch),
+        ];
+        let mut checker = Checker::new(true);
+        if let Some(rollback) = rollback {
+            let during = writes[1].started..writes[2].started;
+            checker.causes.rolled_back(rollback, during);
+        }
+        checker.live(&writes, &live.into(), &[epoch(11, why)]);
+        assert_eq!(
+            rules(&checker).first(),
+            expected.as_ref(),
+            "{rollback:?}, {live:?}, {why}"
+        );
     }
 }

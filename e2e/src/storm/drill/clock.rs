@@ -5,7 +5,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use anyhow::Result;
 
 pub(super) const AGREEMENT_MAX: Duration = Duration::from_secs(45);
-const PERIOD: Duration = Duration::from_millis(500);
+pub(super) const PERIOD: Duration = Duration::from_millis(500);
 
 pub(super) fn unix_time() -> Duration {
     SystemTime::now()

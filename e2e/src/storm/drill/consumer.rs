@@ -40,6 +40,11 @@ impl Consumer {
         self.lock().keys.clone()
     }
 
+    /// Has it subscribe with `since=start`. No node may be running.
+    pub fn start_anew(&self) {
+        self.lock().position = None;
+    }
+
     /// Those since the last call that it has not asked for.
     pub fn take_resets(&self) -> Vec<String> {
         std::mem::take(&mut self.lock().resets)

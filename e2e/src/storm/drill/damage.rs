@@ -15,6 +15,7 @@ use serde_json::json;
 use super::Drill;
 use super::canaries::Database;
 use super::faults::Kind;
+use super::route::Stop;
 use super::tally::FAILED;
 use super::tenants::LASTING;
 use crate::checker::canary::{MARK, PAD};
@@ -50,8 +51,12 @@ struct Case {
 
 impl Drill {
     /// Damages a cluster that is well, and counts the outcome. Nothing is counted if the chosen part does not exist.
-    pub(super) async fn damage(&mut self) -> Result<()> {
-        let mut case = self.open_case().await?;
+    pub(super) async fn damage(&mut self, stop: Stop) -> Result<()> {
+        let choice = match stop {
+            Stop::DamagedPages => self.choose_damaged_pages(),
+            _ => self.choose_damage(),
+        };
+        let mut case = self.open_case(choice).await?;
         self.check_alarms();
         let is_done = self.inflict(&mut case).await?;
         self.site.start(&case.node)?;
@@ -65,7 +70,7 @@ impl Drill {
         let is_slow = self.must_heal(&case) && self.slow_down(Kind::SlowDisk, &case.node, 20);
         let timer = tokio::spawn(healing::time(self.site.client(&case.node), case.record()));
         let outcome = self.follow(&mut case).await;
-        self.count("Damage".to_owned());
+        self.count(format!("{stop:?}"));
         self.alarms_read
             .insert(case.node.clone(), self.site.log(&case.node).len());
         self.check_alarms();
@@ -111,8 +116,7 @@ impl Drill {
         line.map(str::to_owned)
     }
 
-    async fn open_case(&mut self) -> Result<Case> {
-        let mut choice = self.choose_damage();
+    async fn open_case(&mut self, mut choice: Choice) -> Result<Case> {
         let primary = self.wait_until_well().await?;
         let folder = self.folder_of(&primary, choice.database).await;
         if folder.is_err() {

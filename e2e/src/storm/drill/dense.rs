@@ -8,6 +8,8 @@ use tokio::sync::oneshot;
 
 use super::canaries::Database;
 use super::damage::{LOG_FILE, SUMS_FILE};
+use super::rollbacks::ROLLED_BACK;
+use super::route::Stop;
 use super::site::Targets;
 use super::tally::FAILED;
 use super::tenants::LASTING;
@@ -52,7 +54,7 @@ impl Drill {
         {
             self.rng = Rng::new(seeds.next_u64());
             match dense {
-                Dense::Damages(_) => self.damage().await?,
+                Dense::Damages(_) => self.damage(Stop::Damage).await?,
                 Dense::Outages(_) => self.outage().await?,
                 Dense::Crashes(_) => {
                     self.crash(count.saturating_sub(self.tally.injected).max(1))
@@ -102,8 +104,22 @@ impl Drill {
         }
         self.latest = format!("{nodes:?} writing {database:?}: {crashes:?}");
         self.step(format!("crash: {}", self.latest));
+        if self.site.shape.has_spare_copy() && self.rng.percent(25) {
+            // A needless refusal to elect would otherwise end as soon as every member answers.
+            self.step(format!("{} stays down", nodes[0]));
+            self.kill(&nodes[0])?;
+            self.wait_for_successor().await?;
+            self.count("elections without one".to_owned());
+        }
         let recovered = self.recover_canary(database, before + writer.await?).await;
         self.check_alarms();
+        for node in &nodes {
+            let alarms = self.site.status(node).await["alarms"].to_string();
+            if alarms.contains(ROLLED_BACK) {
+                let what = format!("{node} has only crashed, and says {alarms}");
+                self.checker.violated(Rule::NoFalseDamage, what);
+            }
+        }
         let outcome = match recovered.is_ok() && self.checker.is_content() {
             true => "recovered",
             false => FAILED,

@@ -1,4 +1,4 @@
-//! Brings the cluster to rest as the manual says, and reads it and its archive for the checker.
+//! Brings the cluster to rest as the manual says, and reads it for the checker.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -7,9 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rusqlite::Connection;
 use serde_json::Value;
 
-use super::clock::unix_time;
-use super::faults::Kind;
-use super::plan::{Course, Offer};
+use super::plan::Offer;
 use super::{Drill, canaries, load, receipts, stamps};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer, integer};
@@ -18,18 +16,17 @@ use crate::paths::text;
 use crate::wire::Wire;
 use crate::workload::bank::{BALANCE, BALANCED};
 
-const WELL_MAX: Duration = Duration::from_secs(75);
+pub(super) const WELL_MAX: Duration = Duration::from_secs(75);
 /// The operator looks why there is no primary after this time.
 const ELECTION_MAX: Duration = Duration::from_secs(10);
 /// With `backup.every = 1s`, a write is archived within this time also by a slow store on a busy machine.
-const ARCHIVING_MAX: Duration = Duration::from_secs(18);
+pub(super) const ARCHIVING_MAX: Duration = Duration::from_secs(18);
 const PERIOD: Duration = Duration::from_millis(250);
-/// So many of the latest restores are repeated each time, and one earlier one. A tour takes one of each.
-const REPEATED: usize = 3;
+
 /// The rows of a plain SQLite file.
-struct Rows {
+pub(super) struct Rows {
     ledger: Keys,
-    all: Keys,
+    pub all: Keys,
 }
 
 impl Drill {
@@ -293,156 +290,7 @@ impl Drill {
         Ok(Rows { ledger, all })
     }
 
-    /// The archive must reach these rows, be whole, and give what it gave before.
-    async fn check_archive(&mut self, live: &Keys) -> Result<()> {
-        let deadline = Instant::now() + ARCHIVING_MAX * 2;
-        loop {
-            let (cluster, _) = self.archived_position().await.unwrap_or_default();
-            match self.restore(&cluster, None).await?.0 {
-                Ok(keys) if keys.is_superset(live) => break,
-                _ if Instant::now() < deadline => tokio::time::sleep(PERIOD * 4).await,
-                keys => {
-                    let what = format!(
-                        "{} rows are live, and the archive has {:?}",
-                        live.len(),
-                        keys.map(|k| k.len())
-                    );
-                    self.checker.violated(Rule::ArchiveAdvances, what);
-                    break;
-                }
-            }
-        }
-        let (code, said) = self
-            .site
-            .run(
-                &["backup", "verify", text(self.site.store.folder())?],
-                WELL_MAX,
-            )
-            .await?;
-        if code != 0 && !self.is_damaged {
-            self.checker
-                .violated(Rule::GreenRestores, format!("backup verify: {said}"));
-        }
-        let mut all = self.checker.restores();
-        let is_tour = matches!(self.site.shape.course, Course::Tour(_) | Course::Short);
-        let mut repeated =
-            all.split_off(all.len().saturating_sub(if is_tour { 1 } else { REPEATED }));
-        repeated.extend(self.rng.choose(&all).cloned());
-        for (cluster, second) in repeated {
-            let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
-            self.checker.restored((cluster, second), keys, has_warned);
-        }
-        Ok(())
-    }
-
-    /// At any moment: compares what the nodes say of the archive with a restore, and restores a recent second.
-    pub(super) async fn inspect_archive(&mut self) -> Result<()> {
-        if !self.site.shape.has_archive || self.site.shard != 0 {
-            return Ok(());
-        }
-        let (mut cluster, mut green) = (None, None);
-        for name in self.site.with_rows() {
-            let status = self.site.status(&name).await;
-            cluster = cluster.or(status["cluster_id"]
-                .as_str()
-                .filter(|id| !id.is_empty())
-                .map(str::to_owned));
-            if status["ready"] == true && status["backup"]["problem"].is_null() {
-                green = green.max(
-                    status["backup"]["recoverable_ms"]
-                        .as_u64()
-                        .filter(|ms| *ms > 0),
-                );
-            }
-        }
-        let Some(cluster) = cluster else {
-            return Ok(());
-        };
-        let (now, unix, writes) = (self.now(), unix_time(), self.load.writes.records());
-        let latest = self.restore(&cluster, None).await?.0;
-        if let Some(ms) = green {
-            let age = unix.saturating_sub(Duration::from_millis(ms));
-            self.checker
-                .green(&writes, now.saturating_sub(age), &latest);
-        }
-        let only_crowded = self
-            .faults
-            .iter()
-            .all(|fault| fault.kind == Kind::DisksCrowded);
-        if only_crowded && now > self.disturbed + ARCHIVING_MAX {
-            self.checker
-                .undisturbed(&writes, now - ARCHIVING_MAX, &latest);
-        }
-        let second = unix.as_secs() - 1 - self.rng.below(4);
-        let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
-        self.checker.restored((cluster, second), keys, has_warned);
-        Ok(())
-    }
-
-    /// Tells the checker what the archive holds as a disaster strikes.
-    pub(super) async fn note_archived(&mut self) -> Result<()> {
-        if !self.site.shape.has_archive || self.site.shard != 0 {
-            return Ok(());
-        }
-        let (cluster, _) = self.archived_position().await?;
-        if let Ok(keys) = self.restore(&cluster, None).await?.0 {
-            self.checker.archived(&self.load.writes.records(), &keys);
-        }
-        let second = unix_time().as_secs() - 3;
-        let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
-        self.checker.restored((cluster, second), keys, has_warned);
-        Ok(())
-    }
-
-    /// The cluster whose archive reaches furthest, which is the present one, and its last position.
-    pub(super) async fn archived_position(&self) -> Result<(String, u64)> {
-        let list = [
-            "backup",
-            "list",
-            text(self.site.store.folder())?,
-            "--output",
-            "json",
-        ];
-        let listed = first_json(&self.site.run(&list, WELL_MAX).await?.1)?;
-        let ends = listed
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(|cluster| {
-                let end = cluster["stretches"].as_array()?.last()?["to"]["position"].as_u64()?;
-                Some((cluster["cluster"].as_str()?.to_owned(), end))
-            });
-        let known = self.site.clusters[self.site.shard].as_ref();
-        ends.filter(|(cluster, _)| known.is_none_or(|it| it == cluster))
-            .max_by_key(|(_, end)| *end)
-            .context("the archive is empty")
-    }
-
-    /// The rows of the latest state or of a second, and whether the command warned.
-    async fn restore(
-        &mut self,
-        cluster: &str,
-        second: Option<u64>,
-    ) -> Result<(Result<Keys, String>, bool)> {
-        let file = self.site.dir.join("restored.db");
-        std::fs::remove_file(&file).ok();
-        let at = second.map(|second| format!("--at=@{second}"));
-        let mut command = vec![
-            "restore",
-            text(self.site.store.folder())?,
-            "--cluster",
-            cluster,
-        ];
-        command.extend(["--file", text(&file)?].into_iter().chain(at.as_deref()));
-        let (code, said) = self.site.run(&command, WELL_MAX).await?;
-        let keys = match code {
-            0 | 2 => Ok(self.rows_of(&file)?.all),
-            _ => Err(said.trim().to_owned()),
-        };
-        Ok((keys, said.contains("warning")))
-    }
-
-    fn rows_of(&mut self, file: &Path) -> Result<Rows> {
+    pub(super) fn rows_of(&mut self, file: &Path) -> Result<Rows> {
         let database = Connection::open(file)?;
         let canary = canaries::stored(&database)?;
         if !canary.is_empty() {
@@ -490,6 +338,6 @@ fn epochs(history: &str) -> Result<Vec<Epoch>> {
 }
 
 /// What a command has printed before any message.
-fn first_json(said: &str) -> Result<Value> {
+pub(super) fn first_json(said: &str) -> Result<Value> {
     serde_json::from_str(said.lines().next().unwrap_or_default()).with_context(|| said.to_owned())
 }

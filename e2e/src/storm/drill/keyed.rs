@@ -21,7 +21,7 @@ const SETUP: [&str; 2] = [
 /// See the module's head.
 #[derive(Clone)]
 pub(super) struct Keyed {
-    consumer: Consumer,
+    pub consumer: Consumer,
     seed: u64,
 }
 

@@ -14,13 +14,14 @@
 //! | `faults`, `slowness`, `outages` | what strikes, and how it ends |
 //! | `streams`, `backfills` | long jobs that the faults interrupt |
 //! | `damage`, `canaries` | damaged files, and the rows that show whether the damage has spread |
+//! | `rollbacks` | disks that go back to a snapshot or to a copy |
 //! | `dense` | many damages or crashes in a row |
 //! | `route`, `tour` | the legs of a tour, and how one is played |
 //! | `soak`, `usage` | a long run, and its use of resources |
 //! | `tally`, `report` | what has happened, and what was due |
 //! | `plan`, `playing`, `update` | what is to be played, its set-up, what an earlier release lacks, and the update from it |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
-//! | `inspection` | what is read for the checker |
+//! | `inspection`, `restores` | what is read for the checker |
 
 mod backfills;
 mod brake;
@@ -42,6 +43,8 @@ mod pusher;
 mod readers;
 mod receipts;
 mod report;
+mod restores;
+mod rollbacks;
 mod route;
 mod security;
 mod shape;
@@ -67,7 +70,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use crate::checker::guarantees::{Checker, LATE};
+use crate::checker::guarantees::{Checker, Keys, LATE};
 use crate::lab::DelayLine;
 use crate::rng::Rng;
 use crate::sizes::sized;
@@ -116,6 +119,8 @@ struct Drill {
     has_lost_disk: bool,
     /// An object of the archive was destroyed.
     is_damaged: bool,
+    /// The cluster, and the rows that its archive held when all disks went back.
+    discarded: Option<(String, Keys)>,
     /// What the daemon under test offers.
     newest: Offer,
     tally: Tally,
@@ -168,6 +173,7 @@ impl Drill {
             calm: Duration::ZERO,
             has_lost_disk: false,
             is_damaged: false,
+            discarded: None,
             newest: Offer::of(&crate::node::binary()?)?,
             tally: Tally::default(),
             latest: "the start".to_owned(),
@@ -182,7 +188,7 @@ impl Drill {
             self.rng = Rng::new(seeds.next_u64());
             let is_updated = self.site.outdated().is_empty();
             if shape.has_damage && is_updated {
-                self.damage().await?;
+                self.damage(route::Stop::Damage).await?;
                 if !self.checker.is_content() {
                     break;
                 }

@@ -46,6 +46,15 @@ pub(super) enum Procedure {
     DisturbMoves,
     Reclaim,
     RollingUpdate,
+    /// One disk goes back to a snapshot.
+    RollBackOne,
+    /// The same happens while another data member is down.
+    RollBackAlone,
+    RollBackTwo,
+    /// The disks of both shards go back to one moment.
+    RollBackAll,
+    /// A disk is replaced by a copy that was made file by file while its node ran.
+    PutCopyBack,
 }
 
 impl Procedure {
@@ -59,6 +68,7 @@ impl Procedure {
             // These need the reserve of disk space, and a read lock that stops writes.
             Self::FillWithRows | Self::Dump => Offer::Db,
             Self::Recover | Self::RecoverDisks => Offer::Db,
+            _ if self.rolls_back() => Offer::Backfill,
             _ => Offer::Changes,
         }
     }
@@ -77,9 +87,17 @@ impl Procedure {
         )
     }
 
-    /// An earlier release need not open what this one has restored.
+    /// An earlier release need not open what this one has restored, or withstand a rollback.
     pub fn needs_update(self) -> bool {
-        self == Self::ReplaceCluster
+        self == Self::ReplaceCluster || self.rolls_back()
+    }
+
+    fn rolls_back(self) -> bool {
+        use Procedure::{PutCopyBack, RollBackAll, RollBackAlone, RollBackOne, RollBackTwo};
+        matches!(
+            self,
+            RollBackOne | RollBackAlone | RollBackTwo | RollBackAll | PutCopyBack
+        )
     }
 
     pub fn replaces_machines(self) -> bool {
@@ -122,6 +140,14 @@ impl Procedure {
             (Self::FillWithRows, 3 * lone + pair),
             (Self::DisturbMoves, 12 * shards),
             (Self::Reclaim, 4 * shards),
+            (Self::RollBackOne, 2 * (pair + managed)),
+            (
+                Self::RollBackAlone,
+                managed + 6 * u64::from(shape.has_witness),
+            ),
+            (Self::RollBackTwo, 2 * managed),
+            (Self::RollBackAll, 3),
+            (Self::PutCopyBack, 2),
         ];
         choices.retain(|(it, _)| it.since() <= shape.offer);
         choices
@@ -200,6 +226,11 @@ impl Drill {
             Procedure::DisturbMoves => return self.disturb_moves().await,
             Procedure::Reclaim => return self.reclaim().await,
             Procedure::RollingUpdate => self.update().await?,
+            Procedure::RollBackOne
+            | Procedure::RollBackAlone
+            | Procedure::RollBackTwo
+            | Procedure::RollBackAll
+            | Procedure::PutCopyBack => return self.roll_back(procedure, node).await,
         }
         Ok(true)
     }

@@ -13,6 +13,8 @@ use crate::rng::Rng;
 
 /// A leg has at most so many procedures. Legs mostly wait, so several short ones at once end sooner than a long one.
 const STOPS_MAX: usize = 4;
+/// These also get a leg with a witness, where no third copy makes up for a wrong election.
+const WITNESSED: [Procedure; 2] = [Procedure::RollBackAlone, Procedure::RollBackTwo];
 
 /// What happens between two calms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,12 +22,15 @@ pub(super) enum Stop {
     /// The procedure meets this fault. Without one, the seed may choose any.
     Episode(Option<Kind>, Procedure),
     Damage,
+    /// Several pages of a node that is down are damaged at once.
+    DamagedPages,
     Outage,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Leg {
     pub nodes: usize,
+    pub has_witness: bool,
     pub stops: Vec<Stop>,
 }
 
@@ -52,6 +57,7 @@ impl Leg {
     pub fn needs(&self) -> Needs {
         Needs {
             nodes: self.nodes,
+            has_witness: self.has_witness,
             has_damage: self.stops.contains(&Stop::Damage),
             has_outage: self.stops.contains(&Stop::Outage),
         }
@@ -64,7 +70,7 @@ impl Stop {
         match self {
             Self::Episode(Some(kind), it) => vec![format!("{kind:?}"), format!("{it:?}")],
             Self::Episode(None, it) => vec![format!("{it:?}")],
-            Self::Damage | Self::Outage => vec![format!("{self:?}")],
+            Self::Damage | Self::DamagedPages | Self::Outage => vec![format!("{self:?}")],
         }
     }
 }
@@ -76,7 +82,11 @@ fn short() -> Leg {
         Stop::Episode(Some(Kind::CutOff), Procedure::Compact),
         Stop::Episode(Some(Kind::StoreMisbehaves), Procedure::ReplaceCluster),
     ];
-    Leg { nodes: 3, stops }
+    Leg {
+        nodes: 3,
+        has_witness: false,
+        stops,
+    }
 }
 
 /// Gives each fault and procedure to the first of these shapes that can have it. The seed decides which of them meet, but
@@ -91,17 +101,34 @@ fn deal(shapes: &[Shape], share: Share, upgrades: bool, seed: u64) -> Vec<Leg> {
         let mut procedures = take(all, &mut dealt_procedures, share, &mut rng);
         procedures.resize(procedures.len().max(kinds.len()), Procedure::Restart);
         // These come last, because they may remove the last member of the earlier release.
-        procedures.sort_by_key(|it| (it.replaces_machines(), it.needs_update()));
+        procedures.sort_by_key(|it| (it.needs_update(), it.replaces_machines()));
         let mut stops = vec![Vec::new(); procedures.len().div_ceil(STOPS_MAX)];
         for (procedure, leg) in procedures.into_iter().zip((0..stops.len()).cycle()) {
             stops[leg].push(Stop::Episode(kinds.pop(), procedure));
         }
         if legs.is_empty() && share.number == share.of {
             let outage = shape.loses_power().then_some(Stop::Outage);
-            stops.push([Stop::Damage].into_iter().chain(outage).collect());
+            stops.push(
+                [Stop::DamagedPages, Stop::Damage]
+                    .into_iter()
+                    .chain(outage)
+                    .collect(),
+            );
         }
         let nodes = shape.nodes;
-        legs.extend(stops.into_iter().map(|stops| Leg { nodes, stops }));
+        legs.extend(stops.into_iter().map(|stops| Leg {
+            nodes,
+            has_witness: false,
+            stops,
+        }));
+    }
+    if share.number == 1 && !shapes[0].has_shards && dealt_procedures.contains(&WITNESSED[0]) {
+        let stops = WITNESSED.map(|it| Stop::Episode(None, it)).to_vec();
+        legs.push(Leg {
+            nodes: 3,
+            has_witness: true,
+            stops,
+        });
     }
     if upgrades {
         legs.iter_mut().for_each(add_update);
@@ -155,7 +182,9 @@ mod tests {
         });
         let any = tours[0][0];
         let kinds = [Kind::weights(any), Kind::slow_weights(any)].concat();
-        let mut all = BTreeSet::from(["Damage", "Outage", "RollingUpdate"].map(str::to_owned));
+        let mut all = BTreeSet::from(
+            ["Damage", "DamagedPages", "Outage", "RollingUpdate"].map(str::to_owned),
+        );
         all.extend(kinds.iter().map(|it| format!("{:?}", it.0)));
         all.extend((Procedure::weights(any).iter()).map(|it| format!("{:?}", it.0)));
         let mut seeds = Rng::new(1);

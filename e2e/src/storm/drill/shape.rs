@@ -20,6 +20,7 @@ const SOAK_FLAGS: &str = "--proof-renewal=2m --checkpoint-bytes=1MiB --backup-ba
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Needs {
     pub nodes: usize,
+    pub has_witness: bool,
     pub has_damage: bool,
     pub has_outage: bool,
 }
@@ -83,6 +84,7 @@ impl Shape {
         let shape = shape.with_options(seed, offer);
         Ok(Self {
             overlaps,
+            has_witness: shape.has_witness || leg.is_some_and(|it| it.has_witness),
             has_damage: shape.has_damage || leg.is_some_and(|it| it.has_damage),
             ..shape
         })

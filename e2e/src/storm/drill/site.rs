@@ -320,7 +320,7 @@ impl Site {
             security.secure(&mut words);
             if command
                 .iter()
-                .any(|word| Path::new(word) == self.store.folder())
+                .any(|word| Path::new(word).starts_with(self.store.folder()))
             {
                 words.extend(security.key_flag.clone());
             }
@@ -404,7 +404,8 @@ impl Site {
             let status = self.status(name).await;
             let (state, detail) = (&status["state"], &status["detail"]);
             let (failing, control) = (&status["failing"], &status["control"]);
-            text += &format!("{name}: {state} {detail} {failing} {control}\n");
+            let (alarms, databases) = (&status["alarms"], &status["databases"]);
+            text += &format!("{name}: {state} {detail} {failing} {control} {alarms} {databases}\n");
             let log = self.log(name);
             let last: Vec<&str> = log.lines().rev().take(4).collect();
             last.iter()

@@ -29,10 +29,10 @@ impl Drill {
                     continue;
                 }
                 Stop::Episode(kind, procedure) => self.visit(kind, procedure).await?,
-                Stop::Damage => {
+                Stop::Damage | Stop::DamagedPages => {
                     for _ in 0..OCCASIONS {
                         if self.lacks(stop) {
-                            self.damage().await?;
+                            self.damage(*stop).await?;
                         }
                     }
                 }

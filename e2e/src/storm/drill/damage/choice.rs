@@ -67,6 +67,10 @@ impl Drill {
             "harm",
             &[
                 (Harm::Bit, 5),
+                (
+                    Harm::Bits,
+                    8 * u64::from(matches!(part, Part::Table | Part::Index)),
+                ),
                 (Harm::Zeroed, 3),
                 (Harm::Misplaced, 2),
                 (Harm::LostWrite, 3),
@@ -98,6 +102,17 @@ impl Drill {
             meeting: self.choose_meeting(database, part),
             hits_primary: self.rng.percent(50) || part == Part::Mirror,
             has_second_fault: self.rng.percent(second_fault_percent),
+        }
+    }
+
+    /// Several rows of a node that is down change, so that the file is well-formed and its seal differs, as after an edit.
+    pub(super) fn choose_damaged_pages(&mut self) -> Choice {
+        let any = self.choose_damage();
+        Choice {
+            harm: Harm::Bits,
+            part: Part::Table,
+            moment: self.weighted(&[(Moment::Stopped, 2), (Moment::Killed, 1)]),
+            ..any
         }
     }
 

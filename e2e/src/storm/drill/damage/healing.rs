@@ -61,8 +61,8 @@ impl Drill {
             "the canary has {kept} of {due} acknowledged updates"
         );
         // The node itself may write a page of zeros or an earlier page again, but not one with that changed bit.
-        let must_be_found =
-            case.choice.harm == Harm::Bit && matches!(case.choice.part, Part::Table | Part::Index);
+        let must_be_found = matches!(case.choice.harm, Harm::Bit | Harm::Bits)
+            && matches!(case.choice.part, Part::Table | Part::Index);
         ensure!(
             !(must_be_found && self.lurks(case)),
             "neither a scrub nor a restart has found the changed page"
@@ -88,7 +88,13 @@ impl Drill {
         } else {
             HEALING_MAX
         };
+        let (is_outpaced, mut held) = (self.is_slowed() && self.tenants.is_some(), None);
         while let Err(why) = self.require_sound(case).await {
+            // The tenants make databases faster than a slow disk copies them, so it can catch up only while they rest.
+            if is_outpaced && held.is_none() && began.elapsed() > UNHELPED {
+                self.step(format!("the writers rest, because {why:.160}"));
+                held = Some(self.load.hold().await);
+            }
             if self.must_heal(case) {
                 self.require_alive(&case.node)?;
             } else if !was_helped && began.elapsed() > UNHELPED && self.help(case).await? {

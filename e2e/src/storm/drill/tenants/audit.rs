@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
@@ -9,13 +10,14 @@ use rusqlite::Connection;
 use super::{LASTING, NAMES, Tenants, Visit, customers};
 use crate::checker::databases::{Act, Found, Kind, late_owner};
 use crate::checker::guarantees::{CAST_OUT, Epoch, Keys, Rule};
+use crate::checker::losses::Rollback;
 use crate::client::{Outcome, as_integer};
-use crate::history::Record;
+use crate::history::{Fate, Record};
 use crate::node::tidegate;
 use crate::paths::text;
 use crate::rng::Rng;
 use crate::storm::drill::Drill;
-use crate::storm::drill::clock::{AGREEMENT_MAX, eventually};
+use crate::storm::drill::clock::{AGREEMENT_MAX, PERIOD, eventually};
 use crate::storm::drill::site::SHARDS;
 
 const KEYS: &str = "SELECT id FROM items";
@@ -37,6 +39,16 @@ impl Drill {
             } else {
                 None
             }
+        };
+        // An embedded replica may show that one of these was committed, but not when.
+        let unanswered: Keys = (tenants.notes().acts.iter())
+            .filter(|act| act.fate == Fate::Indeterminate)
+            .filter_map(|act| key_of(&act.op))
+            .collect();
+        let discarded = self.checker.causes.total_rollback().unwrap_or_default();
+        let is_discarded = |act: &Record<Act>| {
+            let may_be_late = key_of(&act.op).is_some_and(|key| unanswered.contains(&key));
+            act.started < discarded.end && (discarded.start <= act.ended || may_be_late)
         };
         tenants
             .syncers
@@ -63,6 +75,7 @@ impl Drill {
                 _ if self.checker.was_cast_out(&act.op.via, act.started) => {
                     Some(CAST_OUT.to_owned())
                 }
+                _ if is_discarded(act) => Some(Rollback::Total.cause().to_owned()),
                 true => before.excuse(act),
                 false => (self.checker).excuse(act.started..act.ended, act.op.epoch, history),
             };
@@ -71,22 +84,39 @@ impl Drill {
             let may_be_lost = |act: &Record<Act>| excuse(act).is_some();
             let mut all = notes.lives.calm(&acts, may_be_lost, &found, self.now());
             all.extend(notes.repeated.take());
-            all.extend(late_owner(acts.iter().filter(|act| {
-                !self.checker.was_cast_out(&act.op.via, act.started)
-            })));
+            for is_earlier in [true, false] {
+                all.extend(late_owner(acts.iter().filter(|act| {
+                    (act.started < discarded.end) == is_earlier
+                        && !self.checker.was_cast_out(&act.op.via, act.started)
+                })));
+            }
             all
         };
         if !violations.is_empty() {
             self.checker
                 .violated(Rule::EveryDatabase, violations.join("\n"));
         }
-        for (name, found) in &found {
+        self.audit_archives(&tenants, &found, &homes).await
+    }
+
+    async fn audit_archives(
+        &mut self,
+        tenants: &Tenants,
+        found: &Contents,
+        homes: &BTreeMap<&'static str, usize>,
+    ) -> Result<()> {
+        for (name, found) in found {
             let Some(found) = found.as_ref().filter(|_| self.site.shape.has_archive) else {
                 continue;
             };
             self.site.turn_to(homes.get(name).copied().unwrap_or(0));
-            let archived =
-                eventually(async || self.require_archived(name, &found.keys).await).await;
+            let deadline = Instant::now() + AGREEMENT_MAX;
+            let mut archived = self.require_archived(name, &found.keys).await;
+            while archived.is_err() && Instant::now() < deadline {
+                self.heed_archive_alarm().await?;
+                tokio::time::sleep(PERIOD).await;
+                archived = self.require_archived(name, &found.keys).await;
+            }
             self.site.turn_to(0);
             match archived {
                 Ok(()) => tenants.count("archives compared", 1),

@@ -33,7 +33,10 @@ impl Homes {
     pub fn excuse(&self, act: &Record<Act>) -> Option<String> {
         let mut losses = self.losses_of(act.op.name);
         Some(
-            match losses.find(|(_, during)| during.contains(&act.started))?.0 {
+            match losses
+                .find(|(_, during)| during.start <= act.ended && act.started < during.end)?
+                .0
+            {
                 Loss::Shard(shard, what) => format!("{what} in {shard}"),
                 Loss::Database(_) => "the source of a move reclaimed it".to_owned(),
             },
