@@ -4,6 +4,8 @@
 //! Here, and not in each test, because a test that re-implements the loop under test proves
 //! nothing. Only tests use it.
 
+mod copies;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -32,6 +34,8 @@ use crate::schema::table_shape;
 use crate::schema::triggers;
 use crate::store::{Store, Synchronous};
 use crate::value::Value;
+
+pub use copies::Copies;
 
 /// Rows of one table that [`differences`] describes before it only counts.
 const ROWS_DESCRIBED: usize = 3;

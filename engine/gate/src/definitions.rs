@@ -83,14 +83,14 @@ impl Definition {
         match &self.object {
             Object::Table { facts, .. } => [
                 of_tables,
-                facts.guards.are_needed,
+                facts.guards.are_needed || !facts.guards.unsteady.is_empty(),
                 facts.has_irregular_key(),
                 false,
                 false,
             ],
             Object::Index { facts, .. } => [
                 of_tables,
-                !facts.guards.shapes.is_empty(),
+                !facts.guards.shapes.is_empty() || !facts.guards.unsteady.is_empty(),
                 false,
                 facts.guards.may_be_exact,
                 facts.vector.is_some(),

@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use tidegate_sql::affinity::Affinity;
 use turso_parser::ast::*;
 
+use super::calls::is_among;
 use super::facts_of::inputs;
 use super::refusals;
 use super::schema_facts::{Event, SchemaFacts, TableFacts, key};
@@ -21,18 +22,16 @@ use crate::shape::is_generated;
 
 /// Tokens of a generated column's expression, with the generated columns that it reads written out.
 const TOKENS_MAX: usize = 50_000;
-/// Functions that read the clock or the time zone for some arguments.
-const TIME_FUNCTIONS: [&str; 7] = [
-    "date",
-    "time",
-    "datetime",
-    "julianday",
-    "unixepoch",
-    "strftime",
-    "timediff",
-];
 /// The name of the constraint that keeps those arguments out, which clients see when it fails.
 pub(super) const NO_CLOCK: &str = "non-deterministic use of a date function in a generated column";
+
+/// Says whether a function reads the clock or the time zone for some arguments.
+pub(super) fn is_date_function(name: &Name) -> bool {
+    is_among(
+        "date datetime julianday strftime time timediff unixepoch",
+        name.as_str(),
+    )
+}
 
 /// The first generated column that a statement declares.
 pub fn generated_column(statement: &Stmt) -> Option<&str> {
@@ -174,9 +173,7 @@ impl ClockArguments {
 
     fn note(&mut self, expr: &Expr) {
         if let Expr::FunctionCall { name, args, .. } = expr
-            && TIME_FUNCTIONS
-                .iter()
-                .any(|known| names::same(known, name.as_str()))
+            && is_date_function(name)
         {
             let computed = args
                 .iter()

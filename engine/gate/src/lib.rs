@@ -78,6 +78,7 @@ mod reach;
 mod readings;
 mod reference;
 mod refusals;
+mod replace_cycles;
 mod rewrite;
 mod row_id_targets;
 mod scan;
@@ -87,6 +88,8 @@ mod schema_source;
 pub mod search;
 mod sequence_writes;
 mod settings;
+#[doc(hidden)]
+pub mod steady;
 mod steps;
 mod syntax;
 pub mod temporary;
@@ -119,7 +122,7 @@ pub use last_row_id::RUNNING_ROW_ID;
 pub use limits::Limits;
 pub use mending::Mending;
 #[doc(hidden)]
-pub use mentions::Named;
+pub use mentions::{Named, calls_window_function, names_read};
 pub use new_forms::unsupported_by;
 pub use outline::{Count, Outline, Verb};
 pub use parameters::Parameters;
@@ -130,6 +133,8 @@ pub use reference::reference;
 pub use refusals::ALTER_COLUMN;
 pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
+#[doc(hidden)]
+pub use replace_cycles::ReplaceCycle;
 pub use scan::without_byte_order_mark;
 pub use schema_facts::{ForeignKey, Objection, SchemaFacts, TableFacts};
 pub use schema_source::{SchemaSource, StoredSchema};

@@ -17,7 +17,7 @@ use crate::error::Result;
 /// See the module's head. All names are folded.
 #[derive(Debug, Clone, Default)]
 pub struct Mending {
-    /// The tables with a rare form that it can write, with the guards of their indexes.
+    /// The tables with a rare form or a guard that it can write, with their guards.
     pub tables: BTreeMap<String, Vec<Expr>>,
     /// The views to mend.
     pub views: BTreeSet<String>,
@@ -30,11 +30,11 @@ impl Mending {
     pub(super) fn of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Self {
         let mut mending = Self::default();
         for step in steps.iter().filter(|it| it.event != Event::Delete) {
-            if facts.guards_of(&step.table).any(|it| it.are_needed) {
-                let guards = facts.guards_of(&step.table).flat_map(|it| &it.conditions);
-                mending
-                    .tables
-                    .insert(step.table.clone(), guards.cloned().collect());
+            let mut guards = facts.steady_guards(&step.table);
+            if !guards.is_empty() || facts.guards_of(&step.table).any(|it| it.are_needed) {
+                let rare = facts.guards_of(&step.table).flat_map(|it| &it.conditions);
+                guards.extend(rare.cloned());
+                mending.tables.insert(step.table.clone(), guards);
             }
         }
         let (mut open, mut seen) = (Vec::new(), BTreeSet::new());

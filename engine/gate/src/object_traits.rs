@@ -54,6 +54,21 @@ pub(crate) struct Guards {
     pub have_gaps: bool,
     /// Some of the shapes may be exact forms.
     pub may_be_exact: bool,
+    pub unsteady: Vec<Unsteady>,
+    /// The folded names in the terms and the condition of an index.
+    pub indexed_names: Vec<String>,
+    /// That condition has CURRENT_TIMESTAMP or the like.
+    pub names_the_time: bool,
+}
+
+/// A stored expression that may depend on more than its row.
+#[derive(Debug, Clone)]
+pub(crate) struct Unsteady {
+    pub value: Expr,
+    /// The condition of its partial index.
+    pub rows: Option<Expr>,
+    /// The folded name of the column that it generates.
+    pub column: Option<String>,
 }
 
 /// An expression of one row, without parentheses, the names of tables, and the spelling of other names.

@@ -8,6 +8,7 @@ use super::buffers::Buffers;
 use super::evictions::Watched;
 use super::mentions::Named;
 use super::mysql_duties::Skipped;
+use super::replace_cycles::ReplaceCycle;
 use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, cascades};
 use super::steps::{self, Cause, Step};
 use super::traced::{self, Tracing};
@@ -41,6 +42,9 @@ pub struct Outline {
     pub gives_commands: bool,
     /// The tables that need triggers of ours while it runs.
     pub watched: Watched,
+    /// The tables to which the actions of their own evicted rows lead back.
+    #[doc(hidden)]
+    pub cycles: Vec<ReplaceCycle>,
     /// How it is compiled, if not as it stands.
     pub tracing: Option<Tracing>,
     /// It renames a table, and `PRAGMA legacy_alter_table` can change the result.
@@ -48,6 +52,9 @@ pub struct Outline {
     /// What it names.
     #[doc(hidden)]
     pub named: Named,
+    /// The tables with a stored expression that it can change, and whether it can store rows there or only delete them.
+    #[doc(hidden)]
+    pub computing: BTreeSet<(String, bool)>,
     /// Each row after its first would get a wrong `last_insert_rowid()`.
     pub(super) is_for_one_row: bool,
     /// What only the MySQL listener could do for it.
@@ -113,8 +120,18 @@ impl Outline {
         match statement {
             Stmt::DropTable { .. } => Self {
                 watched: Watched::of_steps(&steps, Some(&write.table), facts),
+                cycles: ReplaceCycle::among(&steps, facts)
+                    .into_iter()
+                    .filter(|it| !names::same(&it.table, &write.table))
+                    .collect(),
                 may_miss_orphans: may_miss_orphans(&steps, facts),
                 skipped: Skipped::by_write(statement, &write, &steps, facts),
+                computing: computing(
+                    steps
+                        .iter()
+                        .filter(|it| !names::same(&it.table, &write.table)),
+                    facts,
+                ),
                 // The table's own triggers do not fire.
                 tracing: Tracing::of(&write, &steps, false, false, facts)
                     .filter(|_| steps.iter().any(|it| it.cause == Cause::ForeignKey)),
@@ -199,13 +216,25 @@ impl Outline {
             may_spoil_index: may_keep_rows && may_spoil_index(steps, facts),
             gives_commands: fired.iter().any(|trigger| trigger.body.gives_commands),
             watched: Watched::of_steps(steps, None, facts),
+            cycles: ReplaceCycle::among(steps, facts),
             tracing: Tracing::of(write, steps, tallies, may_keep_rows, facts),
             is_legacy_rename: false,
             named: Named::by(statement, &fired, facts),
+            computing: computing(steps.iter(), facts),
             is_for_one_row: false,
             skipped: Skipped::by_write(statement, write, steps, facts),
         }
     }
+}
+
+fn computing<'a, 'b: 'a>(
+    steps: impl Iterator<Item = &'a Step<'b>>,
+    facts: &SchemaFacts,
+) -> BTreeSet<(String, bool)> {
+    steps
+        .filter(|it| facts.computed_from(&it.table).next().is_some())
+        .map(|it| (it.table.clone(), it.event != Event::Delete))
+        .collect()
 }
 
 impl Verb {

@@ -85,6 +85,26 @@ impl Connection {
         outcome
     }
 
+    /// Compiles writes to a table without CHECKs, foreign keys and triggers, as a replica runs them. It keeps none of them.
+    pub(crate) fn compile_as_replica(&mut self, table: &str, statements: &[String]) -> Result<()> {
+        let (table, schema) = (crate::ddl::fold(table), self.inner.current_schema());
+        let has_triggers = schema.get_triggers_for_table(ROOT, &table).next().is_some();
+        // A schema that is shared would be copied.
+        drop(schema);
+        let edits = Vec::from_iter(has_triggers.then(|| Edit::Triggers(table, Vec::new())));
+        let compile = |it: &mut Self| {
+            statements.iter().try_for_each(|sql| {
+                drop(it.cache.take(sql));
+                it.take_statement(sql).map(drop)
+            })
+        };
+        let were_ignored = self.inner.check_constraints_ignored();
+        self.inner.set_check_constraints_ignored(true);
+        let outcome = self.without_foreign_keys(|it| it.run_under(edits, compile));
+        self.inner.set_check_constraints_ignored(were_ignored);
+        outcome
+    }
+
     /// Runs statements that write rows, with each key in a form that the engine can enforce. ALTER TABLE would
     /// store that form, and COMMIT may hand it to other connections: neither may run here.
     pub fn with_regular_keys<T>(&mut self, run: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {

@@ -17,6 +17,7 @@ use super::replacement::{Args, at, text};
 use super::translate::{from_core, to_aborting_error, to_core, to_function_error};
 use super::{Nested, Reads};
 use crate::error::Result;
+use crate::statement_gate::steady::{UNLESS_AMONG, is_one_of};
 use crate::statement_gate::{Mending, Tracing, query_in_zone};
 use crate::value::Value;
 
@@ -71,6 +72,7 @@ pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions
             Call(may_be_misread),
         ),
         (IN_ZONE, FunctionArity::Variadic, Call(in_zone)),
+        (UNLESS_AMONG, FunctionArity::Exact(3), Call(unless_among)),
     ] {
         let function = tc::ExternalFunc::new_native_scalar(name.into(), arity, false, call)?;
         options = options.extension_function(function);
@@ -87,6 +89,14 @@ fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
         }
         it => to_function_error(it),
     })
+}
+
+fn unless_among(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
+    let message: &str = &text(at(args, 2));
+    match is_one_of(&text(at(args, 1)), &text(at(args, 0))) {
+        true => Err(to_function_error(message)),
+        false => Ok(at(args, 0).clone()),
+    }
 }
 
 fn may_be_misread(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {

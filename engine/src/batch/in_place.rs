@@ -17,10 +17,9 @@ use crate::batch::spool::Spool;
 use crate::batch::{BatchReader, Record};
 use crate::ddl::fold;
 use crate::error::Result;
-use crate::names;
 use crate::schema::TableShape;
 use crate::schema::objects::Objects;
-use crate::schema::row_statements::{list_query, range_query};
+use crate::schema::row_statements::{list_query, range_query, update};
 use crate::value::{Value, ValueRef};
 
 /// Fewer keys of rows that may be here are not worth a second reading.
@@ -141,7 +140,7 @@ impl InPlace {
         let waiting = std::mem::take(&mut self.waiting);
         let (equal, changed, differing) = self.compare(connection, &waiting)?;
         let columns = || (0..differing.len()).filter(|column| differing[*column]);
-        let sql = self.update(columns());
+        let sql = update(&self.shape, columns());
         for &at in &changed {
             let (rowid, values) = &waiting[at];
             let values = columns().map(|column| values[column].as_ref());
@@ -197,16 +196,5 @@ impl InPlace {
             Ok(())
         })?;
         Ok((equal, changed, differing))
-    }
-
-    fn update(&self, columns: impl Iterator<Item = usize>) -> String {
-        let set =
-            columns.map(|column| format!("{} = ?", names::quote(&self.shape.columns[column])));
-        let set: Vec<String> = set.collect();
-        let (table, rowid) = (
-            self.shape.quoted_name(),
-            names::quote(&self.shape.rowid_alias),
-        );
-        format!("UPDATE {table} SET {} WHERE {rowid} = ?", set.join(", "))
     }
 }

@@ -11,9 +11,8 @@ use std::sync::Arc;
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
-use crate::names;
 use crate::schema::TableShape;
-use crate::schema::row_statements::{RowStatements, highest_key_query};
+use crate::schema::row_statements::{self, RowStatements, highest_key_query};
 use crate::value::{Value, ValueRef};
 
 /// A list of keys is worth its start from this many on.
@@ -137,13 +136,7 @@ pub(crate) fn delete_rows(
     };
     // Keys beyond the last row are new ones: a bulk load deletes nothing.
     let present = keys.partition_point(|key| *key <= highest);
-    let delete = |condition: &str| {
-        let (table, rowid) = (
-            table.shape.quoted_name(),
-            names::quote(&table.shape.rowid_alias),
-        );
-        format!("DELETE FROM {table} WHERE {rowid} {condition}")
-    };
+    let delete = |condition: &str| row_statements::delete(&table.shape, condition);
     for stretch in stretches(&keys[..present], DELETE_RANGE) {
         match stretch {
             Stretch::Range(keys) => {

@@ -66,7 +66,20 @@ pub(crate) fn list_query(shape: &TableShape) -> String {
     )
 }
 
-fn insert(shape: &TableShape, rows: usize) -> String {
+/// Deletes the rows whose row id meets a condition, such as `= ?`.
+pub(crate) fn delete(shape: &TableShape, condition: &str) -> String {
+    let (table, rowid) = (shape.quoted_name(), names::quote(&shape.rowid_alias));
+    format!("DELETE FROM {table} WHERE {rowid} {condition}")
+}
+
+/// Sets the columns at these places in one row.
+pub(crate) fn update(shape: &TableShape, columns: impl Iterator<Item = usize>) -> String {
+    let set = Vec::from_iter(columns.map(|at| format!("{} = ?", names::quote(&shape.columns[at]))));
+    let (table, rowid) = (shape.quoted_name(), names::quote(&shape.rowid_alias));
+    format!("UPDATE {table} SET {} WHERE {rowid} = ?", set.join(", "))
+}
+
+pub(crate) fn insert(shape: &TableShape, rows: usize) -> String {
     let row = format!("(?{})", ", ?".repeat(shape.columns.len()));
     format!(
         "INSERT OR ABORT INTO {}({}, {}) VALUES {}",

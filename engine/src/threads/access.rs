@@ -3,7 +3,7 @@
 mod lookup;
 mod table;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex};
 
 pub(crate) use table::{ReservingInsert, Table, add};
@@ -47,6 +47,8 @@ pub(crate) struct Access {
 #[derive(Default)]
 pub(crate) struct Catalog {
     tables: Mutex<HashMap<String, Arc<Table>>>,
+    /// The writes that replicas are known to be able to apply.
+    pub(super) applicable: parking_lot::Mutex<HashSet<(String, bool)>>,
 }
 
 impl Pin {

@@ -19,6 +19,7 @@ use crate::statement_gate::{
 use crate::stored_text::carried;
 use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::alter_column::AlteredColumn;
+use crate::threads::applicable;
 use crate::threads::cancel::Reason;
 use crate::threads::counts::{Mark, applied_clause, has_failed_in_update};
 use crate::threads::dependents::Dependents;
@@ -51,6 +52,7 @@ pub(crate) fn run(
     limits: RunLimits,
 ) -> Result<Reply> {
     (statement.inspected.outline).check_duties(statement.cancel.is_translated)?;
+    applicable::check_write(connection, gate.facts, &statement.inspected.outline)?;
     let outcome = run_and_note(connection, ledger, gate, statement, limits);
     if connection.take_half_written() && outcome.is_err() && !connection.is_autocommit() {
         connection.execute("ROLLBACK", &[])?;
@@ -237,14 +239,16 @@ fn run_once(
         )),
         ..statement.clone()
     };
-    evictions::run(connection, &statement.inspected.outline.watched, |c| {
+    evictions::run(connection, &statement.inspected.outline, |c| {
         key_order::run(c, facts.of_gate(), &own, run)
     })
 }
 
 fn is_watched(statement: &Statement) -> bool {
     let watched = &statement.inspected.outline.watched;
-    !watched.evicting.is_empty() || !watched.generated.is_empty()
+    !watched.evicting.is_empty()
+        || !watched.generated.is_empty()
+        || !statement.inspected.outline.cycles.is_empty()
 }
 
 /// Schema statements have no time limit, and go on when their client leaves. Only a kill stops them.
@@ -280,6 +284,7 @@ fn run_schema_statement(
     members::check_statement(connection, schema, &parsed)?;
     let run_own =
         |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
+    let version = connection.schema_version()?;
     members::with_corrected_functions(connection, &parsed, |connection| {
         view_tables::around(connection, (schema, &parsed), run_own, |connection| {
             connection.supervise(Interval::Usual);
@@ -310,7 +315,11 @@ fn run_schema_statement(
                     .try_for_each(|sql| connection.execute(sql, &[]).map(drop))
             })
         })
-    })
+    })?;
+    match connection.schema_version()? == version {
+        true => Ok(()),
+        false => applicable::check_definition(connection, schema, &parsed),
+    }
 }
 
 fn run_parsed(
@@ -397,7 +406,7 @@ fn run_logged(connection: &mut Connection, statement: &Statement, parsed: &Stmt)
     // The actions of foreign keys can update rows when a table is dropped.
     if is_watched(statement) {
         connection.clear_statements();
-        return evictions::run(connection, &statement.inspected.outline.watched, run);
+        return evictions::run(connection, &statement.inspected.outline, run);
     }
     let Kind::Ddl(DdlInfo::CreateTableAs { table, .. }) = &statement.inspected.kind else {
         return run(connection);

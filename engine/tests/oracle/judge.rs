@@ -36,7 +36,7 @@ pub struct Difference {
 
 /// Both databases.
 pub struct Judge {
-    node: Node,
+    pub node: Node,
     sqlite: Sqlite,
     loaded: Option<Setup>,
     /// SQLite in other ways, made when first needed.

@@ -33,7 +33,7 @@ use judge::{Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
 use tidegate_engine::statement_gate;
-use tidegate_testing::sizes::{expects_rare_cases, first_seed, sized};
+use tidegate_testing::sizes::{expects_rare_cases, first_seed, repeat, sized};
 
 /// All answers to the usual schemas from this seed on are right. Other seeds can still find differences.
 const FIRST_SEED: u64 = 56;
@@ -126,6 +126,7 @@ fn run(case: fn(u64) -> Case, seeds: Range<u64>) -> Tally {
                 break;
             }
             run_case(seed, case(seed), &mut judge, &mut tally);
+            require(seed, judge.node.check_copies());
         }
         tally
     };
@@ -139,6 +140,10 @@ fn run(case: fn(u64) -> Case, seeds: Range<u64>) -> Tally {
         }
         all
     })
+}
+
+fn require(seed: u64, copies: tidegate_engine::Result<()>) {
+    copies.unwrap_or_else(|error| panic!("{}: {error}", repeat(seed)));
 }
 
 fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
@@ -163,6 +168,7 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
         if let Some(rng) = &mut rng {
             question = variants::of_write(&question, &setup.tables, judge.sqlite(), rng);
         }
+        require(seed, judge.node.feed_replica());
         let verdict = judge.write(&question);
         let differs = matches!(verdict, Verdict::Differs(_));
         let is_done = !matches!(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::testing::patient_options;
+use tidegate_engine::testing::{Copies, patient_options};
 use tidegate_engine::{Engine, Error, Params, Session, Value};
 use tokio::runtime::Runtime;
 
@@ -20,8 +20,9 @@ pub struct Node {
     session: Session,
     /// A panic was seen. Another node is made: after several of them this one would end itself.
     pub is_spent: bool,
+    copies: Copies,
     /// Dropped before its directory.
-    _engine: Arc<Engine>,
+    engine: Arc<Engine>,
     _dir: tempfile::TempDir,
 }
 
@@ -41,7 +42,8 @@ impl Node {
             runtime: runtime.expect("a runtime"),
             session: engine.session(),
             is_spent: false,
-            _engine: engine,
+            copies: Copies::of(engine.store(), dir.path()).expect("copies"),
+            engine,
             _dir: dir,
         }
     }
@@ -77,6 +79,19 @@ impl Node {
         (failure, Vec::new())
     }
 
+    /// Has the replica apply the writes so far.
+    pub fn feed_replica(&mut self) -> Result<(), Error> {
+        self.copies.feed(self.engine.store())
+    }
+
+    /// Checks the replica, the indexes and a restore. A node that has panicked has been reported already.
+    pub fn check_copies(&mut self) -> Result<(), Error> {
+        match self.is_spent {
+            true => Ok(()),
+            false => self.copies.check(self.engine.store()),
+        }
+    }
+
     pub fn enforce_foreign_keys(&mut self, on: bool) {
         self.ask(&Question::plain(format!(
             "PRAGMA foreign_keys = {}",
@@ -102,5 +117,13 @@ impl Node {
             )))
             .is_ok()
         })
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            self.check_copies().expect("sound copies");
+        }
     }
 }

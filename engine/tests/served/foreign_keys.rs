@@ -1,6 +1,7 @@
 //! Foreign keys act as SQLite's: the same statements fail, the same rows stay, and a replica is equal.
 
 mod generated;
+mod replace_cycles;
 #[path = "../oracle/generator/rng.rs"]
 mod rng;
 
@@ -8,8 +9,8 @@ use std::time::Duration;
 
 use rusqlite::types::ValueRef;
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::testing::{Replica, differences};
-use tidegate_engine::{Session, Value};
+use tidegate_engine::testing::Copies;
+use tidegate_engine::{Error, Session, Value};
 
 use crate::support::{Node, code, integer, ok, run};
 
@@ -23,24 +24,21 @@ struct Twins {
     sqlite: rusqlite::Connection,
     /// What has run, to be shown with a difference.
     said: Vec<String>,
-    replica: Replica,
+    copies: Copies,
     node: Node,
-    _dir: tempfile::TempDir,
 }
 
 impl Twins {
     fn new() -> Self {
         let node = Node::start_with(|options| options.synchronous = Synchronous::Normal);
-        let dir = tempfile::tempdir().unwrap();
         let sqlite = rusqlite::Connection::open_in_memory().unwrap();
         sqlite.execute_batch("PRAGMA foreign_keys = ON").unwrap();
         Self {
             session: node.session(),
             sqlite,
             said: Vec::new(),
-            replica: Replica::open(dir.path()).unwrap(),
+            copies: node.copies(),
             node,
-            _dir: dir,
         }
     }
 
@@ -70,6 +68,10 @@ impl Twins {
     /// some REPLACEs, upserts and failed INSERTs.
     async fn same_unless_sqlite_errs(&mut self, sql: &str) -> Option<bool> {
         let ours = run(&mut self.session, sql).await.map(|result| result.rows);
+        self.compare(sql, ours)
+    }
+
+    fn compare(&mut self, sql: &str, ours: Result<Vec<Vec<Value>>, Error>) -> Option<bool> {
         let theirs = self.ask_sqlite(sql);
         let orphans = || self.ask_sqlite("PRAGMA foreign_key_check").unwrap().len();
         match (&ours, &theirs) {
@@ -110,10 +112,8 @@ impl Twins {
     }
 
     fn replica_is_equal(&mut self) {
-        let store = self.node.engine.store();
-        self.replica.follow(store).unwrap();
-        let found = differences(store, &self.replica.store).unwrap();
-        assert!(found.is_empty(), "{found:?}\n{}", self.said.join(";\n"));
+        let found = self.copies.check(self.node.engine.store());
+        assert!(found.is_ok(), "{found:?}\n{}", self.said.join(";\n"));
     }
 }
 

@@ -349,7 +349,7 @@ async fn judge(kinds: &[Option<Isolation>]) -> u64 {
             ok(&mut session, sql).await;
             sqlite.execute_batch(sql).unwrap();
         }
-        let mut compared = 0;
+        let (mut compared, mut copies) = (0, node.copies());
         for (step, transaction) in interleave(&node, seed, kinds).await {
             sqlite.execute_batch("BEGIN").unwrap();
             for (statement, answer) in &transaction.answered {
@@ -376,6 +376,13 @@ async fn judge(kinds: &[Option<Isolation>]) -> u64 {
                 "seed {seed}: {table}"
             );
         }
+        assert_eq!(
+            copies
+                .check(node.engine.store())
+                .map_err(|it| it.to_string()),
+            Ok(()),
+            "seed {seed}"
+        );
         let stats = node.engine.transaction_stats();
         println!("seed {seed}: {compared} answers compared, {stats:?}");
         assert!(

@@ -22,6 +22,7 @@ mod roles;
 mod sessions;
 mod settings;
 mod short_reads;
+mod stored_expressions;
 mod streaming;
 mod support;
 mod transactions;

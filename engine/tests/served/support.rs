@@ -3,14 +3,14 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use tidegate_engine::testing::patient_options;
+use tidegate_engine::testing::{Copies, patient_options};
 use tidegate_engine::{Engine, Options, Params, Result, ResultSet, Session};
 use tidegate_testing::waiting::{Wait, in_time};
 
 /// An engine that takes writes, in a directory of its own.
 pub struct Node {
     pub engine: Arc<Engine>,
-    _dir: tempfile::TempDir,
+    dir: tempfile::TempDir,
 }
 
 impl Node {
@@ -24,7 +24,11 @@ impl Node {
         change(&mut options);
         let engine = Engine::open(options).unwrap();
         engine.start_primary("n1", "test").unwrap();
-        Self { engine, _dir: dir }
+        Self { engine, dir }
+    }
+
+    pub fn copies(&self) -> Copies {
+        Copies::of(self.engine.store(), self.dir.path()).unwrap()
     }
 
     pub fn session(&self) -> Session {

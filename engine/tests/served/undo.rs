@@ -1,6 +1,5 @@
 //! Undoing writes that have outgrown the page cache, or the memory for their journal.
 
-use tidegate_engine::testing::{Replica, differences};
 use tidegate_engine::{Error, Session, Value, memory};
 use tidegate_testing::sizes::{expects_rare_cases, first_seed, sized};
 
@@ -122,13 +121,7 @@ async fn assert_sound(node: &Node, session: &mut Session) {
         ok(session, "PRAGMA integrity_check").await.rows,
         [[Value::from("ok")]]
     );
-    let dir = tempfile::tempdir().unwrap();
-    let mut replica = Replica::open(dir.path()).unwrap();
-    replica.follow(node.engine.store()).unwrap();
-    assert_eq!(
-        differences(node.engine.store(), &replica.store).unwrap(),
-        [""; 0]
-    );
+    node.copies().check(node.engine.store()).unwrap();
 }
 
 #[tokio::test]

@@ -39,6 +39,10 @@ impl Guards {
             for column in columns {
                 guards.add(&column.expr, where_clause.as_deref());
             }
+            guards.note_index(columns, where_clause.as_deref());
+        }
+        for column in columns_of(statement) {
+            guards.note_column(column);
         }
         let mut constraints = columns_of(statement).iter().flat_map(|it| &it.constraints);
         guards.are_needed |= constraints.any(|it| matches!(&it.constraint, ColumnConstraint::Default(value) if has_rare_form(&**value)));

@@ -213,6 +213,8 @@ impl Generator {
                 8 => format!("({name}) WHERE {other} IS NULL"),
                 9 => format!("({name} COLLATE NOCASE)"),
                 10 => format!("(lower({name}))"),
+                11 => format!("(julianday({name}, {other} || ' days'))"),
+                12 => format!("({name} + 0, typeof({other})) WHERE {name} <> '1'"),
                 _ => format!("({name})"),
             };
             let unique = if self.rng.chance(6) { "UNIQUE " } else { "" };

@@ -10,8 +10,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ffi};
 use tidegate_engine::statement_gate::{LEGACY_ALTER_TABLE, SessionValues};
 use tidegate_engine::store::Synchronous;
-use tidegate_engine::testing::patient_options;
-use tidegate_engine::testing::{Replica, differences};
+use tidegate_engine::testing::{Copies, patient_options};
 use tidegate_engine::{Engine, Error, Params, ResultSet, Session, Value};
 use tokio::runtime::Runtime;
 
@@ -43,10 +42,11 @@ type Rows = Vec<Vec<Value>>;
 
 pub struct Twins {
     runtime: Runtime,
+    copies: Copies,
     engine: Arc<Engine>,
     sessions: [Session; 2],
     sqlite: [Connection; 2],
-    dir: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 pub struct Difference {
@@ -90,8 +90,9 @@ impl Twins {
             runtime: runtime.enable_all().build().expect("a runtime"),
             sessions: [engine.session(), engine.session()],
             sqlite: [connect(), connect()],
+            copies: Copies::of(engine.store(), dir.path()).expect("copies"),
             engine,
-            dir,
+            _dir: dir,
         }
     }
 
@@ -179,13 +180,9 @@ impl Twins {
     }
 
     /// The rows that a failed statement keeps must be in the log too.
-    fn compare_replica(&self) -> Result<(), Difference> {
-        let source = self.engine.store();
-        let found = Replica::open(&self.dir.path().join("replica")).and_then(|mut replica| {
-            while replica.follow(source)?.is_some() {}
-            differences(source, &replica.store)
-        });
-        same("replica", found.map_err(|e| e.to_string()), Ok(Vec::new()))
+    fn compare_replica(&mut self) -> Result<(), Difference> {
+        let found = self.copies.check(self.engine.store());
+        same("replica", found.map_err(|e| e.to_string()), Ok(()))
     }
 
     fn turn(&mut self, at: usize, sql: &str) -> Result<&'static str, Difference> {

@@ -1,5 +1,6 @@
 //! Generated declarations and chains of ALTER, in every layout, compared with SQLite after each statement.
 
+use tidegate_engine::testing::Copies;
 use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
 
 use crate::inspected::Bench;
@@ -194,6 +195,8 @@ async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
     let mut ran = 0;
     for seed in seeds(0, count) {
         let (mut generator, mut bench) = (Generator(seed), Bench::new().await);
+        let dir = tempfile::tempdir().unwrap();
+        let mut copies = Copies::of(bench.store(), dir.path()).unwrap();
         let mut script = "CREATE TABLE first(a, b)".to_owned();
         bench.run(&script).await;
         let mut known = tables(&mut bench).await;
@@ -211,12 +214,8 @@ async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
                 known = tables(&mut bench).await;
             }
         }
-        // This compiles every index and CHECK.
-        assert_eq!(
-            bench.answer("PRAGMA integrity_check").await,
-            ["'ok'"],
-            "seed {seed}:\n{script}"
-        );
+        let found = copies.check(bench.store());
+        assert!(found.is_ok(), "{found:?} in seed {seed}:\n{script}");
     }
     assert!(
         !expects_rare_cases() || ran > count * STATEMENTS as u64 / 2,

@@ -129,6 +129,11 @@ impl Bench {
         Self::of(tempfile::tempdir().unwrap())
     }
 
+    /// The data directory of the primary.
+    pub fn store(&self) -> &tidegate_engine::Store {
+        self.primary.engine().store()
+    }
+
     /// Of a file that SQLite made with this script.
     pub fn imported(script: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,6 @@
 //! Every form of parameter: numbers, names, values and column names, also where the statement is rewritten.
 
+use tidegate_engine::testing::Copies;
 use tidegate_engine::{Params, Value};
 use tidegate_testing::sizes::{seeds, sized};
 
@@ -61,6 +62,8 @@ fn generated_parameters_are_numbered_named_and_bound_as_in_sqlite() {
     twins.run(
         "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('w1 w2'), ('w2 w3'), ('w4 w1')",
     );
+    let dir = tempfile::tempdir().unwrap();
+    let mut copies = Copies::of(twins.engine.store(), dir.path()).unwrap();
     for seed in seeds(0, sized(100, 600, 20_000)) {
         let mut rng = Rng::new(seed);
         let mut parts = rng.pick(&STATEMENTS).split('%');
@@ -99,6 +102,7 @@ fn generated_parameters_are_numbered_named_and_bound_as_in_sqlite() {
             twins.run("COMMIT");
         }
     }
+    copies.check(twins.engine.store()).unwrap();
 }
 
 #[test]
