@@ -2,6 +2,7 @@
 """Prints the size and the import cycles of each crate, without compiling.
 
 Fails when an import cycle is too long, a manifest names a dependency that the crate never uses,
+a crate of the daemon lacks the lint of clippy.toml,
 or a folder of cluster/databases reaches past its place in the table of that crate's lib.rs.
 With --cycles it also lists the files of each cycle.
 Sources are read as text: calls of methods are not imports.
@@ -21,6 +22,7 @@ ROOT = Path(__file__).resolve().parent.parent
 CYCLE_FILES_MAX = 12
 # Packages whose library has another name.
 LIBRARIES = {"md-5": "md5", "rustls-webpki": "webpki", "tz-rs": "tz"}
+READERS_LINT = "#![cfg_attr(not(test), warn(clippy::disallowed_methods))]"
 LAYERED = ROOT / "cluster/databases/src"
 # In that crate, only these folders may contain what the pattern finds.
 RESERVED = {
@@ -148,6 +150,16 @@ def unused_dependencies(package: dict[str, Any]) -> list[str]:
     return sorted(name for name in names if not {name, LIBRARIES.get(name, name.replace("-", "_"))} & used)
 
 
+def may_skip_purposes(package: dict[str, Any]) -> bool:
+    """Tells whether a crate of the daemon could open a reader without the lint of clippy.toml."""
+    folder = Path(package["manifest_path"]).parent
+    return (
+        folder.relative_to(ROOT).parts[0] in ("cluster", "replica")
+        and any(it["name"] == "tidegate-engine" and it["kind"] is None for it in package["dependencies"])
+        and READERS_LINT not in (folder / "src/lib.rs").read_text()
+    )
+
+
 def main() -> int:
     command = ["cargo", "metadata", "--no-deps", "--format-version", "1"]
     packages = json.loads(subprocess.check_output(command, cwd=ROOT))["packages"]
@@ -168,6 +180,8 @@ def main() -> int:
                 f"{name} has an import cycle of {len(found[0])} files, and {CYCLE_FILES_MAX} are allowed: "
                 + " ".join(found[0])
             )
+        if may_skip_purposes(package):
+            problems.append(f"{name}/src/lib.rs uses the engine, so it needs {READERS_LINT}")
         for dependency in unused_dependencies(package):
             problems.append(
                 f"{name}/Cargo.toml: {dependency} is unused: remove it, "

@@ -17,6 +17,8 @@
 //! | `openapi` | the OpenAPI document of all routes |
 //! | [`admin`], [`cli`] | the admin API, and the commands that call it |
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod activity;
 pub mod admin;
 pub mod cli;

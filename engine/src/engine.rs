@@ -203,7 +203,7 @@ impl Engine {
         let (writer, thread) = writer::spawn(&self.shared, unused)?;
         self.lock_threads().push(thread);
         self.writer.get_or_init(|| writer);
-        self.end_doubt();
+        self.shared.overlap.marker.lead();
         self.shared.set_role(Role::Primary);
         Ok(())
     }
@@ -309,6 +309,7 @@ impl Engine {
         self.with_maintenance(|maintenance, shared| {
             shared.facts.refresh(maintenance.connection(shared)?)
         })?;
+        self.shared.overlap.marker.confirm(head.seq);
         self.shared.publish_head(head);
         Ok(())
     }
@@ -318,6 +319,7 @@ impl Engine {
         if applier.connection().last_schema_version() != self.shared.facts.get().version() {
             return self.note_applied(head);
         }
+        self.shared.overlap.marker.confirm(head.seq);
         self.shared.publish_head(head);
         Ok(())
     }
@@ -328,6 +330,7 @@ impl Engine {
         let done = self.with_maintenance(|maintenance, shared| {
             maintenance.checkpointer.when_due(shared);
             if idle {
+                shared.overlap.marker.sync();
                 maintenance.checkpointer.when_idle(shared);
             }
             Ok(())

@@ -23,6 +23,7 @@
 //! | `damage`, `sums` | page checksums, the scrub, and the record of damage |
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
 //! | `mirror` | the schema and the generations of a mirror for embedded replicas |
+//! | `exits` | whether rows may leave this copy |
 //! | `overlap` | commits that a replica syncs while its primary does |
 //! | `bulk` | schema statements that write more than fits into memory |
 //! | `compaction` | returning the space of deleted data while the node serves |
@@ -48,6 +49,8 @@ mod defaults;
 pub mod disk;
 pub mod ending;
 pub mod engine;
+#[doc(hidden)]
+pub mod exits;
 pub mod fence;
 #[doc(hidden)]
 pub mod foreign_key_switch;
@@ -65,6 +68,8 @@ pub mod mirror;
 
 #[doc(hidden)]
 pub mod mysql_report;
+#[doc(hidden)]
+pub mod oldest_release;
 mod opaque;
 pub mod options;
 #[doc(hidden)]

@@ -30,6 +30,7 @@ use crate::change::Seq;
 use crate::ending::Ending;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
+use crate::exits::Purpose;
 use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::freshness::Freshness;
 use crate::locking::{CONFLICT, DEADLOCK, Isolation, is_lock_command};
@@ -442,7 +443,7 @@ impl Session {
             inspected.kind,
             Kind::Read | Kind::Begin(_) | Kind::Savepoint(_)
         ) && !self.is_internal
-            && let Err(error) = self.engine.require_confirmed()
+            && let Err(error) = self.engine.store().permit(Purpose::Client)
         {
             return (Asked::Read, Err(error));
         }

@@ -31,7 +31,7 @@
 use std::fs::File;
 use std::ops::DerefMut;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -87,6 +87,10 @@ pub struct Store {
     dir: PathBuf,
     /// Dropped before the database.
     pub(crate) kept: kept_reader::KeptReader,
+    /// An engine runs this copy as the primary.
+    pub(crate) leads: AtomicBool,
+    /// An engine has found that the last commit may be unconfirmed.
+    pub(crate) is_in_doubt: Arc<AtomicBool>,
     database: Database,
     /// None in a [scratch copy](Self::into_scratch).
     synchronous: Option<Synchronous>,
@@ -162,6 +166,8 @@ impl Store {
             sums: Opaque::new(sums),
             dir: dir.to_owned(),
             kept: kept_reader::KeptReader::default(),
+            leads: false.into(),
+            is_in_doubt: Arc::default(),
             database,
             synchronous: Some(synchronous),
             cache_kib,
@@ -250,7 +256,7 @@ impl Store {
         }
     }
 
-    /// A connection that can only read.
+    /// A connection that can only read, whatever the condition of this copy.
     pub fn reader(&self) -> Result<Connection> {
         let mut connection = self.bare()?;
         connection.forbid_writes();

@@ -5,6 +5,7 @@
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::batch::rejoin;
 use tidegate_engine::damage::Kind;
+use tidegate_engine::exits::{Purpose, Ruling};
 use tidegate_engine::{Engine, ReadView, Role, Seq, names};
 use tonic::metadata::{MetadataMap, MetadataValue};
 
@@ -18,10 +19,6 @@ use crate::wire::{Asking, Description};
 const CONDITION_METADATA: &str = "tidegate-copy";
 /// A request with this key asks the source to check its indexes.
 const SUSPECT_METADATA: &str = "tidegate-suspect";
-
-/// Why a node whose file was edited refuses a peer.
-pub(crate) const EDITED: &str =
-    "another program has changed the source's database, and its rows are not verified";
 
 /// How far a follower can rely on a source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -103,24 +100,19 @@ pub(crate) fn is_suspicion(request: &MetadataMap) -> bool {
     request.contains_key(SUSPECT_METADATA)
 }
 
-/// True while nobody may get rows of this copy, because another program has changed it. Blocks before it has a role.
-pub(crate) fn withholds_rows(engine: &Engine) -> bool {
-    engine.damage().is_some_and(|it| it.kind == Kind::Edited)
-        || (engine.role() == Role::Starting && engine.edit().is_some())
-}
-
-/// True if a stream from this position could carry an edit. A follower that lacks no row may attach to a primary,
-/// because its consistency check is what verifies the file. Any other source would only make it look diverged. Blocks.
-pub(crate) fn would_spread_edit(engine: &Engine, connection: &mut Connection, from: Seq) -> bool {
-    if engine.role() != Role::Primary && engine.edit().is_some() {
-        return true;
-    }
-    if !withholds_rows(engine) {
-        return false;
-    }
-    let view = ReadView::begin(connection, engine.store().gate());
-    match view.and_then(|mut view| rejoin::tail(&mut view, from)) {
-        Ok(touched) => touched.keys().any(|table| names::is_user(table)),
-        Err(_) => true,
-    }
+/// Says why this copy gives no stream from this position, if it gives none. Blocks.
+pub(crate) fn against_stream(
+    engine: &Engine,
+    connection: &mut Connection,
+    from: Seq,
+) -> Option<String> {
+    let store = engine.store();
+    let refusal = store.condition(Purpose::Stream, Ruling::No).or_else(|| {
+        let condition = store.condition(Purpose::Stream, Ruling::Check)?;
+        let view = ReadView::begin(connection, store.gate());
+        let touched = view.and_then(|mut view| rejoin::tail(&mut view, from));
+        let has_all_rows = touched.is_ok_and(|it| !it.keys().any(|table| names::is_user(table)));
+        (!has_all_rows).then_some(condition)
+    });
+    refusal.map(|it| format!("the source {}", it.words()))
 }

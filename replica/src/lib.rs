@@ -20,6 +20,8 @@
 //!
 //! Limits and intervals are in [`settings`]. Membership, leases, HTTP and configuration files belong to other crates.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod archive;
 pub mod backoff;
 pub mod blocking;

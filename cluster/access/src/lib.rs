@@ -13,6 +13,8 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod auth;
 pub mod enforcement;
 pub mod expiry;

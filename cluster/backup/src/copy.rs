@@ -12,10 +12,12 @@ use axum::http::{HeaderValue, Response, header};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::exits::{Condition, Purpose, Ruling};
 use tidegate_engine::snapshot::{CHUNK_BYTES, Snapshot};
 use tidegate_engine::{Engine, ReadView};
+use tidegate_node::exits;
 use tidegate_node::mounted::EngineSlot;
-use tidegate_node::status::{NodeStatus, State, Verdict};
+use tidegate_node::status::NodeStatus;
 use tidegate_replica::archive::reading::Reading;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
@@ -48,39 +50,43 @@ pub enum Refused {
 
 /// Takes a backup, and streams it as the response.
 pub async fn stream(slot: &EngineSlot, status: NodeStatus) -> Result<Response<Body>, Error> {
-    require_ready(&status)?;
-    stream_with(slot, &status, None).await
+    stream_for(Purpose::Download, slot, &status).await
 }
 
-/// The same, also on a node that is not ready, which may have the only copy, unless its rows are known to be wrong or
-/// are in doubt. The first line then has a `warning`.
+/// The same, also on a node that is not ready, which may have the only copy, unless its rows are known to be wrong.
+/// The first line then has a `warning`.
 pub async fn stream_unready(
     slot: &EngineSlot,
     status: NodeStatus,
 ) -> Result<Response<Body>, Error> {
-    let is_suspect = matches!(
-        status.state,
-        State::Diverged | State::Stalled | State::IoError | State::Snapshotting
-    ) || status.stalled.is_some()
-        || status
-            .proof
-            .as_ref()
-            .is_some_and(|proof| proof.verdict == Verdict::Diverged);
-    if status.state == State::Ready || is_suspect || status.cluster_id.is_empty() {
-        return stream(slot, status).await;
-    }
-    let warning = format!(
-        "{} is not ready ({}): the file has this node's rows, which may differ from the cluster's latest state",
-        status.node,
-        status.state.as_str()
-    );
-    stream_with(slot, &status, Some(warning)).await
+    stream_for(Purpose::Export, slot, &status).await
 }
 
-async fn stream_with(
+fn warning(purpose: Purpose, slot: &EngineSlot, status: &NodeStatus) -> Option<String> {
+    let of_copy = slot
+        .get()
+        .and_then(|it| it.store().condition(purpose, Ruling::Warn));
+    let of_node = exits::condition(status, purpose, Ruling::Warn);
+    let unready = of_node.map(|_| format!("is not ready ({})", status.state.as_str()));
+    let reasons = Vec::from_iter(
+        unready
+            .as_deref()
+            .into_iter()
+            .chain(of_copy.map(|it| it.words())),
+    );
+    (!reasons.is_empty()).then(|| {
+        format!(
+            "{} {}: the file has this node's rows, which may differ from the cluster's latest state",
+            status.node,
+            reasons.join(", ")
+        )
+    })
+}
+
+async fn stream_for(
+    purpose: Purpose,
     slot: &EngineSlot,
     status: &NodeStatus,
-    warning: Option<String>,
 ) -> Result<Response<Body>, Error> {
     #[derive(Serialize)]
     struct Head {
@@ -89,7 +95,11 @@ async fn stream_with(
         #[serde(skip_serializing_if = "Option::is_none")]
         warning: Option<String>,
     }
-    let (permit, reading) = take(slot).await?;
+    require_fit(status, purpose)?;
+    // A condition may begin or end while the pages are read.
+    let before = warning(purpose, slot, status);
+    let (permit, reading) = take(slot, purpose).await?;
+    let warning = before.or_else(|| warning(purpose, slot, status));
     let base = Base::new(&Maker::of(status), &reading, "").map_err(Error::Failed)?;
     let snapshot = reading
         .copy
@@ -154,12 +164,12 @@ pub async fn put(
         let folder = opening
             .await
             .map_err(|error| Refused::ByPlace(error.into()))?;
-        require_ready(&status).map_err(|error| Refused::Now(error.into()))?;
+        require_fit(&status, Purpose::Download).map_err(|error| Refused::Now(error.into()))?;
         let sound = slot
             .get()
-            .map_or(Ok(()), |it| soundness::require_undamaged(it.store().dir()));
+            .map_or(Ok(()), |it| soundness::permit(it.store(), Purpose::Backup));
         sound.map_err(|error| Refused::Now(error.to_string()))?;
-        let (permit, reading) = take(&slot)
+        let (permit, reading) = take(&slot, Purpose::Backup)
             .await
             .map_err(|error| Refused::Now(error.into()))?;
         let writing = off_thread(move || {
@@ -200,22 +210,26 @@ pub fn told(base: &Base, place: Option<String>) -> Value {
     })
 }
 
-fn require_ready(status: &NodeStatus) -> Result<(), Error> {
-    if status.state != State::Ready {
-        return Err(Error::Unavailable(format!(
-            "{} is {}: take the backup of a node that is ready",
-            status.node,
-            status.state.as_str()
-        )));
-    }
-    Ok(())
+fn require_fit(status: &NodeStatus, purpose: Purpose) -> Result<(), Error> {
+    let why = match exits::condition(status, purpose, Ruling::No) {
+        None => return Ok(()),
+        Some(Condition::Empty) => "empty",
+        Some(_) => status.state.as_str(),
+    };
+    Err(Error::Unavailable(format!(
+        "{} is {why}: take the backup of a node that is ready",
+        status.node
+    )))
 }
 
-fn read_checked(engine: &Engine, slot: &EngineSlot) -> tidegate_engine::Result<Reading> {
-    engine.require_confirmed()?;
+fn read_checked(
+    engine: &Engine,
+    slot: &EngineSlot,
+    purpose: Purpose,
+) -> tidegate_engine::Result<Reading> {
     // A caller that wants to close the database waits for its holders.
     let (store, is_closing) = (engine.store(), || slot.get().is_none());
-    let mut connection = store.reader()?;
+    let mut connection = store.reader_for(purpose)?;
     let mut view = ReadView::begin_long(&mut connection, store.gate())?;
     let mut reading = Reading::of_view(&mut view, store)?;
     reading.copy = Some(Snapshot::take_in(&mut view, store, &is_closing)?);
@@ -225,7 +239,10 @@ fn read_checked(engine: &Engine, slot: &EngineSlot) -> tidegate_engine::Result<R
 }
 
 /// Reads pages and rows of what is committed now.
-async fn take(slot: &EngineSlot) -> Result<(SemaphorePermit<'static>, Reading), Error> {
+async fn take(
+    slot: &EngineSlot,
+    purpose: Purpose,
+) -> Result<(SemaphorePermit<'static>, Reading), Error> {
     let unavailable = |why: &str| Error::Unavailable(why.to_owned());
     let Ok(Ok(permit)) = tokio::time::timeout(TURN_WAIT_MAX, ONE_AT_A_TIME.acquire()).await else {
         return Err(unavailable(
@@ -237,7 +254,7 @@ async fn take(slot: &EngineSlot) -> Result<(SemaphorePermit<'static>, Reading), 
         .ok_or_else(|| unavailable("this node has no database open at the moment"))?;
     let open = slot.clone();
     // It goes on if the client leaves, so it holds the permit.
-    let taking = move || read_checked(&engine, &open).map(|reading| (permit, reading));
+    let taking = move || read_checked(&engine, &open, purpose).map(|reading| (permit, reading));
     let taken = tokio::task::spawn_blocking(taking).await;
     taken
         .map_err(Error::failed)?

@@ -2,18 +2,18 @@
 //!
 //! The digests of a backup are read from the same bytes as its pages, so they cannot show that those are wrong.
 
-use std::path::Path;
-
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::snapshot::check_pages;
-use tidegate_engine::{Engine, Error, ReadView, Result, damage};
+use tidegate_engine::{Engine, Error, ReadView, Result, Store, damage};
 use tidegate_node::mounted::EngineSlot;
 
 /// The word in the alarm `backup` for a node whose own copy is the obstacle.
 pub const COPY_DAMAGED: &str = "copy_damaged";
 
-/// Refuses a data directory in which damage is recorded.
-pub(crate) fn require_undamaged(dir: &Path) -> Result<()> {
-    damage::recorded(dir).map_or(Ok(()), |damage| Err(refusal(&damage.detail)))
+/// Works like [`Store::permit`], but tells of damage in the words of the alarm.
+pub(crate) fn permit(store: &Store, purpose: Purpose) -> Result<()> {
+    let told = |error| damage::recorded(store.dir()).map_or(error, |it| refusal(&it.detail));
+    store.permit(purpose).map_err(told)
 }
 
 /// Checks the trees and indexes of a view. After a finding, a scrub decides whether the node is damaged.

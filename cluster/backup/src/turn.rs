@@ -9,6 +9,8 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::exits::Purpose;
+use tidegate_node::exits;
 use tidegate_node::status::{NodeStatus, Reason, Role, State};
 
 /// Longer than nodes take to hear of each other.
@@ -38,7 +40,7 @@ impl Turn {
         } else if is_ours != self.0.is_some_and(|(was_ours, _)| was_ours) {
             self.0 = Some((is_ours, now));
         }
-        let reads = matches!(state, State::Ready | State::Draining);
+        let reads = exits::permits(state, Purpose::Archive);
         match self.0 {
             Some((true, since)) if now - since < 3 * OVERLAP => Part::Comes(since),
             Some((true, _)) => Part::Writes,

@@ -3,6 +3,8 @@
 //! Results go to standard output, messages for people to standard error. Exit codes are the
 //! same for every command: see [`Exit`].
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 #[macro_use]
 mod printing;
 

@@ -10,6 +10,8 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod compaction;
 pub mod control;
 pub mod named;

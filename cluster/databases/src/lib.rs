@@ -26,6 +26,8 @@
 //!
 //! Internal to Tidegate.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod archive;
 pub mod catalog;
 mod databases;

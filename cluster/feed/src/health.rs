@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use tidegate_engine::exits::{Purpose, Ruling};
 use tidegate_engine::{Engine, Role as EngineRole};
 use tidegate_front::error::WireError;
+use tidegate_node::exits;
 use tidegate_node::status::{NodeStatus, Role, State, Verdict};
 
 use crate::named::Named;
@@ -27,22 +29,12 @@ pub(crate) struct Ending {
 
 /// An error unless this node's rows are the primary's, or were verified against them.
 pub(crate) fn check(status: &NodeStatus) -> Result<(), WireError> {
-    let is_sound = !matches!(
-        status.state,
-        State::Starting
-            | State::Recovering
-            | State::Fenced
-            | State::ConfigConflict
-            | State::IoError
-    );
+    let Some(condition) = exits::condition(status, Purpose::Feed, Ruling::No) else {
+        return Ok(());
+    };
     let why = match status.role {
         Role::Witness => "is a witness and has no data".to_owned(),
-        Role::Primary if is_sound => return Ok(()),
-        Role::Replica if is_sound && verdict(status) == Some(Verdict::Equal) => return Ok(()),
-        Role::Replica if is_sound && verdict(status) != Some(Verdict::Diverged) => {
-            "has not verified its rows against the primary yet".to_owned()
-        }
-        _ => format!("is in the state {}", status.state.as_str()),
+        _ => format!("{} ({})", condition.words(), status.state.as_str()),
     };
     Err(not_ready(&why))
 }

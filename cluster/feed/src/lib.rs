@@ -18,6 +18,8 @@
 //!
 //! Internal to Tidegate.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod blocks;
 mod columns;
 pub mod counts;

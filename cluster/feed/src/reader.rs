@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, names};
 use tidegate_node::blocking::blocking;
@@ -78,10 +79,10 @@ impl Reader {
         &self,
         work: impl Fn(&mut ReadView<'_>, Position) -> Result<T>,
     ) -> Result<(T, Position)> {
-        self.engine.require_confirmed()?;
         let store = self.engine.store();
+        store.permit(Purpose::Feed)?;
         let kept = self.idle().pop();
-        let mut connection = kept.map_or_else(|| store.reader(), Ok)?;
+        let mut connection = kept.map_or_else(|| store.reader_for(Purpose::Feed), Ok)?;
         let mut view = ReadView::begin(&mut connection, store.gate())?;
         let position = position_of(&mut view)?;
         let found = work(&mut view, position)?;

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::{Engine, ReadView, Result, Seq, clock};
 use tidegate_node::blocking::blocking;
@@ -159,7 +160,7 @@ async fn tell_peers(parts: &Parts, peers: &watch::Receiver<Sightings>) -> Infall
 fn position_before(engine: &Engine, age: Duration) -> Result<Seq> {
     let age = i64::try_from(age.as_secs()).unwrap_or(i64::MAX);
     let before = (clock::now_ms() / 1000).saturating_sub(age);
-    let mut connection = engine.store().reader()?;
+    let mut connection = engine.store().reader_for(Purpose::Local)?;
     let mut view = ReadView::begin(&mut connection, engine.store().gate())?;
     let (mut old, mut new) = (meta::floor(&mut view)?.to_sql(), view.head().to_sql());
     let sql = "SELECT change_id, change_time FROM turso_cdc WHERE change_id >= ? ORDER BY change_id LIMIT 1";

@@ -20,6 +20,8 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 pub mod authentication;
 pub mod body;
 pub mod direct;

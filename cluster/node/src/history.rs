@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings;
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::{Engine, Opening, Seq};
@@ -51,7 +52,7 @@ pub fn end_of(engine: &Engine, epoch: u64) -> Result<Option<Seq>, tidegate_engin
 
 fn openings_of(engine: &Engine) -> Result<Vec<Opening>, tidegate_engine::Error> {
     let _pass = engine.store().gate().enter();
-    let mut connection = engine.store().reader()?;
+    let mut connection = engine.store().reader_for(Purpose::Local)?;
     let openings = openings::openings(&mut connection)?;
     connection.close()?;
     Ok(openings)

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, Error};
@@ -23,7 +24,7 @@ pub struct Identity {
 impl Identity {
     /// A few rows: short enough to be read here.
     pub fn read(engine: &Engine) -> Result<Self, Error> {
-        let connection = &mut *engine.store().kept_reader()?;
+        let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
         let cluster_id = meta::cluster_id(connection)?;
         let openings = openings::openings(connection)?;
         Ok(Self {
@@ -37,7 +38,7 @@ impl Identity {
 pub async fn read_own(own: Own, engine: Arc<Engine>) -> Result<Own, Error> {
     let origin = engine.clone();
     let origin = move || {
-        let connection = &mut *origin.store().kept_reader()?;
+        let connection = &mut *origin.store().kept_reader_for(Purpose::Local)?;
         meta::restored_from(connection)
     };
     Ok(Own {
@@ -50,7 +51,7 @@ pub async fn read_own(own: Own, engine: Arc<Engine>) -> Result<Own, Error> {
 /// Cluster, openings and head.
 pub async fn standing(engine: Arc<Engine>) -> Result<Standing, Error> {
     let read = move || {
-        let connection = &mut *engine.store().kept_reader()?;
+        let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
         let (standing, _) = standing::read(&engine, connection)
             .map_err(|error| Error::Corrupt(error.to_string()))?;
         Ok(standing)

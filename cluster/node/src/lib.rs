@@ -6,10 +6,13 @@
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`], [`underway`] | the node's status and readiness checks, and the progress of its copies |
+//! | `exits` | the conditions of a node that keep its rows from leaving |
 //! | [`archive_end`], [`convergence`] | judgements of an archive, and of an operator's consistency check |
 //! | [`tasks`], [`threads`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
+
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod archive_end;
 pub mod autosize;
@@ -18,6 +21,8 @@ pub mod capacity;
 pub mod config;
 pub mod convergence;
 pub mod error;
+#[doc(hidden)]
+pub mod exits;
 pub mod following;
 pub mod history;
 pub mod identity;

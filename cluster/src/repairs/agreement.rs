@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{ReadView, Role, names};
 use tidegate_node::blocking::blocking;
 use tidegate_node::convergence::TRIES_MAX;
@@ -143,7 +144,7 @@ impl Repairs {
         let (open, stop) = (self.open(target).await?, CancellationToken::new());
         let (engine, _stop) = (open.engine, stop.clone().drop_guard());
         let read = blocking(move || {
-            let mut connection = engine.store().reader()?;
+            let mut connection = engine.store().reader_for(Purpose::Local)?;
             let mut view = ReadView::begin_long(&mut connection, engine.store().gate())?;
             Fingerprint::read(&mut view, &|| {
                 stop.is_cancelled() || engine.role() == Role::Closed

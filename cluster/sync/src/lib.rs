@@ -14,6 +14,7 @@
 //!
 //! Internal to Tidegate.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 #![cfg_attr(not(feature = "sqlite"), allow(dead_code))]
 
 mod columns;

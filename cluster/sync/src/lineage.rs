@@ -1,6 +1,7 @@
 //! Whether acknowledged commits, and so the generations of mirrors, may have been lost. All of this blocks.
 
 use tidegate_control::control::recovery::is_lossless;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings::openings;
 use tidegate_engine::{Engine, Error, Opening, ReadView, Result};
 use tidegate_front::Frontend;
@@ -33,6 +34,6 @@ pub(crate) fn lineage(engine: &Engine, node: &Frontend) -> Result<String> {
 }
 
 fn history(engine: &Engine) -> Result<Vec<Opening>> {
-    let mut reader = engine.store().kept_reader()?;
+    let mut reader = engine.store().kept_reader_for(Purpose::Local)?;
     openings(&mut ReadView::begin(&mut reader, engine.store().gate())?)
 }

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 
 use tidegate_engine::ddl::fold;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::mirror::{Contents, Generations, Table};
 use tidegate_engine::{Error, ReadView, Result, Seq, disk};
@@ -64,7 +65,7 @@ impl Mirror {
         )?;
 
         // An erasure recognises the mirrors of a database by this prefix.
-        let id = meta::cluster_id(&mut *engine.store().kept_reader()?)?;
+        let id = meta::cluster_id(&mut *engine.store().kept_reader_for(Purpose::Local)?)?;
         let prefix = id.map(|id| format!("{id}-")).unwrap_or_default();
         let dir = tempfile::Builder::new()
             .prefix(&prefix)
@@ -76,7 +77,7 @@ impl Mirror {
         let both = Sqlite::open_both(dir.path(), settings, BUILDING_CACHE_BYTES)?;
         let [own, twin] = both.each_ref().map(|it| &it.connection);
 
-        let mut reader = engine.store().reader()?;
+        let mut reader = engine.store().reader_for(Purpose::Client)?;
         let mut view = ReadView::begin_long(&mut reader, engine.store().gate())?;
         let (position, schema_version, contents) = (
             view.head(),
@@ -126,7 +127,10 @@ impl Mirror {
         }: Job<'_>,
         compares: bool,
     ) -> Result<Self> {
-        let (mut reader, gate) = (engine.store().kept_reader()?, engine.store().gate());
+        let (mut reader, gate) = (
+            engine.store().kept_reader_for(Purpose::Client)?,
+            engine.store().gate(),
+        );
         let is_long =
             compares || engine.head().borrow().seq.get() > self.position.get() + SHORT_STEP_MAX;
         let mut view = if is_long {

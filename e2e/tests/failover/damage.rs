@@ -18,6 +18,7 @@ use tidegate_proto::peer::v1::SnapshotRequest;
 use tidegate_replica::dial;
 use tidegate_replica::settings::Settings;
 
+mod exits;
 mod wrong_rows;
 
 const PAGE_BYTES: usize = 4096;

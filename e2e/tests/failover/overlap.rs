@@ -18,6 +18,7 @@ use tokio::task::JoinHandle;
 const MARK: &str = "the-row-of-the-held-commit";
 const COPY: &str = "/admin/v1/copy";
 const UNREADY_COPY: &str = "/admin/v1/copy?unready";
+const IN_DOUBT: &str = "a last commit that its primary lacks";
 const LOG: &str = "tidegate.db-wal";
 const HOLD: &str = "delay_enter=600s";
 
@@ -131,7 +132,7 @@ async fn offers(node: &Node) -> Result<u64> {
     Ok(found.map_or("0", |it| it.1).parse()?)
 }
 
-/// The node may refuse or stay silent, but must not show the row.
+/// The node may refuse or stay silent, but must not show the row, except in a file that warns of it.
 async fn require_hidden(node: &Node) -> Result<()> {
     let client = node.client().with_patience(Duration::from_secs(1));
     let shown = tokio::join!(
@@ -139,7 +140,46 @@ async fn require_hidden(node: &Node) -> Result<()> {
         client.get(COPY),
         client.get(UNREADY_COPY)
     );
-    ensure!(!format!("{shown:?}").contains(MARK), "{shown:?}");
+    let file = shown.2.unwrap_or_default().1;
+    ensure!(!file.contains(MARK) || file.contains(IN_DOUBT));
+    let shown = format!("{:?} {:?}", shown.0, shown.1);
+    ensure!(!shown.contains(MARK), "{shown}");
+    Ok(())
+}
+
+/// Runs `backup --file`. Returns the number of rows in the file's `t`, and what the command said.
+async fn export(node: &Node) -> Result<(i64, String)> {
+    let dir = tidegate_e2e::scratch()?;
+    let (file, url) = (dir.path().join("saved.db"), node.client().url());
+    let (code, said) =
+        tidegate(&["backup", &url, "--file", &file.to_string_lossy()], LIMIT).await?;
+    ensure!(code == 0, "{said}");
+    let saved = rusqlite::Connection::open(file)?;
+    let rows = saved.query_row("SELECT count(*) FROM t", [], |row| row.get(0))?;
+    Ok((rows, said))
+}
+
+#[tokio::test]
+async fn a_lone_survivor_serves_if_its_last_commit_was_confirmed() -> Result<()> {
+    let mut cluster = Cluster::start().await?;
+    insert(&cluster.primary).await?.rows()?;
+    for node in [
+        &mut cluster.witness,
+        &mut cluster.replica,
+        &mut cluster.primary,
+    ] {
+        node.kill()?;
+    }
+    for node in [&mut cluster.replica, &mut cluster.primary] {
+        // The first start must leave the record as good as it was.
+        for _ in 0..2 {
+            node.spawn()?;
+            wait_count(node, 1).await?;
+            let (rows, said) = export(node).await?;
+            ensure!(rows == 1 && !said.contains(IN_DOUBT), "{said}");
+            node.kill()?;
+        }
+    }
     Ok(())
 }
 
@@ -209,12 +249,12 @@ async fn a_killed_replica_neither_shows_the_commit_nor_fences_the_primary() -> R
     })
     .await?;
     require_hidden(&cluster.replica).await?;
-    let (_, refusal) = client.get(UNREADY_COPY).await?;
-    ensure!(refusal.contains("tidegate recover"), "{refusal}");
+    let (rows, said) = export(&cluster.replica).await?;
+    ensure!(rows == 1 && said.contains(IN_DOUBT), "{said}");
     drop(tracer);
     wait_count(&mut cluster.replica, 1).await?;
     until("the replica to give a copy", async || {
-        Ok(client.get(UNREADY_COPY).await?.1.contains(MARK))
+        Ok(client.get(COPY).await?.1.contains(MARK))
     })
     .await?;
     run_soon(&cluster.primary, "INSERT INTO probe VALUES (2)").await?;

@@ -4,13 +4,9 @@ use std::sync::atomic::Ordering;
 
 use super::{IS_ON, Offers};
 use crate::change::Seq;
-use crate::disk;
 use crate::engine::Engine;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::store::Synchronous;
-
-const IN_DOUBT: &str = "after a crash, this node may hold a commit that its primary lacks, and shows no rows until it \
-    follows a primary or is elected; use another node, or run `tidegate recover` if most members are lost for good";
 
 #[doc(hidden)]
 impl Engine {
@@ -34,31 +30,16 @@ impl Engine {
 
     /// Durably notes that this copy takes offers. Blocks.
     pub fn expect_offers(&self) -> Result<()> {
-        let overlap = &self.shared().overlap;
-        let mut is_marked = overlap.is_marked.lock();
-        if !*is_marked {
-            std::fs::File::create(&overlap.marker)?;
-            disk::sync_dir(self.store().dir())?;
-            *is_marked = true;
-        }
-        Ok(())
+        self.shared().overlap.marker.expect_offers()
     }
 
-    /// True while this copy may hold a commit that its primary lacks. Nobody may be shown its rows.
+    /// True while this copy may hold a commit that its primary lacks.
     pub fn is_in_doubt(&self) -> bool {
-        self.shared().overlap.is_in_doubt()
-    }
-
-    /// Fails while this copy is in doubt. Whatever hands out rows, pages or batches asks this before it reads them.
-    pub fn require_confirmed(&self) -> Result<()> {
-        if self.is_in_doubt() {
-            return Err(Error::Fenced(IN_DOUBT.to_owned()));
-        }
-        Ok(())
+        self.shared().overlap.marker.is_in_doubt()
     }
 
     /// A primary durably holds all of this copy.
     pub fn end_doubt(&self) {
-        self.shared().overlap.set_doubt(false);
+        self.shared().overlap.marker.end_doubt();
     }
 }

@@ -26,7 +26,7 @@ static GUARDS: Mutex<BTreeMap<PathBuf, Weak<Guard>>> = Mutex::new(BTreeMap::new(
 pub(crate) static TIMES_FOUND: AtomicU64 = AtomicU64::new(0);
 
 pub(crate) struct Guard {
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     /// Whoever changes the database file holds this, so whoever holds it sees pages and sums that belong together.
     changing: Mutex<()>,
     pub(super) table: Mutex<Table>,
@@ -217,7 +217,7 @@ impl Guard {
     pub(crate) fn begin_change(&self) -> MutexGuard<'_, ()> {
         let (changing, mut state) = (self.changing.lock(), self.state.lock());
         state.look(&self.dir);
-        state.is_changed = true;
+        (state.is_changed, state.header.version) = (true, None);
         changing
     }
 
@@ -395,6 +395,10 @@ impl Guard {
 
     pub(crate) fn damage(&self) -> watch::Receiver<Option<Damage>> {
         self.damage.subscribe()
+    }
+
+    pub(crate) fn damage_kind(&self) -> Option<Kind> {
+        self.damage.borrow().as_ref().map(|it| it.kind)
     }
 
     /// Records damage, unless as much is known already.

@@ -134,7 +134,7 @@ impl Shared {
             lasting: Lasting::new(options.transactions_max),
             was_overtaken: AtomicBool::new(false),
             locks: Locks::new(tenant.as_deref()),
-            overlap: Overlap::of(store.dir()),
+            overlap: Overlap::of(&store, head),
             head: watch::Sender::new(Head {
                 seq: head,
                 committed_ms: clock::now_ms(),
@@ -182,6 +182,7 @@ impl Shared {
     pub(crate) fn set_role(&self, role: Role) {
         if role == Role::Primary {
             self.led_since.get_or_init(Instant::now);
+            self.store.leads.store(true, Ordering::Release);
         }
         self.role.store(role as u8, Ordering::Release);
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tidegate_engine::testing::differences;
 use tidegate_engine::testing::patient_options;
-use tidegate_engine::{Applier, Batch, BatchLimits, Engine, FinalsKnown, ReadView, Seq};
+use tidegate_engine::{Applier, Batch, BatchLimits, Engine, FinalsKnown, Head, ReadView, Seq};
 
 use crate::support::{Node, ok};
 
@@ -42,6 +42,13 @@ impl Replica {
     fn catch_up(&mut self, primary: &Node) {
         self.applier
             .apply_run(&[&self.next(primary).spool])
+            .unwrap();
+        let head = Head {
+            seq: self.applier.position(),
+            committed_ms: 0,
+        };
+        self.engine
+            .note_applied_by(&mut self.applier, head)
             .unwrap();
     }
 
@@ -162,6 +169,7 @@ async fn an_unconfirmed_commit_is_never_visible_and_stays_undone() {
             [visible(&replica.engine), visible(&restarted.engine)],
             [from; 2]
         );
+        assert!(!restarted.engine.is_in_doubt());
         ok(&mut session, "UPDATE t SET v = 1").await;
         for copy in [&mut replica, &mut restarted] {
             copy.catch_up(&node);
@@ -180,6 +188,7 @@ async fn a_copy_in_doubt_answers_no_client() {
     ok(&mut node.session(), "CREATE TABLE t (v)").await;
     replica.catch_up(&node);
     replica.engine.expect_offers().unwrap();
+    std::fs::write(replica.dir.path().join("unconfirmed"), "").unwrap();
     let restarted = killed(replica.dir.path());
     let mut session = restarted.engine.session();
     for sql in ["SELECT v FROM t", "BEGIN", "SAVEPOINT a"] {
@@ -189,4 +198,31 @@ async fn a_copy_in_doubt_answers_no_client() {
     ok(&mut restarted.engine.internal_session(), "SELECT 1").await;
     restarted.engine.end_doubt();
     ok(&mut session, "SELECT v FROM t").await;
+}
+
+#[tokio::test]
+async fn only_the_record_of_its_own_position_spares_a_copy_the_doubt() {
+    let (node, mut replica) = (Node::start(), Replica::open(tempfile::tempdir().unwrap()));
+    ok(&mut node.session(), "CREATE TABLE t (v)").await;
+    replica.engine.expect_offers().unwrap();
+    replica.catch_up(&node);
+    let is_in_doubt = |it: &Replica| killed(it.dir.path()).engine.is_in_doubt();
+    assert!(!is_in_doubt(&replica));
+    let at = replica.applier.position().get();
+    for record in [
+        format!("{:020}\n", at - 1),
+        format!("{:020}\n", at + 1),
+        "\0".repeat(21),
+    ] {
+        std::fs::write(replica.dir.path().join("unconfirmed"), record).unwrap();
+        let restarted = killed(replica.dir.path());
+        restarted.engine.expect_offers().unwrap();
+        assert!(is_in_doubt(&restarted), "dialing confirms nothing");
+        restarted.engine.end_doubt();
+        assert!(!is_in_doubt(&restarted));
+    }
+    drop(replica.applier);
+    replica.engine.start_primary("n2", "promotion").unwrap();
+    ok(&mut replica.engine.session(), "INSERT INTO t VALUES (1)").await;
+    assert!(!killed(replica.dir.path()).engine.is_in_doubt());
 }

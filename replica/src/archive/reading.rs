@@ -10,6 +10,7 @@ use std::path::Path;
 use tidegate_engine::batch::finals::FinalsKnown;
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::{meta, openings};
 use tidegate_engine::snapshot::Snapshot;
 use tidegate_engine::{BatchLimits, Error, ReadView, Result, Seq, Spool, Store};
@@ -70,7 +71,7 @@ impl Reader {
 
     /// Pages and digests of what is committed now, for an archive that begins with it.
     pub fn first(store: &Store, stop: &dyn Fn() -> bool) -> Result<Reading> {
-        let mut connection = store.reader()?;
+        let mut connection = store.reader_for(Purpose::Archive)?;
         let mut view = ReadView::begin_long(&mut connection, store.gate())?;
         Reading::of(&mut view, None, (store, Also::Copy), stop)
     }
@@ -79,7 +80,7 @@ impl Reader {
     /// reader: [`Error::SnapshotRequired`] means that the log does not reach back so far, and
     /// [`Error::Diverging`] that this node has given up the state before.
     pub fn read(&mut self, store: &Store, also: Also, stop: &dyn Fn() -> bool) -> Result<Reading> {
-        let mut connection = store.reader()?;
+        let mut connection = store.reader_for(Purpose::Archive)?;
         let mut view = match also {
             Also::Nothing => ReadView::begin(&mut connection, store.gate())?,
             Also::Digests | Also::Copy => ReadView::begin_long(&mut connection, store.gate())?,
@@ -171,7 +172,7 @@ pub fn sync(dir: &Path) -> Result<()> {
 
 /// Where a node stands, with the position from which its log is complete.
 pub fn standing(store: &Store) -> Result<(Standing, Seq)> {
-    let mut connection = store.reader()?;
+    let mut connection = store.reader_for(Purpose::Local)?;
     stand(&mut ReadView::begin(&mut connection, store.gate())?)
 }
 

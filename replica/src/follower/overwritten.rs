@@ -11,6 +11,7 @@ use std::path::Path;
 use tidegate_engine::change::Touched;
 use tidegate_engine::damage::{self, Damage, Kind};
 use tidegate_engine::disk::{self, DATABASE_FILE};
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::schema::table_shape;
 use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, clock, names, reals};
 
@@ -18,7 +19,7 @@ use crate::proof::repair::KEPT_DIR;
 
 /// Writes these rows down durably, as SQL. Blocks.
 pub(super) fn keep_rows(engine: &Engine, rows: &Touched) -> Result<()> {
-    let mut connection = engine.store().reader()?;
+    let mut connection = engine.store().reader_for(Purpose::Local)?;
     let mut view = ReadView::begin(&mut connection, engine.store().gate())?;
     let fill = |folder: &Path| {
         let mut options = OpenOptions::new();

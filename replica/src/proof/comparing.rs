@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::checks::digest::RangeDigest;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::pool::Running;
 use tidegate_engine::schema::declared::Names;
 use tidegate_engine::{Engine, ReadView, STACK_BYTES, Seq};
@@ -204,7 +205,7 @@ fn compare(
     let begun = Instant::now();
     let connection = match connection {
         Some(connection) => connection,
-        none => match engine.store().reader() {
+        none => match engine.store().reader_for(Purpose::Local) {
             Ok(new) => none.insert(new),
             Err(error) => return Compared::failed(comparison, error.to_string()),
         },

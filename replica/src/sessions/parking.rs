@@ -6,12 +6,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::session::ParkedLocks;
 use tidegate_engine::{Engine, Session};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-use crate::condition::withholds_rows;
 
 /// A session parks its locks when it has been idle for this long.
 pub(super) const PARK_AFTER: Duration = Duration::from_millis(500);
@@ -83,7 +82,8 @@ impl Parked {
                 break;
             }
             if let Some((_hold, stop)) = opened {
-                let engine = self.engine().filter(|it| !withholds_rows(it))?;
+                let engine = self.engine()?;
+                engine.store().permit(Purpose::Client).ok()?;
                 let mut session = engine.session();
                 return session.resume_locks(self.locks).then_some((session, stop));
             }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::activity::Activity;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::{Engine, Freshness, Role, Seq, Session, Value};
@@ -377,7 +378,7 @@ fn refusal(failure: Failure) -> SessionAnswer {
 /// Reads one row, away from the threads that must not block.
 async fn cluster_of(engine: Arc<Engine>) -> Result<String, Failure> {
     let read = blocking(move || {
-        let mut connection = engine.store().reader()?;
+        let mut connection = engine.store().reader_for(Purpose::Local)?;
         let cluster = meta::cluster_id(&mut connection)?;
         connection.close()?;
         Ok::<_, tidegate_engine::Error>(cluster.map_or_else(String::new, |id| id.to_string()))

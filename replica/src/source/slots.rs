@@ -13,6 +13,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use tidegate_engine::adapter::Connection;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::log::slots::{self, SLOTS_MAX, slots};
@@ -330,7 +331,7 @@ impl Followers {
 /// Reads what the database knows. Nothing may be trimmed before.
 pub fn load(engine: &Engine, followers: &Followers) -> Result<()> {
     let _pass = engine.store().gate().enter();
-    let connection = &mut *engine.store().kept_reader()?;
+    let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
     let stored = slots(connection)?;
     followers.opened(&stored, meta::floor(connection)?);
     if engine.tenant().is_some() {
@@ -344,7 +345,7 @@ pub fn load(engine: &Engine, followers: &Followers) -> Result<()> {
 /// own, and gives them up by what was logged since.
 pub fn expect_former(engine: &Engine, followers: &Followers) -> Result<()> {
     let _pass = engine.store().gate().enter();
-    let connection = &mut *engine.store().kept_reader()?;
+    let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
     if let Some((node, shared)) = former(&openings::openings(connection)?) {
         followers.expect_back(&NodeId::new(node)?, shared);
     }
@@ -385,7 +386,7 @@ pub(crate) struct Build {
 pub(crate) fn note_version(engine: &Engine, node: &NodeId, build: &Build) -> Result<()> {
     let before = {
         let _pass = engine.store().gate().enter();
-        let reader = &mut *engine.store().kept_reader()?;
+        let reader = &mut *engine.store().kept_reader_for(Purpose::Local)?;
         Build {
             level: meta::level(reader, node.as_str())?,
             fingerprint: meta::fingerprint(reader, node.as_str())?,

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use prost::bytes::Bytes;
+use tidegate_engine::exits::{Condition, Purpose, Ruling};
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::{Checked, Content, Growing, Installer, Snapshot};
 use tidegate_engine::{Engine, Role};
@@ -24,7 +25,6 @@ use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
-use crate::condition;
 use crate::error::{Error, Result};
 use crate::ids::NodeId;
 use crate::source::followers::Followers;
@@ -184,16 +184,21 @@ fn take(
     is_over: &dyn Fn() -> bool,
     begun: oneshot::Sender<(Growing, String)>,
 ) -> Result<Content, Status> {
-    engine
-        .require_confirmed()
-        .map_err(|error| Status::unavailable(error.to_string()))?;
-    if engine.damage().is_some() || condition::withholds_rows(engine) {
-        return Err(Status::failed_precondition(
-            "the source's database is damaged, so it gives no snapshot; see `tidegate status` there",
-        ));
+    if let Some(condition) = engine.store().condition(Purpose::Snapshot, Ruling::No) {
+        let why = format!(
+            "the source {}, so it gives no snapshot; see `tidegate status` there",
+            condition.words()
+        );
+        return Err(match condition {
+            Condition::InDoubt => Status::unavailable(why),
+            _ => Status::failed_precondition(why),
+        });
     }
     let internal = |e: Error| Status::internal(e.to_string());
-    let mut connection = engine.store().reader().map_err(|e| internal(e.into()))?;
+    let mut connection = engine
+        .store()
+        .reader_for(Purpose::Snapshot)
+        .map_err(|e| internal(e.into()))?;
     let (ours, _) = standing::read(engine, &mut connection).map_err(internal)?;
     let Some(cluster) = ours.cluster else {
         return Err(Status::unavailable("this node has no data yet"));

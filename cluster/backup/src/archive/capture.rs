@@ -9,6 +9,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::snapshot::{Content, Snapshot, copy_pages};
 use tidegate_engine::{Error as EngineError, ReadView, Store, disk};
 use tidegate_node::mounted::EngineSlot;
@@ -158,9 +159,8 @@ impl Capture {
 impl Sending {
     fn read(&self, reader: Option<Reader>) -> Result<(), EngineError> {
         let engine = self.engine.get().ok_or(EngineError::Closed)?;
-        engine.require_confirmed()?;
         let (store, stop) = (engine.store(), || self.is_over());
-        let mut connection = store.reader()?;
+        let mut connection = store.reader_for(Purpose::Archive)?;
         let mut view = ReadView::begin_long(&mut connection, store.gate())?;
         let reading = match reader {
             Some(mut reader) => reader.read_in(&mut view, store, Also::Nothing, &stop)?,
@@ -169,7 +169,7 @@ impl Sending {
         self.send(Part::State(Box::new(reading)), &|| Ok(()))?;
         soundness::check(&mut view, &engine, &self.engine)?;
         let holds = Fingerprint::read(&mut view, &stop)?;
-        soundness::require_undamaged(store.dir())?;
+        soundness::permit(store, Purpose::Backup)?;
         self.send(Part::Holds(holds), &|| Ok(()))?;
         match Snapshot::take_in(&mut view, store, &stop) {
             Ok(copy) => return self.send(Part::Copy(copy), &|| Ok(())),

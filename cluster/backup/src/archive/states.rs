@@ -24,7 +24,7 @@ impl Archive {
         now: Instant,
         stop: &dyn Fn() -> bool,
     ) -> Result<(), String> {
-        self.note_soundness(store.dir())?;
+        self.note_soundness(store)?;
         let (is_due, is_sound) = (self.is_due(now), self.copy_damage.is_none());
         let proof_due = is_sound && self.proof_due.is_none_or(|due| now >= due);
         let may_make = is_sound && is_due && self.making.is_free(now);

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{Error, Seq, Spool, Store};
 use tidegate_replica::archive::reading::{self, Also, Reader};
 
@@ -255,7 +256,8 @@ impl Beside {
             return;
         };
         let is_full = gathered.read.bytes() > UNWRITTEN_BYTES_MAX;
-        if is_full || gathered.failed.is_some() || gathered.reader.at() == head {
+        let must_wait = is_full || store.permit(Purpose::Archive).is_err();
+        if must_wait || gathered.failed.is_some() || gathered.reader.at() == head {
             return;
         }
         let shared = None;

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use tidegate_engine::exits;
 use tidegate_engine::{ReadView, Store};
 use tidegate_node::blocking::blocking;
 
@@ -169,7 +170,7 @@ impl Catalog {
 }
 
 fn read(store: &Store, after: i64) -> tidegate_engine::Result<Rows> {
-    let mut connection = store.kept_reader()?;
+    let mut connection = store.kept_reader_for(exits::Purpose::Local)?;
     let mut view = ReadView::begin(&mut connection, store.gate())?;
     Ok((table::read_entries(&mut view, after)?, view.head().get()))
 }

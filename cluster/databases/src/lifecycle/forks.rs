@@ -10,6 +10,7 @@ use tidegate_backup::folder::Folder;
 use tidegate_backup::plan::{Plan, Target};
 use tidegate_backup::{Error, destination, restore};
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::{CHUNK_BYTES, Installer, Snapshot};
 use tidegate_engine::{ReadView, Seq, clock};
@@ -359,8 +360,7 @@ fn copy(slot: &EngineSlot, dir: &Path, progress: &Arc<Progress>) -> tidegate_eng
         let (engine, stop) = (slot.get().ok_or(tidegate_engine::Error::Closed)?, || {
             slot.get().is_none()
         });
-        engine.require_confirmed()?;
-        let mut connection = engine.store().reader()?;
+        let mut connection = engine.store().reader_for(Purpose::Client)?;
         let mut view = ReadView::begin_long(&mut connection, engine.store().gate())?;
         if templates::is_migrating(&mut view)? {
             return Ok(false);

@@ -1,6 +1,7 @@
 //! A cluster joins as a new shard, or in the place of a lost one.
 
 use tidegate_engine::clock;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings;
 use tidegate_node::blocking::blocking;
 
@@ -39,8 +40,10 @@ impl Membership {
             .filter(|_| !cluster.is_empty());
         let engine =
             engine.ok_or_else(|| not_ready(format!("{node} has not joined its cluster yet")))?;
-        let has_tables =
-            blocking(move || openings::has_user_objects(&mut engine.store().reader()?)).await?;
+        let has_tables = blocking(move || {
+            openings::has_user_objects(&mut engine.store().reader_for(Purpose::Local)?)
+        })
+        .await?;
         let has_databases = !is_empty(&self.host.view());
         Ok(Applicant {
             cluster,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_control::control::recovery::{is_forced, is_lossless};
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings::openings;
 use tidegate_engine::{Engine, Role};
 use tidegate_node::blocking::blocking;
@@ -74,7 +75,7 @@ impl Replication {
             if is_enabled {
                 engine.enable_databases()?;
             }
-            let all = openings(&mut *engine.store().kept_reader()?)?;
+            let all = openings(&mut *engine.store().kept_reader_for(Purpose::Local)?)?;
             let loss = all.iter().rfind(|it| !is_lossless(&it.why));
             let forced = all.iter().rfind(|it| is_forced(&it.why));
             Ok((

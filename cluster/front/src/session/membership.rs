@@ -4,7 +4,8 @@
 use std::convert::Infallible;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
-use tidegate_engine::damage::Kind;
+use tidegate_engine::exits::Purpose;
+use tidegate_node::exits;
 use tidegate_node::status::{NodeStatus, State};
 use tokio_util::sync::CancellationToken;
 
@@ -81,18 +82,7 @@ impl Forwarder {
 
     /// Other damage fails the reads that meet it, but an edited file would give wrong rows.
     fn hides_edit(&self, status: &NodeStatus) -> bool {
-        let Some(engine) = self.engine.get() else {
-            return false;
-        };
-        // A managed primary starts as a replica, and its edit is judged only by its first consistency check.
-        let awaits_verdict = engine.tenant().is_none()
-            && match status.state {
-                State::Recovering => true,
-                State::CatchingUp | State::Verifying => status.control.is_some(),
-                _ => false,
-            };
-        engine.damage().is_some_and(|it| it.kind == Kind::Edited)
-            || (awaits_verdict && engine.edit().is_some())
+        (self.engine.get()).is_some_and(|it| exits::hides_edit(status, &it, Purpose::Client))
     }
 
     fn has_databases(&self) -> bool {

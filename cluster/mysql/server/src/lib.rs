@@ -31,6 +31,8 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod by_row;
 mod connection;
 pub mod counts;

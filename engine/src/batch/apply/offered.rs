@@ -28,7 +28,7 @@ impl Applier {
         if applied.is_ok() == has_synced {
             return applied;
         }
-        engine.shared().overlap.set_doubt(true);
+        engine.shared().overlap.marker.begin_doubt();
         applied.and(Err(Error::Fatal(
             "an offered batch was committed without a sync".into(),
         )))

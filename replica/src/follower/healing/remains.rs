@@ -4,6 +4,7 @@ use std::fs::File;
 use std::path::Path;
 
 use tidegate_engine::damage::{self, Kind};
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::high_water::HighWater;
 use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_engine::{Engine, Result, Seq, disk};
@@ -37,7 +38,7 @@ impl Remains {
     /// Blocks.
     pub(super) fn read(dir: &Path, engine: Option<&Engine>, kind: Kind) -> Self {
         let standing = engine.and_then(|engine| {
-            let mut connection = engine.store().reader().ok()?;
+            let mut connection = engine.store().reader_for(Purpose::Local).ok()?;
             Some(standing::read(engine, &mut connection).ok()?.0)
         });
         let mark = HighWater::open(dir).map_or(Seq::ZERO, |it| it.mark());

@@ -10,6 +10,7 @@ use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::plan::{Plan, Point, Target};
 use tidegate_backup::scratch::Scratch;
 use tidegate_backup::{Error, catch_up, restore};
+use tidegate_engine::exits::Purpose;
 
 use super::Archived;
 use crate::catalog;
@@ -113,7 +114,7 @@ pub(super) fn view(catalog: &Folder, epoch: u64) -> Result<View, Error> {
     let copy = staged.map_err(|error| error.within("the catalog of named databases"))?;
     let rows = copy
         .store()
-        .reader()
+        .reader_for(Purpose::Local)
         .and_then(|mut it| catalog::table::read_entries(&mut it, 0))
         .map_err(Error::failed)?;
     let mut view = View::default();

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{ReadView, Result, Store, damage};
 use tokio::sync::OwnedMutexGuard;
 
@@ -57,7 +58,7 @@ pub(super) fn release(store: Store) -> Result<()> {
 }
 
 pub(super) fn read(store: &Store, stop: &dyn Fn() -> bool) -> Result<Print> {
-    let mut connection = store.reader()?;
+    let mut connection = store.reader_for(Purpose::Local)?;
     let mut view = ReadView::begin_long(&mut connection, store.gate())?;
     let all = Fingerprint::read(&mut view, stop)?;
     let mut digest = xxhash_rust::xxh3::Xxh3::new();

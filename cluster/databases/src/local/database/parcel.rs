@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::{meta, slots};
 use tidegate_engine::{
     Error, ReadView, Result, Seq, Slot, SlotState, Store, clock, keys_fingerprint, snapshot,
@@ -44,7 +45,7 @@ impl Database {
             snapshot::small::receive(staged.dir(), &pages, u128::from_le_bytes(parcel.hash))?;
             let store = Store::open(staged.dir())?;
             let print = read(&store, &|| false)?;
-            let owner = meta::cluster_id(&mut store.reader()?)?;
+            let owner = meta::cluster_id(&mut store.reader_for(Purpose::Local)?)?;
             release(store)?;
             if print != parcel.print || owner.map(Id::from) != Some(id) {
                 return Err(Error::Format(
@@ -63,7 +64,7 @@ impl Database {
 fn pack(store: &Store, node: &NodeId, stop: &dyn Fn() -> bool) -> Result<Parcel> {
     let (print, mut pages) = (read(store, stop)?, Vec::<u8>::new());
     let (content, head) = {
-        let mut connection = store.reader()?;
+        let mut connection = store.reader_for(Purpose::Snapshot)?;
         let mut view = ReadView::begin_long(&mut connection, store.gate())?;
         let content = snapshot::copy_pages(&mut view, &mut |chunk| {
             if stop() || (pages.len() + chunk.len()) as u64 > PARCEL_BYTES_MAX {
