@@ -101,6 +101,11 @@ impl Metrics {
         self.scrubber.0.set(scrubber).ok();
     }
 
+    /// Returns the node's databases, even if named ones are not enabled.
+    pub(crate) fn all_databases(&self) -> Option<&Arc<Databases>> {
+        self.databases.0.get()
+    }
+
     /// Returns the node's databases, named or not, with the figures of their scrubs, once the node has started.
     pub(crate) fn scrubs(&self) -> Option<(&Arc<Databases>, crate::scrub::Figures)> {
         let node = self.databases.0.get()?;

@@ -20,6 +20,8 @@ pub use self::scrub::{Depth, Scrub, Scrubbed};
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::store::high_water::HIGH_WATER_FILE;
+#[doc(hidden)]
+pub use crate::sums::edits::{before_edit, forget_edit, name_pages, unaccepted_edit};
 use crate::sums::findings::Record;
 pub use crate::sums::findings::{Damage, Kind, discard_kept, kept};
 use crate::sums::guard::TIMES_FOUND;
@@ -128,6 +130,7 @@ pub fn accept(dir: &Path) -> Result<()> {
     let _lock = disk::lock_dir(dir)?;
     note_unlogged(dir, ACCEPTED)?;
     table::remove(dir)?;
+    forget_edit(dir)?;
     let mark = dir.join(HIGH_WATER_FILE);
     if mark.exists() {
         std::fs::remove_file(mark)?;
@@ -171,6 +174,13 @@ impl Engine {
 
     /// The edited file is right. Blocks.
     pub fn accept_edit(&self) -> Result<()> {
+        forget_edit(self.store().dir())?;
+        self.serve_edit()
+    }
+
+    /// The edited file may be served and copied, but the evidence stays until the edit is accepted. Blocks.
+    #[doc(hidden)]
+    pub fn serve_edit(&self) -> Result<()> {
         let dir = self.store().dir();
         if let Some(change) = self.edit().and_then(|_| unlogged_change(dir)) {
             Record::Accepted.write(dir, &change)?;
@@ -182,6 +192,7 @@ impl Engine {
     #[doc(hidden)]
     pub fn accept_rows(&self) -> Result<()> {
         note_unlogged(self.store().dir(), ACCEPTED)?;
+        forget_edit(self.store().dir())?;
         Record::Edited.remove(self.store().dir())
     }
 

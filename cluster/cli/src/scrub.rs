@@ -132,13 +132,8 @@ fn summary(report: &Value, args: &ScrubArgs) -> String {
             count => format!("accepted {} without a repair", databases(count)),
         });
     }
-    lines.extend(
-        report["findings"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .map(finding),
-    );
+    lines.extend(items(report, "findings").iter().map(finding));
+    lines.extend(items(report, "edits").iter().map(edit));
     let (sound, all) = (number(report, "sound"), number(report, "databases"));
     let effort = format!(
         "{} in {:.1} s",
@@ -146,6 +141,9 @@ fn summary(report: &Value, args: &ScrubArgs) -> String {
         number(report, "took_ms") as f64 / 1e3
     );
     lines.push(match (sound == all, args.pages_only) {
+        (true, _) if !items(report, "edits").is_empty() => {
+            format!("nothing else is wrong in {}, {effort}", databases(all))
+        }
         (true, true) => format!("sound: every page of {}, {effort}", databases(all)),
         (true, false) => format!(
             "sound: every page and index of {}, {effort}",
@@ -168,8 +166,13 @@ fn summary(report: &Value, args: &ScrubArgs) -> String {
 
 fn finding(found: &Value) -> String {
     let name = found["database"].as_str().unwrap_or_default();
+    let first = Vec::from_iter(items(found, "pages").iter().filter_map(Value::as_u64));
     let count = match number(found, "damaged_pages") {
-        pages @ 2.. => format!(" ({pages} pages in all)"),
+        pages @ 2.. if first.is_empty() => format!(" ({pages} pages in all)"),
+        pages @ 2.. => format!(
+            " ({pages} pages in all: {})",
+            damage::name_pages(&first, pages)
+        ),
         _ => String::new(),
     };
     let damage = found["detail"]
@@ -179,6 +182,16 @@ fn finding(found: &Value) -> String {
         .as_str()
         .map(|it| format!("unfinished  {name}: {it}"));
     Vec::from_iter(damage.into_iter().chain(error)).join("\n")
+}
+
+fn edit(found: &Value) -> String {
+    let [name, detail, at] =
+        ["database", "detail", "restore_at"].map(|it| found[it].as_str().unwrap_or_default());
+    format!("EDITED      {name}: {detail}. Keep that with --accept, or restore with --at {at}")
+}
+
+fn items<'v>(report: &'v Value, field: &str) -> &'v [Value] {
+    report[field].as_array().map_or(&[], Vec::as_slice)
 }
 
 fn databases(count: u64) -> String {

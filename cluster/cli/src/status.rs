@@ -144,6 +144,7 @@ fn show(status: &Value) -> String {
     }
     text += &table.to_string();
     text += &note(&versions(status));
+    text.extend(oldest_release(&status["oldest_release"]).map(|line| note(&line)));
     text.extend(built_in_data(status).map(|line| note(&line)));
     text.extend(super::compact::status_line(status).map(|line| note(&line)));
     text.extend(databases(status).iter().map(|line| note(line)));
@@ -203,7 +204,15 @@ fn databases(status: &Value) -> Vec<String> {
         .flatten()
         .filter_map(|replica| {
             let (node, named) = (word(&replica["node"]), &replica["databases"]);
+            let primary = status["primary"].as_str().unwrap_or("PRIMARY");
+            let way_out = format!("run `tidegate converge --repair --from {primary}`");
             Some(match named["faulty"].as_str() {
+                _ if replica["state"] == "disconnected" && replica["reason"] == "apply" => {
+                    format!("{node} has stalled: {way_out}")
+                }
+                Some(name) if named["stalled"] == true => {
+                    format!("{node} has stalled in {name}: {way_out}")
+                }
                 Some(name) => {
                     format!("{node}: database {name} is not proven equal; see `tidegate converge`")
                 }
@@ -267,6 +276,19 @@ fn versions(status: &Value) -> String {
         .iter()
         .map(|(name, version)| format!("{name} {version}"));
     format!("versions: {}", each.collect::<Vec<_>>().join(", "))
+}
+
+/// Releases up to 0.4.0 do not report this.
+fn oldest_release(oldest: &Value) -> Option<String> {
+    let version = oldest["version"].as_str()?;
+    let mut line = format!("oldest release that can open the data: {version}");
+    line.extend(
+        oldest["reason"]
+            .as_str()
+            .map(|it| format!(", because of {it}")),
+    );
+    line.extend(oldest["database"].as_str().map(|it| format!(", in {it}")));
+    Some(line)
 }
 
 /// Of the node that was asked. Version 0.2.0 does not say.

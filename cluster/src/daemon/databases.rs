@@ -9,6 +9,7 @@ use tidegate_databases::{Databases, Parts};
 use super::{Error, Node};
 use crate::config::Extra;
 use crate::control::Control;
+use crate::health::oldest_release;
 use crate::metrics::Metrics;
 use crate::roles::RoleHandle;
 use crate::scrub::{self, Scrubber};
@@ -44,6 +45,8 @@ impl Node {
             metrics.watch_scrubs(scrubber.clone());
             let scrubbing = scrubber.run(databases.clone(), self.tasks.stopping());
             self.tasks.spawn("scrub", scrubbing);
+            let logging = oldest_release::log(databases.clone(), self.tasks.stopping());
+            self.tasks.spawn("oldest release", logging);
         }
         scrub::router(databases.clone(), self.tasks.clone())
     }

@@ -11,7 +11,7 @@ use crate::status::{NodeStatus, State, Verdict};
 /// An alarm names so many databases.
 const NAMED_MAX: usize = 5;
 
-fn name_within(databases: &Databases, scope: &Scope, id: Id) -> Option<String> {
+pub(super) fn name_within(databases: &Databases, scope: &Scope, id: Id) -> Option<String> {
     let is_allowed = scope.has_names_of(&Scope::ALL)
         || databases
             .row_of(id)
@@ -68,7 +68,8 @@ pub(super) fn name_worst(
             .as_ref()
             .and_then(|(id, fault)| Some((name(*id)?, fault.detail())))
             .unzip();
-        replica["databases"] = json!({"slowest": slowest, "verdict": named.verdict, "faulty": faulty, "detail": detail});
+        let stalled = named.faulty.as_ref().is_some_and(|(_, it)| it.is_stall());
+        replica["databases"] = json!({"slowest": slowest, "verdict": named.verdict, "faulty": faulty, "detail": detail, "stalled": stalled});
     }
     standings.iter().map(|it| it.verdict).collect()
 }

@@ -6,6 +6,7 @@
 mod archive;
 mod databases;
 mod members;
+pub(crate) mod oldest_release;
 mod query;
 mod setup;
 mod versions;
@@ -201,6 +202,10 @@ impl Health {
             body["databases"] = json!(all.summary());
             databases::name_worst(all, status, scope, &mut body["replicas"]);
             databases::name_faulty(all, scope, &mut body["alarms"]);
+        }
+        let node = self.metrics.all_databases();
+        if let Some(oldest) = node.and_then(|it| oldest_release::json(it, scope)) {
+            body["oldest_release"] = oldest;
         }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body

@@ -57,6 +57,7 @@ struct Job {
     read_bytes: u64,
     new_checksums: u64,
     findings: Vec<Value>,
+    edits: Vec<Value>,
 }
 
 pub(crate) fn router(node: Arc<Databases>, tasks: Tasks) -> Router {
@@ -137,9 +138,11 @@ impl Orders {
     async fn run(self: Arc<Self>, request: Request, copies: Vec<LocalCopy>) {
         for copy in copies {
             let (scrubbed, dir) = (self.scrub(&request, copy).await, copy.dir(&self.node));
-            let recorded = blocking(move || Ok(damage::recorded(&dir))).await;
+            let read = move || Ok((damage::recorded(&dir), damage::unaccepted_edit(&dir)));
+            let (recorded, edit) = blocking(read).await.unwrap_or_default();
             let name = copy.label(&self.node);
-            self.lock().note(&name, scrubbed, recorded.ok().flatten());
+            self.lock().note(&name, scrubbed, recorded);
+            self.lock().note_edit(&name, edit);
         }
         let mut job = self.lock();
         (job.running, job.took) = (None, job.began.map(|began| began.elapsed()));
@@ -151,6 +154,8 @@ impl Orders {
             let accept = move |engine: &Engine| accept(engine, has_primary);
             let mut is_accepted = false;
             if let LocalCopy::Named(id) = copy {
+                // The opening may be what finds an edit.
+                copy.with(&self.node, |_| Ok(())).await.ok();
                 let accepted = self.node.local_copy(id).accept().await;
                 is_accepted = accepted.map_err(|why| why.message)?;
             }
@@ -210,8 +215,17 @@ impl Job {
                 "kind": damage.as_ref().map(|it| it.kind.word()),
                 "detail": damage.map(|it| it.detail),
                 "damaged_pages": found.damaged_pages,
+                "pages": found.pages,
                 "error": error,
             }));
+        }
+    }
+
+    fn note_edit(&mut self, name: &str, edit: Option<damage::Damage>) {
+        if let Some(edit) = edit.filter(|_| self.edits.len() < FINDINGS_MAX) {
+            let at = damage::before_edit(edit.found_ms);
+            self.edits
+                .push(json!({"database": name, "detail": edit.detail, "restore_at": at}));
         }
     }
 
@@ -241,6 +255,7 @@ impl Job {
             "read_bytes": self.read_bytes,
             "new_checksums": self.new_checksums,
             "findings": self.findings,
+            "edits": self.edits,
         })
     }
 }

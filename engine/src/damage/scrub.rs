@@ -19,7 +19,7 @@ use crate::log::view::ReadView;
 use crate::progress::{Progress, Step};
 use crate::sums::findings::{Damage, Kind};
 use crate::sums::guard::Compared;
-use crate::sums::opening::{ARE_SUMS_ON, RUN_BYTES};
+use crate::sums::opening::{ARE_SUMS_ON, NAMED_PAGES_MAX, RUN_BYTES};
 use crate::threads::shared::{Role, Shared};
 
 /// Direct reads need a buffer at a multiple of this address.
@@ -57,6 +57,9 @@ pub struct Scrubbed {
     pub bytes: u64,
     /// The pages that failed their checksums or could not be read.
     pub damaged_pages: u64,
+    /// The numbers of the first pages of the file that failed their checksums.
+    #[doc(hidden)]
+    pub pages: Vec<u64>,
     /// The pages that had no checksum, and have one now.
     pub new_checksums: u64,
     /// The indexes were checked. They are not once a page has failed.
@@ -169,6 +172,8 @@ impl Engine {
                         guard.report(Kind::Page, guard.describe(*page, 1));
                     }
                     found.damaged_pages += compared.wrong.len() as u64;
+                    found.pages.extend(&compared.wrong);
+                    found.pages.truncate(NAMED_PAGES_MAX);
                     found.new_checksums += compared.unknown.len() as u64;
                     bytes
                 }

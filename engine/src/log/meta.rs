@@ -22,11 +22,11 @@ use crate::value::Value;
 /// The format of a `default` that has named databases beside it. Its tables are those of format 1.
 const FORMAT_WITH_DATABASES: i64 = 2;
 /// The format of a database that has had a duty of the MySQL listener (ADR 390). Its tables are the same.
-const FORMAT_WITH_DUTIES: i64 = 3;
+pub(crate) const FORMAT_WITH_DUTIES: i64 = 3;
 /// The format of a database of which both are true.
 pub(crate) const FORMAT_WITH_BOTH: i64 = 4;
 
-const FORMAT: &str = "format";
+pub(crate) const FORMAT: &str = "format";
 const CLUSTER_ID: &str = "cluster_id";
 pub(crate) const FLOOR: &str = "floor";
 const STEPPED_DOWN: &str = "stepped_down";

@@ -98,6 +98,25 @@ impl Log {
     }
 }
 
+/// Tells whether a log simply ends after so many committed frames. A damaged one has a bad header, or a commit behind them.
+pub(crate) fn is_unbroken(path: &Path, frames: u64) -> Result<bool> {
+    let (mut reader, mut header) = (BufReader::new(File::open(path)?), [0; HEADER_BYTES]);
+    if !fill(&mut reader, &mut header)? {
+        return Ok(true);
+    }
+    if Checksum::of_header(&header)?.is_none() {
+        return Ok(false);
+    }
+    let mut frame = vec![0; FRAME_HEADER_BYTES + be_u32(&header, 8)? as usize];
+    reader.seek_relative((frames * frame.len() as u64).cast_signed())?;
+    while fill(&mut reader, &mut frame)? {
+        if frame[8..16] == header[16..24] && be_u32(&frame, 4)? > 0 {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
 /// Writes a log that holds one transaction. It appears whole or not at all: a process that opens the
 /// database next finds every page of it changed, or none.
 pub(crate) fn write(

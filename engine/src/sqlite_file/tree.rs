@@ -36,6 +36,33 @@ pub(crate) fn rows(pages: &Pages, root: u32) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
+/// Finds the root page of a table.
+pub(crate) fn root_of(pages: &Pages, table: &str) -> Result<Option<u32>> {
+    for (_, row) in rows(pages, super::SCHEMA_ROOT)? {
+        let record = super::Record::parse(&row)?;
+        if record.text(1).as_deref() == Some(table) {
+            return Ok(record.integer(3).and_then(|root| root.try_into().ok()));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the highest rowid of a table, or zero if it is empty.
+pub(crate) fn last_rowid(pages: &Pages, root: u32) -> Result<i64> {
+    let mut page = Page::read(pages, root)?;
+    for _ in 0..=DEPTH_MAX {
+        match (page.children()?.pop(), page.cells) {
+            (Some(child), _) => page = Page::read(pages, child)?,
+            (None, 0) => return Ok(0),
+            (None, cells) => {
+                let (_, at) = varint(&page.bytes, page.cell(cells - 1)?)?;
+                return Ok(varint(&page.bytes, at)?.0.cast_signed());
+            }
+        }
+    }
+    Err(malformed())
+}
+
 /// Whether a b-tree is ordered by its records: that of an index or of a WITHOUT ROWID table.
 pub(crate) fn is_index(pages: &Pages, root: u32) -> Result<bool> {
     Ok(Page::read(pages, root)?.is_index())

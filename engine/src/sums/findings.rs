@@ -59,6 +59,8 @@ pub(crate) enum Record {
     Edited,
     /// An edited or damaged file was taken as it is, so earlier backups may hold other rows.
     Accepted,
+    /// The first edit that nobody has accepted.
+    Unaccepted,
 }
 
 impl Kind {
@@ -111,6 +113,7 @@ impl Record {
             Self::Damaged => "tidegate.db-damaged",
             Self::Edited => "tidegate.db-edited",
             Self::Accepted => "tidegate.db-accepted",
+            Self::Unaccepted => "tidegate.db-unaccepted",
         }
     }
 
@@ -161,6 +164,7 @@ impl Record {
 
     pub(crate) fn remove_all(dir: &Path) -> Result<()> {
         Self::Accepted.remove(dir)?;
+        Self::Unaccepted.remove(dir)?;
         Self::Edited.remove(dir).and(Self::Damaged.remove(dir))
     }
 }

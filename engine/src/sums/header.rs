@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use super::version::Version;
 use super::{sector, table};
 use crate::disk::{self, DATABASE_FILE};
 
@@ -62,6 +63,8 @@ pub(crate) struct Header {
     pub indexes_checked_ms: i64,
     /// The node synced each commit, so its high-water mark is never ahead of its log.
     pub syncs_commits: bool,
+    /// What the file held when it was last closed. This is forgotten when the node changes the file.
+    pub version: Option<Version>,
 }
 
 impl Seal {
@@ -73,6 +76,12 @@ impl Seal {
             modified_ns: nanoseconds(file.mtime(), file.mtime_nsec()),
             changed_ns: nanoseconds(file.ctime(), file.ctime_nsec()),
         })
+    }
+
+    /// True if a file still has this length and time of modification, as after a faithful copy or a fault of the disk.
+    pub(super) fn is_unmodified_in(self, found: Self, sums: &File) -> bool {
+        (self.bytes, self.modified_ns) == (found.bytes, found.modified_ns)
+            && (found.changed_ns > found.modified_ns || self.is_older_than(sums))
     }
 
     /// A write within the same tick of the file system's clock would have left the attributes as they are.
@@ -109,6 +118,11 @@ impl Header {
             scrubbed_ms: words[12].cast_signed(),
             indexes_checked_ms: words[13].cast_signed(),
             syncs_commits: words[14] == 1,
+            version: (words[15] > 0).then_some(Version {
+                bytes: words[15],
+                position: words[16],
+                changes: words[17],
+            }),
         })
     }
 
@@ -129,6 +143,9 @@ impl Header {
             self.scrubbed_ms.cast_unsigned(),
             self.indexes_checked_ms.cast_unsigned(),
             self.syncs_commits.into(),
+            self.version.map_or(0, |it| it.bytes),
+            self.version.map_or(0, |it| it.position),
+            self.version.map_or(0, |it| it.changes),
         ];
         let mut words = [0; sector::WORDS];
         words[..fields.len()].copy_from_slice(&fields);

@@ -3,6 +3,8 @@
 //! A file whose seal matches was written by nobody else, and only its first page is read. Of any other file every page is
 //! verified. Nothing here may run while the engine has the file open, because closing a handle ends the process's locks.
 
+mod signs;
+
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Read};
@@ -11,11 +13,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::findings::{Damage, Kind, LOG_FILE, Record};
+use super::edits;
+use super::findings::{Kind, LOG_FILE, Record};
 use super::frames::Frames;
 use super::guard::Guard;
 use super::header::{Header, LogMark, SMALL_BYTES, Seal};
 use super::table::{self, NO_SUM, Table};
+use super::version::Version;
 use crate::disk::DATABASE_FILE;
 use crate::error::{Error, Result};
 use crate::sqlite_file::log::Log;
@@ -23,8 +27,8 @@ use crate::{clock, sqlite_file};
 
 /// Pages are read in runs of this size.
 pub(crate) const RUN_BYTES: u64 = 256 << 10;
-/// A well-formed file in which so many pages differ is another version of the database, not a victim of its disk.
-const EDITED_PAGES_MIN: u64 = 3;
+/// A finding names at most so many pages.
+pub(crate) const NAMED_PAGES_MAX: usize = 32;
 /// These first bytes of a file say how its pages are laid out. No commit changes them.
 const LAYOUT_BYTES: usize = 24;
 pub(crate) const SQLITE_MEMORY_FILE: &str = "tidegate.db-shm";
@@ -37,7 +41,7 @@ pub(crate) struct Opened(pub Arc<Guard>);
 /// The pages that fail their sums.
 #[derive(Default)]
 struct Wrong {
-    first: Option<u64>,
+    first: Vec<u64>,
     count: u64,
 }
 
@@ -47,10 +51,15 @@ struct Opening<'d> {
     /// The header as it was found.
     left: Header,
     is_sealed: bool,
+    is_unmodified: bool,
 }
 
 impl Drop for Opened {
     fn drop(&mut self) {
+        // Every file that the engine still has open holds the guard too.
+        if Arc::strong_count(&self.0) == 1 {
+            note_version(&self.0);
+        }
         self.0.close();
     }
 }
@@ -71,14 +80,14 @@ pub(crate) fn open(dir: &Path, is_well_formed: impl FnOnce() -> bool) -> Result<
     }
     let mut opening = Opening::begin(dir)?;
     let wrong = opening.examine(false)?;
-    if opening.looks_edited(&wrong) && is_well_formed() {
-        let detail = format!("another program has changed {DATABASE_FILE}");
-        tracing::warn!(dir = %dir.display(), pages = wrong.count, "{detail}");
-        Record::Edited.write(dir, &Damage::new(Kind::Edited, detail, true))?;
-        table::remove(dir)?;
+    if opening.shows_writer(&wrong) && is_well_formed() {
+        edits::record(dir, &wrong.first, wrong.count)?;
         opening = Opening::begin(dir)?;
         opening.examine(true)?;
     } else {
+        if opening.is_consistent_copy(&wrong) {
+            opening.adopt_copy();
+        }
         opening.report(&wrong)?;
     }
     opening.finish()
@@ -93,9 +102,20 @@ pub fn write_sums(dir: &Path) -> Result<()> {
         if guard.reach() * guard.page_bytes() > SMALL_BYTES {
             guard.table.lock().sync()?;
         }
+        note_version(&guard);
         guard.close();
     }
     Ok(())
+}
+
+/// Notes what a closed database holds, if that is all in its file and nobody else has touched it.
+fn note_version(guard: &Guard) {
+    let has_sums = guard.table.lock().file().is_some();
+    let has_log = || std::fs::metadata(guard.dir.join(LOG_FILE)).is_ok_and(|it| it.len() > 0);
+    if has_sums && guard.header().version.is_none() && guard.surprises() == 0 && !has_log() {
+        let version = Version::of(&guard.dir);
+        guard.update(|it| it.version = version);
+    }
 }
 
 /// Renews the seal of a closed database that this node has only renamed.
@@ -158,7 +178,8 @@ fn scan(guard: &Guard, dir: &Path, last: u64, logged: &BTreeSet<u32>) -> io::Res
         let mut compared = guard.compare(first..end, &run);
         (compared.unknown).retain(|(page, _)| !logged.contains(&(*page as u32)));
         guard.learn(&compared.unknown);
-        wrong.first = wrong.first.or(compared.wrong.first().copied());
+        wrong.first.extend(&compared.wrong);
+        wrong.first.truncate(NAMED_PAGES_MAX);
         wrong.count += compared.wrong.len() as u64;
         first = end;
     }
@@ -176,6 +197,9 @@ impl<'d> Opening<'d> {
         }
         Ok(Self {
             dir,
+            is_unmodified: sums
+                .as_ref()
+                .is_some_and(|it| left.seal.is_unmodified_in(seal, it)),
             is_sealed: sums.is_some_and(|sums| left.vouches_for(seal, &sums)),
             guard: Guard::new(dir, table, header),
             left,
@@ -215,7 +239,8 @@ impl<'d> Opening<'d> {
         }
         let mut wrong = scan(guard, self.dir, last, &logged)?;
         if has_sums && !self.has_layout_of(log.as_ref())? {
-            (wrong.first, wrong.count) = (Some(1), wrong.count + 1);
+            wrong.first.insert(0, 1);
+            wrong.count += 1;
         }
         guard.set_complete(is_whole || (has_sums && self.left.is_complete));
         Ok(wrong)
@@ -249,18 +274,6 @@ impl<'d> Opening<'d> {
         Ok(logged == stored)
     }
 
-    /// SQLite removes the write-ahead log when it closes a file, or else leaves its shared memory. A node does neither.
-    fn looks_edited(&self, wrong: &Wrong) -> bool {
-        let exists = |name: &str| self.dir.join(name).exists();
-        let was_sqlite = !exists(LOG_FILE) || exists(SQLITE_MEMORY_FILE);
-        let seal = self.guard.header().seal;
-        wrong.count > 0
-            && !self.is_sealed
-            && seal.bytes > 0
-            && self.guard.damage().borrow().is_none()
-            && (was_sqlite || (wrong.count >= EDITED_PAGES_MIN && self.lost_frames() == 0))
-    }
-
     fn lost_frames(&self) -> u64 {
         let (found, durable) = (self.guard.frames.read().committed, self.left.durable);
         match found.salts == durable.salts {
@@ -276,7 +289,7 @@ impl<'d> Opening<'d> {
                 "{LOG_FILE} has lost the last {lost} of {all} frames that were committed and synced"
             ))?;
         }
-        let Some(first) = wrong.first else {
+        let Some(&first) = wrong.first.first() else {
             return Ok(());
         };
         let detail = self.guard.describe(first, wrong.count);

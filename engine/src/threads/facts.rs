@@ -5,15 +5,18 @@
 //! of the statements inspected under them, so that a statement sent again is not parsed
 //! again. When the schema changes, both are replaced together.
 
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
+use tidegate_sql::duties::Marker;
 use tidegate_sql::shared_map::SharedMap;
 
 use crate::adapter::Connection;
 use crate::budget::PlanShare;
 use crate::error::{Error, Result};
+use crate::log::meta;
 use crate::opaque::Opaque;
+use crate::schema::texts;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
@@ -54,6 +57,7 @@ impl Remembered {
 /// The facts of the newest committed schema.
 pub(crate) struct CurrentFacts {
     current: RwLock<Arc<Facts>>,
+    duty: OnceLock<Option<String>>,
 }
 
 impl Facts {
@@ -176,9 +180,25 @@ impl Facts {
 impl CurrentFacts {
     /// Reads them for the first time.
     pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
-        Ok(Self {
+        let facts = Self {
             current: RwLock::new(Arc::new(Facts::read(connection)?)),
-        })
+            duty: OnceLock::new(),
+        };
+        facts.note_duty(connection);
+        Ok(facts)
+    }
+
+    /// This is set once the database has had a duty of the MySQL listener, with its subject unless that was dropped.
+    pub(crate) fn duty(&self) -> Option<&Option<String>> {
+        self.duty.get()
+    }
+
+    fn note_duty(&self, connection: &mut Connection) {
+        if self.duty().is_none() && meta::has_mysql_duties(connection).unwrap_or(false) {
+            let objects = texts::objects(connection, None).unwrap_or_default();
+            let marker = objects.iter().find_map(|it| Marker::of_sql(&it.sql));
+            self.duty.set(marker.map(|it| it.subject())).ok();
+        }
     }
 
     /// The facts in force.
@@ -206,6 +226,7 @@ impl CurrentFacts {
             false => nearest.read_again(connection)?,
         });
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
+        self.note_duty(connection);
         Ok(())
     }
 }

@@ -324,6 +324,92 @@ async fn an_edit_with_sqlite_is_noted_and_a_look_is_not() {
 }
 
 #[tokio::test]
+async fn more_damage_is_no_sign_of_an_edit() {
+    let first = Site::new().await;
+    for (count, is_killed) in [(2, false), (3, false), (3, true), (7, false), (7, true)] {
+        let running = is_killed.then(|| first.open().unwrap());
+        let site = first.copy();
+        drop(running);
+        let mut pages = Vec::new();
+        for row in 0..count {
+            let at = place(&site.file(), &format!("value-{:04}", 20 + row * 12));
+            flip(&site.file(), at);
+            pages.push((at / PAGE + 1) as u64);
+        }
+        pages.sort_unstable();
+        let engine = site.open().unwrap();
+        assert_eq!((site.kind(), engine.edit()), (Some(Kind::Page), None));
+        assert_eq!(scrub(&engine).pages, pages);
+    }
+}
+
+#[tokio::test]
+async fn another_version_of_the_file_is_an_edit_unless_the_disk_has_lost_the_writes() {
+    let old = Site::new().await;
+    let (new, edited) = (old.copy(), old.copy());
+    ok(&mut new.open().unwrap().session(), "UPDATE t SET n = 1").await;
+    let sqlite = rusqlite::Connection::open(edited.file()).unwrap();
+    sqlite.execute_batch("DELETE FROM t WHERE id > 40").unwrap();
+    drop(sqlite);
+    for (case, (own, other)) in [(&old, &new), (&new, &old), (&old, &edited)]
+        .iter()
+        .enumerate()
+    {
+        let site = own.copy();
+        std::fs::copy(other.file(), site.file()).unwrap();
+        assert!(site.open().unwrap().edit().is_some(), "{case}");
+        assert_eq!(site.kind(), None, "{case}");
+    }
+    let (site, modified) = (new.copy(), new.file().metadata().unwrap().modified());
+    let file = writable(&site.file());
+    file.write_all_at(&std::fs::read(old.file()).unwrap(), 0)
+        .unwrap();
+    file.set_modified(modified.unwrap()).unwrap();
+    drop(site.open());
+    assert_eq!(site.kind(), Some(Kind::Page));
+}
+
+#[tokio::test]
+async fn the_sums_from_before_an_edit_are_kept_until_it_is_accepted() {
+    let site = Site::new().await;
+    let sums = std::fs::read(site.dir().join("incoming-sums/pages")).unwrap();
+    let kept = site.dir().join("tidegate.db-unaccepted-sums");
+    let page = place(&site.file(), "value-0070") / PAGE + 1;
+    for text in ["value-0070", "value-0030"] {
+        flip(&site.file(), place(&site.file(), text));
+        std::fs::remove_file(site.dir().join("tidegate.db-wal")).unwrap();
+        drop(site.open().unwrap());
+        let edit = damage::unaccepted_edit(site.dir()).unwrap();
+        assert!(edit.detail.ends_with(&format!("(page {page})")), "{edit}");
+        assert!(std::fs::read(&kept).unwrap() == sums);
+    }
+    site.open().unwrap().accept_damage().unwrap();
+    assert!(damage::unaccepted_edit(site.dir()).is_none() && !kept.exists());
+}
+
+#[tokio::test]
+async fn a_copy_whose_sums_are_later_than_its_log_is_rolled_back() {
+    let first = Site::new().await;
+    let engine = first.open().unwrap();
+    let _pass = log_rows(&engine).await;
+    let (sound, damaged) = (first.copy(), first.copy());
+    ok(&mut engine.session(), "UPDATE t SET n = 1").await;
+    for site in [&sound, &damaged] {
+        let name = "incoming-sums/pages";
+        std::fs::copy(first.dir().join(name), site.dir().join(name)).unwrap();
+    }
+    for _ in 0..2 {
+        let engine = Engine::open(patient_options(sound.dir())).unwrap();
+        assert!(engine.rolled_back().is_some() && engine.damage().is_none());
+    }
+    let sql = "SELECT count(*) FROM other";
+    assert_eq!(integer(&mut sound.open().unwrap().session(), sql).await, 26);
+    flip(&damaged.file(), place(&damaged.file(), "value-0070"));
+    drop(damaged.open());
+    assert_eq!(damaged.kind(), Some(Kind::LostCommits));
+}
+
+#[tokio::test]
 async fn an_index_that_was_written_wrongly_is_found_and_reindex_cures_it() {
     let site = Site::new().await;
     flip(&site.file(), place(&site.file(), "user-0070-xxx"));

@@ -6,7 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_engine::damage::{Damage, Kind};
+use tidegate_engine::damage::{Damage, Kind, before_edit, unaccepted_edit};
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::{openings, slots};
 use tidegate_engine::{Engine, RolledBack};
 use tidegate_node::blocking::blocking;
@@ -27,7 +28,8 @@ pub(super) const REFUSAL: &str = "the database was found damaged when it was ope
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Concern {
     pub(super) refuses_writes: bool,
-    is_edited: bool,
+    /// When the first edit was found that nobody has accepted.
+    edited_ms: Option<i64>,
     /// This is remembered, because new commits soon pass the high-water mark.
     rolled_back: Option<RolledBack>,
 }
@@ -46,24 +48,30 @@ impl Concern {
     }
 
     fn of(engine: &Engine) -> Self {
+        let edit = engine
+            .edit()
+            .and_then(|_| unaccepted_edit(engine.store().dir()));
         Self {
             refuses_writes: refuses_writes(engine),
-            is_edited: engine.edit().is_some(),
+            edited_ms: edit.map(|it| it.found_ms),
             rolled_back: engine.rolled_back(),
         }
     }
 
     /// The alarm of a primary that serves nevertheless.
     pub(super) fn warning(&self) -> Option<String> {
+        let restore = self.edited_ms.map(before_edit).map_or(RESTORE.to_owned(), |at| {
+            format!("restore the state before the change into an empty data directory (`tidegate restore --at {at}`)")
+        });
         match self.rolled_back {
             Some(RolledBack { mark, head }) => Some(format!(
-                "the database was rolled back: it had reached position {mark}, and started at {head}. Put the newer \
-                 files back, or {RESTORE}. To accept the loss, run `tidegate scrub --accept` and restart the node"
+                "the database was rolled back: it had reached position {mark} or later, and started at {head}. Put the \
+                 newer files back, or {restore}. To accept the loss, run `tidegate scrub --accept` and restart the node"
             )),
-            None => self.is_edited.then(|| {
+            None => self.edited_ms.map(|_| {
                 format!(
                     "another program has changed the database. If that was intended, run `tidegate scrub --accept`; \
-                     otherwise {RESTORE}"
+                     otherwise {restore}. `tidegate scrub` names the pages"
                 )
             }),
         }
@@ -75,7 +83,7 @@ impl Concern {
         let head = engine.head().borrow().seq;
         let is_accepted = |it: &RolledBack| {
             (now.rolled_back.is_none() && head < it.mark)
-                || (now.refuses_writes, now.is_edited) != (self.refuses_writes, self.is_edited)
+                || (now.refuses_writes, now.edited_ms) != (self.refuses_writes, self.edited_ms)
         };
         Self {
             rolled_back: self.rolled_back.filter(|it| !is_accepted(it)),
@@ -157,7 +165,7 @@ impl RoleKeeper {
             let Some(edit) = engine.edit() else {
                 return Ok(());
             };
-            let connection = &mut *engine.store().kept_reader()?;
+            let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
             let has_followed = openings::openings(connection)?
                 .iter()
                 .any(|it| it.node != id);

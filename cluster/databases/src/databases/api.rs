@@ -6,6 +6,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::response::Response;
 use tidegate_backup::copy::Refused;
+use tidegate_backup::take_back::{Claim, Taken};
 use tidegate_node::config::BackupConfig;
 use tidegate_node::status::NodeStatus;
 use tidegate_node::tasks::Tasks;
@@ -202,6 +203,16 @@ impl Databases {
         self.archives.take_base_backup(id).await.for_client()
     }
 
+    /// Takes the archives back from a rival history. Returns `None` if none holds one.
+    #[doc(hidden)]
+    pub async fn take_back_archives(
+        &self,
+        config: &tidegate_node::config::BackupConfig,
+        default: Claim,
+    ) -> std::result::Result<Option<Taken>, tidegate_backup::Error> {
+        self.archives.take_back(config, default).await
+    }
+
     /// Streams a backup of a database or of the catalog.
     pub async fn stream_backup(&self, id: Id) -> Result<Response> {
         self.archives.stream_backup(id).await.for_client()
@@ -278,6 +289,12 @@ impl Databases {
     /// Their numbers now.
     pub fn summary(&self) -> Summary {
         self.reports.summary()
+    }
+
+    /// Returns what the named databases need of a release, and one that needs it.
+    #[doc(hidden)]
+    pub fn need(&self) -> Option<(tidegate_engine::oldest_release::Need, Id)> {
+        self.reports.need()
     }
 
     /// Returns this node's faulty copies of live databases, each with the word for its fault.

@@ -23,10 +23,11 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::{meta, openings};
 use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_engine::store::high_water::HighWater;
-use tidegate_engine::{ReadView, Result, Seq, Store, clock, damage};
+use tidegate_engine::{ReadView, Result, Seq, Store, clock, damage, oldest_release};
 
 use crate::model::ledger::{Fault, Mark};
 use crate::model::name::Id;
@@ -60,12 +61,15 @@ pub(crate) struct Found {
     pub fault: Option<Fault>,
     /// Its file is as this node left it.
     pub is_untouched: bool,
+    pub has_duties: Option<bool>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Note {
     mark: Mark,
     file: Option<Stamp>,
+    /// It has had a duty of the MySQL listener. Releases up to 0.4.0 do not note that.
+    has_duties: Option<bool>,
 }
 
 #[derive(PartialEq, Serialize, Deserialize)]
@@ -171,6 +175,7 @@ impl Files {
                 ..Found::default()
             };
         }
+        let noted = note.as_ref().and_then(|it| it.has_duties);
         let is_untouched = note.is_some_and(|it| {
             Some(it.mark) == known && it.file.is_some() && it.file == self.stamp(id)
         });
@@ -180,10 +185,13 @@ impl Files {
                 .inspect(id, known)
                 .unwrap_or_else(|error| (None, Some(Fault::Stalled(error.to_string())))),
         };
-        if let (Some(mark), None, false) = (mark, &fault, is_untouched) {
-            self.note(id, mark);
-        }
+        let has_duties = match (mark, &fault) {
+            _ if is_untouched && noted.is_some() => noted,
+            (Some(mark), None) => self.note(id, mark),
+            _ => oldest_release::has_duties(&self.dir(id)),
+        };
         Found {
+            has_duties,
             mark,
             bytes: self.bytes(id),
             fault,
@@ -197,7 +205,7 @@ impl Files {
             self.await_release(id);
             let store = Store::open(&self.dir(id))?;
             mark = read_mark(&store)?;
-            owner = meta::cluster_id(&mut *store.kept_reader()?)?;
+            owner = meta::cluster_id(&mut *store.kept_reader_for(Purpose::Local)?)?;
             store.close().ok();
         }
         if let Some(owner) = owner.filter(|owner| id != Id::CATALOG && Id::from(*owner) != id) {
@@ -248,17 +256,24 @@ impl Files {
     }
 
     /// Of a database that was just closed. Not synced: without a matching mark it is only opened at the next start.
-    pub(crate) fn note(&self, id: Id, mark: Mark) {
-        self.write_note(id, mark, self.stamp(id));
+    /// Returns whether it has had a duty of the MySQL listener.
+    pub(crate) fn note(&self, id: Id, mark: Mark) -> Option<bool> {
+        let has_duties = oldest_release::has_duties(&self.dir(id));
+        self.write_note(id, mark, self.stamp(id), has_duties);
+        has_duties
     }
 
     /// Makes the next survey open the database, although its file looks untouched.
     pub(crate) fn distrust(&self, id: Id, mark: Mark) {
-        self.write_note(id, mark, None);
+        self.write_note(id, mark, None, None);
     }
 
-    fn write_note(&self, id: Id, mark: Mark, file: Option<Stamp>) {
-        let note = serde_json::json!(Note { mark, file });
+    fn write_note(&self, id: Id, mark: Mark, file: Option<Stamp>, has_duties: Option<bool>) {
+        let note = serde_json::json!(Note {
+            mark,
+            file,
+            has_duties
+        });
         if let Err(error) = std::fs::write(self.note_path(id), note.to_string()) {
             tracing::debug!(%id, %error, "cannot write the mark of a closed database");
         }
@@ -433,14 +448,14 @@ pub(crate) fn write_blank(dir: &Path) -> Result<()> {
 /// `None` for a copy that has received nothing yet.
 pub(crate) fn read_mark(store: &Store) -> Result<Option<Mark>> {
     mark_of(&mut ReadView::begin(
-        &mut *store.kept_reader()?,
+        &mut *store.kept_reader_for(Purpose::Local)?,
         store.gate(),
     )?)
 }
 
 /// True if its history has everything up to this mark.
 pub(crate) fn contains(store: &Store, mark: Mark) -> Result<bool> {
-    let mut connection = store.kept_reader()?;
+    let mut connection = store.kept_reader_for(Purpose::Local)?;
     let mut view = ReadView::begin(&mut connection, store.gate())?;
     let mut from = openings::openings(&mut view)?
         .into_iter()

@@ -1,6 +1,6 @@
 //! These methods read and change the ledger's entries of this node's copies.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -37,9 +37,23 @@ impl Host {
         lock(&self.ledger)
     }
 
-    /// Returns the copies that this process has served after another program changed them.
-    pub(crate) fn edited(&self) -> MutexGuard<'_, BTreeSet<Id>> {
+    /// Returns the copies that this process has served after another program changed them, with the time of the finding.
+    pub(crate) fn edited(&self) -> MutexGuard<'_, BTreeMap<Id, i64>> {
         lock(&self.edited)
+    }
+
+    /// Enters whether a copy has had a duty of the MySQL listener, if that is known.
+    pub(crate) fn enter_duties(&self, id: Id, has_duties: Option<bool>) {
+        match has_duties {
+            Some(true) => _ = lock(&self.with_duties).insert(id),
+            Some(false) => _ = lock(&self.with_duties).remove(&id),
+            None => {}
+        }
+    }
+
+    /// Returns one such copy.
+    pub(crate) fn copy_with_duties(&self) -> Option<Id> {
+        lock(&self.with_duties).first().copied()
     }
 
     pub(crate) fn update(&self, id: Id, change: impl FnOnce(&mut Entry)) {
@@ -86,6 +100,7 @@ impl Host {
     }
 
     fn enter_found(&self, id: Id, found: Found, keeps_fault: bool) {
+        self.enter_duties(id, found.has_duties);
         let add_findings = self.findings(id);
         if !found.is_untouched {
             self.ledger().checks.note(id, None);
@@ -186,6 +201,7 @@ impl Host {
     /// Removes the entry, the checks and the note of a copy whose files are gone.
     pub(crate) fn forget_copy(&self, id: Id) {
         self.update(id, |entry| *entry = Entry::default());
+        self.enter_duties(id, Some(false));
         self.ledger().checks.keep(id, &Default::default());
         self.drop_note(id);
     }

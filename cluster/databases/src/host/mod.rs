@@ -17,7 +17,7 @@ mod signal;
 pub mod tally;
 mod usage_file;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
@@ -44,7 +44,9 @@ pub(crate) struct Host {
     ledger: Mutex<Ledger>,
     /// Held while the file of a note is written or deleted.
     noting: Mutex<()>,
-    edited: Mutex<BTreeSet<Id>>,
+    edited: Mutex<BTreeMap<Id, i64>>,
+    /// The copies that had a duty of the MySQL listener when they were last closed.
+    with_duties: Mutex<BTreeSet<Id>>,
     news: Signal,
     progress: Signal,
     stir: Signal,
@@ -70,6 +72,7 @@ impl Host {
             ledger: Mutex::default(),
             noting: Mutex::default(),
             edited: Mutex::default(),
+            with_duties: Mutex::default(),
             news: Signal::default(),
             progress: Signal::default(),
             stir: Signal::default(),

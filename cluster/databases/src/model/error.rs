@@ -65,10 +65,18 @@ pub(crate) fn unknown(name: impl Display) -> Unavailable {
 
 /// Tells an operator what to do about a faulty copy on the primary.
 pub(crate) fn ways_out(id: Id, name: &str, has_replicas: bool) -> String {
+    ways_out_at(id, name, has_replicas, None)
+}
+
+/// Says the same with the value of `--at`, if that is known.
+pub(crate) fn ways_out_at(id: Id, name: &str, has_replicas: bool, at: Option<&str>) -> String {
     let (restore, which) = match id {
-        Id::CATALOG => ("restore".to_owned(), "--all".to_owned()),
+        Id::CATALOG => (
+            at.map_or("restore".to_owned(), |at| format!("restore --at {at}")),
+            "--all".to_owned(),
+        ),
         _ => (
-            format!("db restore {name} --at TIME"),
+            format!("db restore {name} --at {}", at.unwrap_or("TIME")),
             format!("--database {name}"),
         ),
     };

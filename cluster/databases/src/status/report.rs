@@ -3,11 +3,13 @@
 use std::time::Instant;
 
 use serde::Serialize;
+use tidegate_engine::damage::before_edit;
+use tidegate_engine::oldest_release::Need;
 use tidegate_node::status::replication_status::LagBounds;
 
 use super::Reports;
 use super::shards::ShardSummary;
-use crate::model::error::ways_out;
+use crate::model::error::ways_out_at;
 use crate::model::ledger::Lags;
 use crate::model::load::Load;
 use crate::model::name::Id;
@@ -84,23 +86,38 @@ impl Reports {
             .host
             .edited()
             .clone()
-            .into_iter()
+            .into_keys()
             .map(|id| (id, "edited"));
         live.map(|(id, fault)| (*id, fault.word()))
             .chain(edited)
             .collect()
     }
 
+    /// Returns what the named databases need beyond the release that introduced them, and one that needs it.
+    pub(crate) fn need(&self) -> Option<(Need, Id)> {
+        let resident = self.local.resident();
+        let of_open = resident.iter().find_map(|it| {
+            let need = it.frontend.engine.get()?.need();
+            matches!(need, Need::Duty(_)).then_some((need, it.id))
+        });
+        let has_accounts = self.host.view().has_new_entries();
+        of_open
+            .or_else(|| Some((Need::Duty(None), self.host.copy_with_duties()?)))
+            .or(has_accounts.then_some((Need::Accounts, Id::CATALOG)))
+    }
+
     /// Says what ends the fault of a copy.
     pub(crate) fn advice(&self, id: Id) -> String {
         if self.host.term().leading.is_some() {
-            return ways_out(id, &self.catalog.label(id), self.host.has_replicas());
+            let at = self.host.edited().get(&id).copied().map(before_edit);
+            let name = self.catalog.label(id);
+            return ways_out_at(id, &name, self.host.has_replicas(), at.as_deref());
         }
         let ledger = self.host.ledger();
         let advice = match ledger.faults.get(&id).map(|it| it.word()) {
             _ if !ledger.upstream.offers(id) => "It waits for a primary that has a sound copy",
             Some("diverged") => "See `tidegate converge`",
-            Some("stalled") => "If this lasts, see `tidegate converge`",
+            Some("stalled") => "If this lasts, run `tidegate converge --repair --from PRIMARY`",
             _ => "It is being fetched from the primary",
         };
         advice.to_owned()

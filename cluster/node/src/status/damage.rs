@@ -21,6 +21,7 @@ pub fn advice(damage: &Damage, status: &NodeStatus) -> String {
         ),
         _ => format!("{RESTORE}, or take the file as it is with `tidegate scrub --accept`"),
     };
+    let alone = alone + &unarchived(status).unwrap_or_default();
     let has_stopped = matches!(status.state, State::IoError | State::ConfigConflict);
     let first = match (status.role, status.control.is_some()) {
         (Role::Replica, true) => "This node rebuilds itself from a sound primary",
@@ -44,6 +45,18 @@ pub fn advice(damage: &Damage, status: &NodeStatus) -> String {
         }
     };
     format!("{first}. If no copy is sound, {alone}")
+}
+
+/// Says what a restore would lose. Damage to a row that is not yet archived stalls the archive, but not the writes.
+fn unarchived(status: &NodeStatus) -> Option<String> {
+    let (archived, head) = (status.backup.as_ref()?.position, status.head.seq);
+    (status.role == Role::Primary && (1..head).contains(&archived)).then(|| {
+        format!(
+            ". A restore would now lose every write after position {archived}, where the archive ends; this node is at \
+             {head}. Stop the clients first. If the archive does not catch up, save each readable table with \
+             `tidegate sql -c '.dump TABLE'`, and keep the data directory"
+        )
+    })
 }
 
 /// The field `damage` of a status.

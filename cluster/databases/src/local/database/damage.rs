@@ -17,10 +17,10 @@ impl Database {
     /// Returns false for any other copy.
     #[doc(hidden)]
     pub async fn accept(self: &Arc<Self>) -> Result<bool> {
-        let was_edited = self.host.edited().remove(&self.id);
         if !self.is_withheld() {
-            return Ok(was_edited);
+            return self.accept_served_edit().await;
         }
+        self.host.edited().remove(&self.id);
         if let Some(node) = self.replica_ahead() {
             return Err(refused(format!(
                 "{node} has changes that this copy lacks: run `tidegate switchover --to {node}` instead"
@@ -42,6 +42,16 @@ impl Database {
             host.survey_afresh(id).map(|()| true)
         };
         Ok(blocking(accept).await?)
+    }
+
+    async fn accept_served_edit(&self) -> Result<bool> {
+        let dir = self.host.files().dir(self.id);
+        let forget = move || match (damage::edited(&dir), damage::unaccepted_edit(&dir)) {
+            (None, Some(_)) => damage::forget_edit(&dir).map(|()| true),
+            _ => Ok(false),
+        };
+        let was_recorded = blocking(forget).await?;
+        Ok(self.host.edited().remove(&self.id).is_some() || was_recorded)
     }
 
     /// Returns a connected replica whose copy is sound and farther.
@@ -88,9 +98,9 @@ impl Database {
         self.check_servable()
             .map_err(|why| Error::Io(why.message))?;
         // Only a node without replicas gets here with an edited file, which is its owner's to edit.
-        if engine.edit().is_some() {
-            self.host.edited().insert(self.id);
-            engine.accept_edit()?;
+        if let Some(edit) = damage::unaccepted_edit(engine.store().dir()) {
+            self.host.edited().insert(self.id, edit.found_ms);
+            engine.serve_edit()?;
         }
         Ok(engine)
     }

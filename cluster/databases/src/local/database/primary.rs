@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_control::roles::renewal::Renewal;
+use tidegate_engine::oldest_release::Need;
 use tidegate_engine::{Engine, Error, NextEpoch, Options, Seq};
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
@@ -40,6 +41,8 @@ struct Open {
     engine: Arc<Engine>,
     /// Positions from this one on belong to its newest epoch record.
     opened: Mark,
+    /// The voters' floor has the writes of this opening up to here.
+    listed: u64,
     /// The head that the ledger has.
     seq: u64,
     serves: bool,
@@ -246,6 +249,7 @@ impl Database {
         Ok(Open {
             engine,
             opened,
+            listed: opened.seq,
             seq: opened.seq,
             serves: false,
         })
@@ -379,6 +383,13 @@ impl Database {
                 .filter(|_| is_settled && ledger.own.get(id).head().is_some())
             {
                 positions = vec![Seq::new(held); ledger.replicas.available(id, now)];
+                if (1..=positions.len()).contains(&leading.ack) && open.serves && held > open.listed
+                {
+                    open.listed = held;
+                    ledger
+                        .own
+                        .note_written(leading.epoch, id, (head.epoch, held));
+                }
             }
         }
         drop(guard);
@@ -437,6 +448,9 @@ impl Database {
         self.demand.lock().open_in = None;
         *lock(&self.server) = None;
         tasks.stop();
+        // A session that outlasts the closing keeps the file from being read for this.
+        let has_duties = matches!(engine.need(), Need::Duty(_));
+        self.host.enter_duties(self.id, Some(has_duties));
         let (head, mount) = (engine.head(), self.mount.clone());
         let is_awaited = self.demand.lock().has(Purpose::Client);
         if let Err(error) = self
