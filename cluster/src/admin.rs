@@ -7,6 +7,7 @@ mod base_backup;
 pub(crate) mod converge;
 mod members;
 mod recovery;
+mod take_back;
 
 use std::sync::Arc;
 
@@ -67,6 +68,7 @@ pub fn router(admin: Arc<Admin>) -> Router {
         .mount("/admin/v1/copy", get(copy))
         .mount("/admin/v1/backup", post(backup))
         .mount("/admin/v1/base-backup", post(base_backup::take))
+        .mount("/admin/v1/take-back-archive", post(take_back::take_back))
         .mount("/admin/v1/recover", post(recovery::recover))
         .merge(members::router(admin.control.clone()))
         .with_state(admin)

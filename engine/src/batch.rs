@@ -27,6 +27,8 @@ use crate::value::ValueRef;
 pub mod apply;
 pub mod batch_reader;
 mod cache_budget;
+#[doc(hidden)]
+pub mod deferred;
 pub mod finals;
 mod in_place;
 mod page_limit;

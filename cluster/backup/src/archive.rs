@@ -18,6 +18,7 @@ mod capture;
 mod chain;
 mod doubts;
 mod find;
+mod lookout;
 mod making;
 mod overtaking;
 mod repair;
@@ -40,6 +41,7 @@ use tidegate_replica::history::Standing;
 
 use super::base::Maker;
 use super::destination::Destination;
+use super::distrust::{self, Sweep};
 use super::folder::{BASES, Folder};
 use super::heads::Heads;
 use super::renewal::Doubts;
@@ -50,6 +52,7 @@ use crate::Error;
 use audit::Auditor;
 use capture::Capture;
 use chain::{Step, follow};
+use lookout::Lookout;
 use making::{Making, make};
 use repair::Repair;
 use work::Work;
@@ -92,6 +95,8 @@ pub struct Archive {
     /// The nodes that were seen diverged since the last look.
     distrusted: BTreeSet<String>,
     doubts: Doubts,
+    sweep: Sweep,
+    lookout: Lookout,
     /// How many of this node's convergence passes are known to have found a difference.
     diverged_passes: u64,
     /// This primary has moved past archived commits that it lacked.
@@ -120,6 +125,7 @@ impl Archive {
         is_alone: bool,
         scratch: &Path,
     ) -> Self {
+        let distrusted = distrust::remembered(scratch, &maker.cluster);
         Self {
             folder: Folder::new(destination, &maker.cluster),
             maker,
@@ -142,7 +148,9 @@ impl Archive {
             loose_end: None,
             is_renewing: false,
             copy_damage: None,
-            distrusted: BTreeSet::new(),
+            sweep: Sweep::new(scratch, distrusted.clone()),
+            lookout: Lookout::default(),
+            distrusted,
             doubts: Doubts::default(),
             diverged_passes: 0,
             has_overtaken: false,
@@ -236,6 +244,7 @@ impl Archive {
             Course::GoOn(work) => work.tip.clone(),
             Course::Wait(tip) => (**tip).clone(),
             Course::Begin(_) => return Ok(()),
+            Course::Look if self.is_held() => return Ok(()),
             Course::Look => return self.find((own, floor), None, now),
         };
         let step = match tip.mark.place(tip.opening, own) {
@@ -311,6 +320,7 @@ impl Archive {
 
     fn write_segment(&mut self, now: Instant) -> Result<(), Error> {
         let was_well = std::mem::replace(&mut self.is_well, false);
+        let may_expire = !self.ends_elsewhere() && !self.repair.is_needed();
         let Course::GoOn(work) = &mut self.course else {
             return Ok(());
         };
@@ -329,7 +339,7 @@ impl Archive {
             return Ok(());
         };
         self.is_well = true;
-        if self.examiner.problem().is_none() && !self.repair.is_needed() {
+        if self.examiner.problem().is_none() && may_expire {
             // What is before may be needed yet.
             self.retention.go_on(&self.folder, now);
         }
@@ -344,6 +354,7 @@ impl Archive {
 
     /// Has the archive examined now and then, if this node `writes` it, and sees when that was last.
     pub fn examine(&mut self, now: Instant, writes: bool) -> Result<(), String> {
+        let writes = writes && !self.ends_elsewhere();
         self.examiner.go_on(&self.folder, now, writes)
     }
 

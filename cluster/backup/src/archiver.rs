@@ -16,7 +16,7 @@ use tidegate_engine::{Seq, clock};
 use tidegate_node::archive_end::ArchiveEnd;
 use tidegate_node::mounted::EngineSlot;
 pub use tidegate_node::status::BackupStatus;
-use tidegate_node::status::{State, StatusSender};
+use tidegate_node::status::{Role, State, StatusSender};
 use tidegate_replica::archive::reading;
 use tidegate_replica::settings::Settings;
 use tidegate_replica::source::followers::Followers;
@@ -230,9 +230,7 @@ impl Archiver {
     /// The archive is being looked at or written, which takes long: what is committed meanwhile is read.
     fn read_on(&self) {
         let beside = self.beside();
-        if let (Some(beside), Some(engine)) = (beside, self.engine.get())
-            && !engine.is_in_doubt()
-        {
+        if let (Some(beside), Some(engine)) = (beside, self.engine.get()) {
             let is_closing = || self.engine.get().is_none();
             let head = engine.head().borrow().seq;
             beside.read(engine.store(), head, &is_closing);
@@ -293,14 +291,26 @@ impl Archiver {
                 let serves = writes || self.status.borrow().state == State::Ready;
                 let looked =
                     looked.and_then(|()| Ok(archive.review(&self.engine, writes, serves)?));
+                let leads = self.status.borrow().role == Role::Primary;
+                let looked = looked.and_then(|()| match leads {
+                    true => Ok(archive.answer_claims()?),
+                    false => Ok(()),
+                });
                 let looked = looked.map(|()| archive.audit(now, writes));
                 looked.and_then(|()| archive.examine(now, writes))
             }
-            false if matches!(part, Part::Comes(_)) => self.look(archive, now),
+            false if matches!(part, Part::Comes(_)) => {
+                // A look that finds no way on makes an upload due.
+                self.look(archive, now)
+                    .and_then(|()| match archive.is_due(now) {
+                        true => Ok(archive.review(&self.engine, writes, true)?),
+                        false => Ok(()),
+                    })
+            }
             false => Ok(()),
         };
         // A node that is shutting down starts nothing new.
-        if part == Part::Rests || !writes && archive.beside().is_none() {
+        if part == Part::Rests || archive.is_held() || !writes && archive.beside().is_none() {
             archive.rest(now);
             return looked;
         }
@@ -309,9 +319,6 @@ impl Archiver {
         match self.engine.get() {
             None if writes => return prepared,
             Some(engine) if reads && (prepared.is_ok() || archive.beside().is_some()) => {
-                engine
-                    .require_confirmed()
-                    .map_err(|error| error.to_string())?;
                 let is_closing = || self.engine.get().is_none();
                 let head = engine.head().borrow().seq;
                 archive.read(engine.store(), head, now, &is_closing)?;
@@ -386,12 +393,13 @@ impl Archiver {
         let damage = archive.and_then(Archive::damage);
         let tip = archive.and_then(Archive::tip);
         let examiner = archive.map(Archive::examiner);
-        let is_damaged = damage.is_some();
+        let is_damaged = damage.is_some() || archive.is_some_and(Archive::ends_elsewhere);
         let base = tip
             .filter(|_| !is_damaged)
             .map(|tip| sharing::name(&tip.base));
         self.followers.name_base_backup(base);
-        let problem = problem.or(damage);
+        let rivalry = archive.and_then(Archive::rivalry).map(str::to_owned);
+        let problem = problem.or(rivalry).or(damage);
         let problem = problem.or(examiner.and_then(Verifier::problem).map(str::to_owned));
         let now = Instant::now();
         // Without a database nothing is known of what the archive lacks.
@@ -405,7 +413,7 @@ impl Archiver {
             progress = before.as_ref().map_or(progress, ArchiveEnd::from);
             progress = progress.after(archive.and_then(Archive::end), is_level, now);
             // A place that does not answer may have nothing any more.
-            let is_sure = is_level && problem.is_none();
+            let is_sure = is_level && problem.is_none() && !is_damaged;
             let known = before.as_ref().map_or(0, |before| before.recoverable_ms);
             let recoverable_ms = match is_sure {
                 true => clock::now_ms(),

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::{ReadView, Seq, Store};
 use tidegate_replica::archive::line::Mark;
@@ -13,7 +14,7 @@ use tidegate_replica::history::{Standing, shared_up_to};
 
 use super::folder::{BASES, Folder};
 use super::plan::{Plan, Point, Target};
-use super::{notes, restore};
+use super::{notes, restore, rivals};
 use crate::Error;
 
 /// How far a cluster's archive reaches.
@@ -59,6 +60,14 @@ pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<(u64, Point)>
     if (plan.end().epoch, plan.end().at) <= (own.history.epoch(), own.seq) {
         return store.close().map(|()| None).map_err(Error::failed);
     }
+    if rivals::binding(&notes::of_history(folder)?, &own)
+        .next()
+        .is_some()
+    {
+        return Err(Error::failed(
+            "archive_ahead: the archive holds another history than this node's, which would replace the live rows",
+        ));
+    }
     let (archived, checked) = restore::in_node(folder, &plan, data_dir, |restoring| {
         let (archived, _) = reading::standing(restoring.store())?;
         Ok((archived, restoring.into_replica()?))
@@ -83,7 +92,7 @@ fn latest(folder: &Folder) -> Result<Plan, Error> {
 }
 
 fn set_aside(store: &Store, fork: Seq) -> Result<(), tidegate_engine::Error> {
-    let mut connection = store.reader()?;
+    let mut connection = store.reader_for(Purpose::Local)?;
     let mut view = ReadView::begin(&mut connection, store.gate())?;
     if fork >= view.head() {
         return Ok(());

@@ -3,6 +3,8 @@
 //! Commits that are archived late, as after a crash, become one state with the time of the last. That looks like a
 //! database that was idle until then. So a note, written before the log segment, gives the time of the first.
 
+use std::ops::RangeBounds;
+
 use crate::Error;
 use crate::at::described;
 use crate::destination::GLIMPSE;
@@ -47,19 +49,19 @@ pub fn warning(folder: &Folder, plan: &Plan, target: Target) -> Result<Option<St
 
 /// Removes the notes on states that have expired.
 pub(crate) fn expire(folder: &Folder) -> Result<(), Error> {
-    let (first, names) = (
-        folder.first()?.get(),
-        folder.site().names(&folder.below(NOTES))?,
-    );
+    folder.remove_all(&names(folder, ..folder.first()?.get())?)
+}
+
+/// Lists the notes on these positions.
+pub(crate) fn names(folder: &Folder, range: impl RangeBounds<u64>) -> Result<Vec<String>, Error> {
+    let names = folder.site().names(&folder.below(NOTES))?;
     let positions = names
         .iter()
         .filter_map(|name| name.strip_prefix(PREFIX)?.parse::<u64>().ok());
-    folder.remove_all(
-        &positions
-            .filter(|at| *at < first)
-            .map(|at| name(folder, at))
-            .collect::<Vec<_>>(),
-    )
+    Ok(positions
+        .filter(|at| range.contains(at))
+        .map(|at| name(folder, at))
+        .collect())
 }
 
 fn name(folder: &Folder, position: u64) -> String {

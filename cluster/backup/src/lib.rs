@@ -16,6 +16,8 @@
 //! | `schema_changes` | the schema statements in an archive, with their times |
 //! | `latest` | restoring at startup, without an operator to choose a cluster |
 //! | `notes`, `succession`, `catch_up` | recoveries and restores as the archive records them; a survivor that is behind it |
+//! | `rivals`, `take_back` | an archive that ends on another history, and the way out |
+//! | `distrust`, `edits` | warnings for restores of what a diverged or edited copy has uploaded |
 //! | `retention`, `removal` | removing expired backups, and those of earlier clusters |
 //! | `at` | recovery targets as users write them |
 //! | `named`, `gaps` | the archives of named databases; times that those cover only roughly |
@@ -25,6 +27,8 @@
 //! them again, and fails unless they match.
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
+
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod archive;
 pub mod archiver;
@@ -37,6 +41,9 @@ pub mod copy;
 pub mod credentials;
 pub mod destination;
 pub mod disk;
+#[doc(hidden)]
+pub mod distrust;
+mod edits;
 pub mod encrypted;
 mod error;
 pub mod folder;
@@ -53,6 +60,7 @@ pub mod removal;
 pub mod renewal;
 pub mod restore;
 pub mod retention;
+mod rivals;
 pub mod schema_changes;
 pub mod scratch;
 pub mod segment;
@@ -61,6 +69,8 @@ mod soundness;
 mod stall;
 mod succession;
 pub mod survey;
+#[doc(hidden)]
+pub mod take_back;
 pub mod turn;
 pub mod verification;
 

@@ -10,6 +10,7 @@ use crate::archive::Pace;
 use crate::destination::Destination;
 use crate::folder::{BASES, Folder};
 use crate::plan::{Plan, Target};
+use crate::rivals::{Sight, rank};
 use crate::{Error, gaps, removal, renewal, retention, verification};
 
 const CLUSTERS: &str = "clusters";
@@ -51,6 +52,27 @@ pub fn tend(folder: &Folder, position: u64, pace: Pace, scratch: &Path) -> Resul
     if plan.reached().position < position {
         return Err(Error::missing(folder.site(), &folder.link_name(plan.end())));
     }
+    tend_by(folder, &plan, pace, scratch)
+}
+
+/// Does the same for an archive that has reached this epoch and position.
+#[doc(hidden)]
+pub fn tend_at(
+    folder: &Folder,
+    reach: (u64, u64),
+    pace: Pace,
+    scratch: &Path,
+) -> Result<(), Error> {
+    tend_by(folder, &Plan::reaching(folder, reach)?, pace, scratch)
+}
+
+/// Returns the highest epoch that the archive has, with its highest position.
+#[doc(hidden)]
+pub fn newest(folder: &Folder) -> Result<Option<(u64, u64)>, Error> {
+    Ok(Sight::read(folder)?.newest.map(|it| rank(it.id.mark)))
+}
+
+fn tend_by(folder: &Folder, plan: &Plan, pace: Pace, scratch: &Path) -> Result<(), Error> {
     plan.base.require_pieces()?;
     if let Some(why) = renewal::doubt(folder, &plan.base.base) {
         return Err(Error::Damaged(why));

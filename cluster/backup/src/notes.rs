@@ -1,7 +1,7 @@
 //! Notes in a cluster's archive that tell its earlier nodes that it has gone on without them.
 //!
 //! A note is only a name, so one listing reads all: `recovered-<first epoch>` after a lost quorum, and
-//! `restored-<position>` after a restore at a start.
+//! `restored-<position>` after a restore at a start. `rivals`, `take_back` and `edits` have notes of their own.
 
 use super::folder::{Folder, NOTES};
 use crate::Error;
@@ -37,7 +37,24 @@ fn highest(folder: &Folder, event: &str) -> Result<Option<u64>, Error> {
 }
 
 fn note(folder: &Folder, event: &str, number: u64) -> Result<(), Error> {
-    let name = format!("{}/{event}{number}", folder.below(NOTES));
+    put(folder, &format!("{event}{number}"))
+}
+
+/// Lists the notes of `rivals`, `take_back` and `edits`, in order. Their names sort behind the many notes of `gaps`.
+pub(crate) fn of_history(folder: &Folder) -> Result<Vec<String>, Error> {
+    let mut names = folder.site().names_from(&folder.below(NOTES), "ri")?;
+    names.sort_unstable();
+    Ok(names)
+}
+
+pub(crate) fn remove(folder: &Folder, note: &str) -> Result<(), Error> {
+    Ok(folder
+        .site()
+        .remove(&format!("{}/{note}", folder.below(NOTES)))?)
+}
+
+pub(crate) fn put(folder: &Folder, note: &str) -> Result<(), Error> {
+    let name = format!("{}/{note}", folder.below(NOTES));
     folder.site().create(&name, b"\n".to_vec())?;
     Ok(())
 }

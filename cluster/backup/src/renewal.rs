@@ -57,13 +57,26 @@ impl Doubts {
 
     /// Tries again to record those that were kept.
     pub(super) fn record(&self, folder: &Folder) {
-        self.unrecorded()
-            .retain(|name, why| record_doubt(folder, name, why).is_err());
+        let kept = self.unrecorded().clone();
+        for (name, why) in kept {
+            if record_doubt(folder, &name, &why).is_ok() {
+                self.unrecorded().remove(&name);
+            }
+        }
+    }
+
+    pub(super) fn are_recorded(&self) -> bool {
+        self.unrecorded().is_empty()
     }
 
     fn unrecorded(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Records a doubt, for a caller that tries again itself.
+pub(super) fn mark_doubted(folder: &Folder, base: &Base, why: &str) -> Result<(), Error> {
+    record_doubt(folder, &name(folder, base), &format!("{IN_DOUBT}: {why}"))
 }
 
 fn record_doubt(folder: &Folder, name: &str, why: &str) -> Result<(), Error> {

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tidegate_engine::Result as EngineResult;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::progress::Progress;
 use tidegate_engine::snapshot::Installer;
@@ -18,7 +19,7 @@ use super::base::{Base, Holds};
 use super::folder::Folder;
 use super::plan::{Plan, Point};
 use super::scratch::Scratch;
-use crate::{Error, renewal};
+use crate::{Error, edits, notes, renewal, rivals};
 pub(crate) use attempt::Attempt;
 use attempt::{Obstacle, of_engine};
 
@@ -113,7 +114,8 @@ impl Becomes {
 
     /// Checks a copy and puts it in place. Returns whether it is the `default` of a cluster with named databases.
     fn install(&self, restoring: Restoring, plan: &Plan) -> EngineResult<bool> {
-        let has_databases = meta::has_databases(&mut restoring.store().reader()?)?;
+        let has_databases =
+            meta::has_databases(&mut restoring.store().reader_for(Purpose::Local)?)?;
         match self {
             Self::Node(_) => restoring.into_cluster(plan.archived)?.install()?,
             Self::Replica(_) => restoring.into_replica()?.install()?,
@@ -173,7 +175,7 @@ pub fn stage(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Pro
 }
 
 fn has_duties(restoring: &Restoring) -> EngineResult<bool> {
-    meta::has_mysql_duties(&mut restoring.store().reader()?)
+    meta::has_mysql_duties(&mut restoring.store().reader_for(Purpose::Local)?)
 }
 
 fn by_any_way<T>(
@@ -183,6 +185,10 @@ fn by_any_way<T>(
     warnings: &mut Vec<String>,
 ) -> Result<(T, Proven), Error> {
     let folder = attempt.folder;
+    // A single backup can be restored without the right to list.
+    let notes = notes::of_history(folder).unwrap_or_default();
+    warnings.extend(rivals::warning(&notes, plan.end()));
+    warnings.extend(edits::warning(&notes, &plan.base.base));
     let mut go = |way: &Plan| {
         let done = attempt.run_or_rebuild(way, &finish, warnings)?;
         let doubt = renewal::doubt(folder, &way.base.base);

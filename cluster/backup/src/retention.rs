@@ -98,8 +98,7 @@ pub fn expire(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, Err
     let before =
         |span: Duration| now_ms.saturating_sub(i64::try_from(span.as_millis()).unwrap_or(i64::MAX));
     if let Some(oldest) = oldest(folder, before(keep))? {
-        let text = serde_json::to_vec(&Kept { since_ms: now_ms }).map_err(Error::failed)?;
-        folder.site().create(&kept_name(folder, oldest), text)?;
+        begin_with(folder, oldest, now_ms)?;
     }
     for mark in folder.kept()?.into_iter().rev() {
         if read(folder, mark)?.since_ms > before(grace(keep)) {
@@ -162,7 +161,14 @@ fn is_intact(folder: &Folder, mark: Mark) -> Result<bool, Error> {
     }
 }
 
-fn kept_name(folder: &Folder, mark: Mark) -> String {
+/// Gives up what lies before a base backup.
+pub(crate) fn begin_with(folder: &Folder, base: Mark, now_ms: i64) -> Result<(), Error> {
+    let text = serde_json::to_vec(&Kept { since_ms: now_ms }).map_err(Error::failed)?;
+    folder.site().create(&kept_name(folder, base), text)?;
+    Ok(())
+}
+
+pub(crate) fn kept_name(folder: &Folder, mark: Mark) -> String {
     format!("{}/{mark}", folder.below(KEPT))
 }
 

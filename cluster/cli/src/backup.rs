@@ -5,6 +5,7 @@ mod chosen;
 mod expire;
 mod look;
 mod shards;
+mod take_back;
 
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -74,6 +75,12 @@ enum BackupCommand {
     },
     /// Removes the backups of earlier clusters, which retention never does
     Expire(expire::ExpireArgs),
+    /// Ends the alarm archive_ahead after all disks were rolled back or cloned: sets the other history aside, so that a
+    /// restore gives this cluster's rows; works through the primary
+    TakeBack {
+        #[command(flatten)]
+        address: Address,
+    },
     /// Reads all backups, and reports missing or damaged objects
     Verify {
         #[command(flatten)]
@@ -92,6 +99,10 @@ enum BackupCommand {
 pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
     match args.command {
         Some(BackupCommand::Base(args)) => base::run(&args, output).await,
+        Some(BackupCommand::TakeBack { address }) => {
+            let report = take_back::run(&address.node(CLIENT_DEFAULT)?, output).await?;
+            Ok(finish(Exit::Success, &report, output))
+        }
         Some(BackupCommand::Expire(args)) => expire::run(&args, output),
         Some(BackupCommand::List {
             at,

@@ -113,6 +113,9 @@ async fn of_default(admin: &Admin, config: &BackupConfig, patience: &Patience) -
         );
         return message(StatusCode::SERVICE_UNAVAILABLE, &why);
     };
+    if let Some(why) = rivalry(admin) {
+        return message(StatusCode::CONFLICT, &why);
+    }
     let place = (config.to.clone(), config.access.clone());
     // Whichever node writes the archive next takes the request over, but a failover may discard the position.
     let mut present = admin.status.clone();
@@ -135,11 +138,14 @@ async fn of_default(admin: &Admin, config: &BackupConfig, patience: &Patience) -
     }
 }
 
-/// Returns the alarm once this node is the uploader, and its copy is unfit for a base backup.
+/// Returns the alarm once the archive holds another history, or this node is the uploader and its copy is unfit.
 async fn own_damage(admin: &Admin) -> String {
     loop {
         tokio::time::sleep(ALARM_DELAY).await;
         let backup = admin.status.borrow().backup.clone();
+        if let Some(why) = rivalry(admin) {
+            return why;
+        }
         let Some(why) = backup.filter(|it| it.writes).and_then(|it| it.problem) else {
             continue;
         };
@@ -154,6 +160,11 @@ async fn own_damage(admin: &Admin) -> String {
             );
         }
     }
+}
+
+fn rivalry(admin: &Admin) -> Option<String> {
+    let problem = admin.status.borrow().backup.clone()?.problem;
+    problem.filter(|it| it.starts_with("archive_ahead") && it.contains("take-back"))
 }
 
 async fn of_named(

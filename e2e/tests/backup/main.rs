@@ -7,6 +7,7 @@ mod exact;
 mod faults;
 mod losses;
 mod repairs;
+mod rivals;
 mod rollbacks;
 mod sources;
 mod starts;

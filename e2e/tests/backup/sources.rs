@@ -363,6 +363,84 @@ async fn a_base_backup_is_renewed_when_its_uploader_is_found_diverged() -> Resul
 }
 
 #[tokio::test]
+async fn a_doubt_outlasts_a_restart_and_marks_every_base_backup_of_its_node() -> Result<()> {
+    let dir = tidegate_e2e::scratch()?;
+    let (mut nodes, folder) =
+        with_accounts(dir.path(), &["n1", "n2"], &["--backup-uploader=n2"]).await?;
+    let mut positions = Vec::new();
+    for _ in 0..2 {
+        insert(&mut nodes[0], 1).await?;
+        positions.push(
+            answer(&["backup", "base", &nodes[0].client().url()]).await?["position"].to_string(),
+        );
+    }
+    nodes[1].stop_in_order()?;
+    let (data, away) = (nodes[1].options().data_dir.clone(), dir.path().join("away"));
+    std::fs::rename(&folder, &away)?;
+    std::fs::write(&folder, "no folder")?;
+    flip_in(&data, TABLE, "DE700a")?;
+    damage::write_sums(&data)?;
+    nodes[1].spawn()?;
+    let remembers = || files(&data.join("archive-doubts")).is_ok_and(|it| !it.is_empty());
+    nodes[1]
+        .wait_for_rows("to note the doubt", LIMIT, async || remembers())
+        .await?;
+    let (code, said) = converge(&nodes[0], &["--repair"]).await?;
+    ensure!(code == 0, "{said}");
+    nodes.iter_mut().try_for_each(Node::kill)?;
+    std::fs::remove_file(&folder)?;
+    std::fs::rename(&away, &folder)?;
+    nodes.iter_mut().try_for_each(Node::spawn)?;
+    nodes[1]
+        .wait_for_rows("to record the doubt", LIMIT, async || !remembers())
+        .await?;
+    for at in &positions {
+        let (_, said) = restored_iban(&folder, &["--at", at]).await?;
+        ensure!(said.contains("rows_in_doubt"), "{at}: {said}");
+    }
+    let is_renewed = async || {
+        restored_iban(&folder, &[])
+            .await
+            .is_ok_and(|it| !it.1.contains("rows_in_doubt"))
+    };
+    nodes[1]
+        .wait_for_rows("to renew the base backup", LIMIT, is_renewed)
+        .await
+}
+
+#[tokio::test]
+async fn an_index_that_release_0_4_0_has_spoilt_fails_no_restore() -> Result<()> {
+    let archives = concat!(env!("CARGO_MANIFEST_DIR"), "/archives/bad-indexes");
+    for (name, left_out) in [("clock", &["in_base", "in_log"][..]), ("rowid", &[])] {
+        let dir = tidegate_e2e::scratch()?;
+        let (from, file) = (format!("{archives}/{name}"), dir.path().join("plain.db"));
+        answer(&[
+            "restore",
+            &from,
+            "--data-dir",
+            text(&dir.path().join("node"))?,
+        ])
+        .await?;
+        let said = answer(&["restore", &from, "--file", text(&file)?])
+            .await?
+            .to_string();
+        for index in left_out {
+            ensure!(
+                said.contains(&format!("index {index} was left out")),
+                "{said}"
+            );
+        }
+        let sqlite = rusqlite::Connection::open(file)?;
+        let one = |sql: &str| sqlite.query_row(sql, [], |row| row.get::<_, String>(0));
+        ensure!(one("PRAGMA integrity_check")? == "ok");
+        ensure!(one("SELECT group_concat(a) FROM u NOT INDEXED")? == "2020-01-01,now");
+        let kept = "SELECT group_concat(name) FROM (SELECT name FROM sqlite_schema WHERE name LIKE 'good%' ORDER BY 1)";
+        ensure!(one(kept)? == "Good1,good2", "{said}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let (mut nodes, folder) = with_accounts(dir.path(), &["n1"], &[]).await?;
@@ -373,6 +451,28 @@ async fn an_edit_with_sqlite_reaches_the_archive_and_each_listed_second_restores
     shop.execute("INSERT INTO t VALUES (1)", &[]).await.rows()?;
     wait_iban(node, &folder, &[], "edited").await?;
     wait_iban(node, &folder, &SHOP, "edited").await?;
+    for which in [&[][..], &SHOP] {
+        let (_, said) = restored_iban(&folder, which).await?;
+        let advice = said.split_once("unaccepted_edit").context("a warning")?.1;
+        let at = advice
+            .split(' ')
+            .find(|it| it.starts_with('@'))
+            .context("a time")?;
+        let (iban, said) = restored_iban(&folder, &[which, &["--at", at]].concat()).await?;
+        ensure!(
+            iban == "DE700a" && !said.contains("unaccepted_edit"),
+            "{said}"
+        );
+        accept(node, which).await?;
+        shop.execute("INSERT INTO t VALUES (1)", &[]).await.rows()?;
+        let is_quiet = async || {
+            restored_iban(&folder, which)
+                .await
+                .is_ok_and(|it| !it.1.contains("unaccepted_edit"))
+        };
+        node.wait_for_rows("to archive the acceptance", LIMIT, is_quiet)
+            .await?;
+    }
     let (code, said) = verify(&folder).await?;
     ensure!(code == 0, "{said}");
 

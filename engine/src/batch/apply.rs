@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
 use crate::batch::cache_budget::{CacheBudget, Need};
+use crate::batch::deferred::Deferred;
 use crate::batch::page_limit;
 use crate::batch::spool::Spool;
 use crate::bulk::{self, Excess};
@@ -36,6 +37,7 @@ pub struct Applier {
     cache_budget: CacheBudget,
     /// What the batches need that share the open transaction, if there is one.
     shared: Option<Need>,
+    deferred: Option<Deferred>,
 }
 
 /// What was applied.
@@ -68,6 +70,7 @@ impl Applier {
             turn: store.turn().clone(),
             bytes_max: u64::MAX,
             shared: None,
+            deferred: None,
         })
     }
 
@@ -81,6 +84,19 @@ impl Applier {
     pub fn with_room(mut self, bytes_max: u64) -> Self {
         self.cache_budget.bytes_max = bytes_max;
         self
+    }
+
+    /// Goes on without the indexes. The copy must be thrown away after an error.
+    #[doc(hidden)]
+    pub fn defer_indexes(&mut self) -> Result<()> {
+        self.deferred = Some(self.connection.in_transaction(Deferred::begin)?);
+        Ok(())
+    }
+
+    /// Returns the indexes that the copy lacks since [`Self::defer_indexes`].
+    #[doc(hidden)]
+    pub fn deferred(&mut self) -> Option<&mut Deferred> {
+        self.deferred.as_mut()
     }
 
     /// The position of this copy.
@@ -197,7 +213,9 @@ impl Applier {
                         header.from
                     )));
                 }
-                let counts = Apply::new(connection, header, self.bytes_max)?.run(&mut reader)?;
+                let mut apply = Apply::new(connection, header, self.bytes_max)?;
+                apply.deferred = self.deferred.as_mut();
+                let counts = apply.run(&mut reader)?;
                 let is_deletion = |_: &mut Connection| Ok(counts.is_deletion());
                 (self.database).admit(
                     connection,

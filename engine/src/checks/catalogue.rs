@@ -21,6 +21,7 @@ use crate::names;
 use crate::schema::TableShape;
 use crate::schema::declared::Names;
 use crate::schema::spelling::{self, Kept};
+use crate::schema::texts::Object;
 use crate::schema::triggers;
 use crate::value::{Value, ValueRef};
 
@@ -83,7 +84,22 @@ pub struct SchemaObject {
 
 /// Reads the catalogue of a view's snapshot.
 pub fn catalogue(view: &mut ReadView<'_>) -> Result<Catalogue> {
-    let stored = stored_objects(view)?;
+    with_indexes(view, &[])
+}
+
+/// Reads the catalogue as it would be with these further indexes.
+pub(crate) fn with_indexes(view: &mut ReadView<'_>, more: &[Object]) -> Result<Catalogue> {
+    let mut stored = stored_objects(view)?;
+    stored.extend(
+        more.iter()
+            .filter(|it| names::is_user(&it.name))
+            .map(|it| StoredObject {
+                kind: ObjectKind::Index,
+                name: it.name.clone(),
+                table: it.table.clone(),
+                sql: it.sql.clone(),
+            }),
+    );
     let tables = table_infos(&stored)?;
     let kept = spelling::kept(view)?;
     let mut objects: Vec<SchemaObject> = stored.iter().map(|o| o.normal(&kept)).collect();

@@ -3,6 +3,7 @@
 //! A replica commits each batch, because its position counts. Here only the last one does, and an archive has one for
 //! each second: so they share transactions, as large as the memory for pages.
 
+use tidegate_engine::batch::deferred::Deferred;
 use tidegate_engine::checks::fingerprint::{Fingerprint, Proof};
 use tidegate_engine::{Applier, Result, Seq, Spool, Store};
 
@@ -46,8 +47,24 @@ impl<'s> Replay<'s> {
     /// is an error of a later call, of [`Self::end`] at the latest.
     pub fn prove(&mut self, holds: &Fingerprint) -> Result<()> {
         self.settle()?;
-        self.proof = Some(Proof::begin(self.store, holds)?);
-        Ok(())
+        let proof = self.proof.insert(Proof::begin(self.store, holds)?);
+        match self.applier.deferred() {
+            Some(indexes) => proof.count_in(self.store, indexes),
+            None => Ok(()),
+        }
+    }
+
+    /// Goes on without the indexes, which the caller builds after [`Self::end_with_deferred`].
+    #[doc(hidden)]
+    pub fn defer_indexes(&mut self) -> Result<()> {
+        self.applier.defer_indexes()
+    }
+
+    /// Does what [`Self::end`] does, and returns the indexes that were deferred.
+    #[doc(hidden)]
+    pub fn end_with_deferred(mut self) -> Result<Option<Deferred>> {
+        self.settle()?;
+        Ok(self.applier.deferred().map(std::mem::take))
     }
 
     /// From here on others see what was applied.

@@ -227,6 +227,9 @@ pub static ROUTES: &[Route] = &[
         post("renew_base_backup", "Continues the archive from a new base backup")
             .with(&["database", "all", "while_advancing"]).gives(Json("Backup")).under(&[200, 202]),
     ]),
+    row("/admin/v1/take-back-archive", ADMIN, Node, &[
+        post("take_back_archive", "Takes the archive back from another history").gives(Json("TakenBack")),
+    ]),
     row("/admin/v1/progress", ADMIN, Node, &[
         get("get_progress", "Reports how far a new database is, or without a name a backup")
             .with(&["only_name"]).gives(Json("CopyProgress")),

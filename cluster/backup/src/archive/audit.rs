@@ -2,7 +2,8 @@
 //!
 //! A pass lists them all, which finds what is missing, and reads the next few back, which finds what was changed. It
 //! runs beside the archiving, on every node. Stores charge for requests and bytes, so the pause after a pass grows with
-//! its listings, and [`Rotation`] decides how much is read.
+//! its listings, and [`Rotation`] decides how much is read. Once under each opening, the uploader also plans a plain
+//! restore, which objects of another history could lead astray.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use tidegate_replica::archive::line::Mark;
+use tidegate_replica::ids::Nonce;
 
 use super::rotation::Rotation;
 use super::tip::{Segment, Tip};
@@ -18,6 +20,8 @@ use crate::base::Base;
 use crate::folder::{BASES, Folder, LINKS};
 use crate::found::{Found, require_listed};
 use crate::pieces::Piece;
+use crate::plan::Plan;
+use crate::rivals::rank;
 
 /// The pause after a pass, in multiples of `backup.every`, for each page that it listed.
 const INTERVALS_PER_PAGE: u32 = 2;
@@ -46,6 +50,8 @@ pub(super) struct Auditor {
     rotation: Rotation,
     /// Base backups that are not on this node's history.
     foreign: BTreeSet<Mark>,
+    /// A plain restore was seen to reach a state of this opening.
+    planned: Option<Nonce>,
     /// Why the last pass could not be finished.
     problem: Option<String>,
 }
@@ -56,6 +62,7 @@ struct Pass {
     foreign: BTreeSet<Mark>,
     rotation: Rotation,
     pages: usize,
+    plans: bool,
 }
 
 enum Object {
@@ -83,6 +90,9 @@ impl Auditor {
         let thread = self.thread.take_if(|thread| thread.is_finished())?;
         let (pass, outcome) = thread.join().ok()?;
         self.rotation = pass.rotation;
+        if pass.plans && matches!(outcome, Ok(Finding::Whole)) {
+            self.planned = Some(pass.tip.opening);
+        }
         let why = outcome.as_ref().err();
         self.problem = why.map(|why| format!("the archive could not be checked: {why}"));
         // The interval in which it ran counts.
@@ -114,11 +124,14 @@ impl Auditor {
             foreign: self.foreign.clone(),
             rotation: self.rotation,
             pages: 0,
+            plans: writes && self.planned != Some(tip.opening),
         };
         let started = tidegate_node::threads::spawn(move || {
             let outcome = match pass.run() {
                 Ok(finding) => Ok(finding),
-                Err(Error::Damaged(why) | Error::TooNew(why)) => Ok(Finding::Damaged(why)),
+                Err(Error::Damaged(why) | Error::TooNew(why) | Error::NotRecoverable(why)) => {
+                    Ok(Finding::Damaged(why))
+                }
                 Err(error) => Err(error),
             };
             (pass, outcome)
@@ -157,6 +170,9 @@ impl Pass {
         }
         let pieces = found.all_pieces().into_iter().map(Object::Piece);
         self.read_back(&pieces.chain(logged).collect::<Vec<_>>())?;
+        if self.plans {
+            Plan::reaching(&self.folder, rank(self.tip.mark))?;
+        }
         Ok(Finding::Whole)
     }
 

@@ -6,28 +6,35 @@
 //! | was found diverged | gets a new base backup, if its newest state relies on that copy |
 //! | is the primary's, and was edited, accepted or reindexed | begins anew, because no log segment leads to its rows |
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_engine::damage::{self, Damage, Kind};
-use tidegate_engine::{Engine, Role, clock};
+use tidegate_engine::damage::{self, Damage};
+use tidegate_engine::exits::Purpose;
+use tidegate_engine::{Engine, Role, Store, clock};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::{NodeStatus, State};
 
 use super::overtaking::{move_past, newest, with_engine};
 use super::tip::Tip;
 use super::{Archive, Course};
-use crate::{Error, renewal, soundness};
+use crate::{Error, distrust, edits, renewal, soundness};
 
 impl Archive {
     /// Notes that a node's rows were found to differ from its primary's.
     #[doc(hidden)]
     pub fn distrust(&mut self, node: &str) {
         self.distrusted.insert(node.to_owned());
+        self.sweep.add(&self.folder, node);
         if node == self.maker.node {
             self.making.distrust();
         }
+    }
+
+    /// Returns true until the archive has a mark on each base backup that relies on such a node.
+    #[doc(hidden)]
+    pub fn has_unrecorded_doubts(&self) -> bool {
+        !self.sweep.is_done()
     }
 
     /// Does so for this node and its replicas. The count of passes shows a divergence that is already repaired.
@@ -45,12 +52,10 @@ impl Archive {
         }
     }
 
-    /// Notes whether the copy in this directory is damaged. Fails if even the rows that it can read may be wrong.
-    pub(super) fn note_soundness(&mut self, dir: &Path) -> Result<(), String> {
-        let damage = damage::recorded(dir);
-        let found = damage
-            .as_ref()
-            .map(|it| soundness::refusal(&it.detail).to_string());
+    /// Notes whether this copy is unfit for a base backup. Fails if it may not feed the log either.
+    pub(super) fn note_soundness(&mut self, store: &Store) -> Result<(), String> {
+        let permit = |purpose| soundness::permit(store, purpose).map_err(|it| it.to_string());
+        let found = permit(Purpose::Backup).err();
         if found.is_some() != self.copy_damage.is_some() {
             self.making.end_pause();
             self.making.forget_problem();
@@ -59,9 +64,8 @@ impl Archive {
                 self.course = Course::Look;
             }
         }
-        self.copy_damage.clone_from(&found);
-        let is_edited = damage.is_some_and(|it| it.kind == Kind::Edited);
-        found.filter(|_| is_edited).map_or(Ok(()), Err)
+        self.copy_damage = found;
+        permit(Purpose::Archive)
     }
 
     /// Decides after a [look](Self::look) whether the archive can be continued. Only a node that `serves` may commit for that.
@@ -72,7 +76,14 @@ impl Archive {
         serves: bool,
     ) -> Result<(), Error> {
         self.doubts.record(&self.folder);
+        self.review_history(slot, serves)?;
+        if self.ends_elsewhere() {
+            return Ok(());
+        }
         self.review_uploaders();
+        let may_forget =
+            self.distrusted.is_empty() && !self.is_making() && self.doubts.are_recorded();
+        self.sweep.go_on(&self.folder, may_forget);
         let is_sound_primary =
             |it: &Arc<Engine>| serves && it.role() == Role::Primary && it.damage().is_none();
         let Some(engine) = slot.get().filter(is_sound_primary) else {
@@ -82,8 +93,15 @@ impl Archive {
             engine.head().borrow().seq,
             damage::unlogged_change(engine.store().dir()),
         );
+        let edit_ms = damage::unaccepted_edit(engine.store().dir()).map(|it| it.found_ms);
         drop(engine);
-        if self.was_there && matches!(self.course, Course::Begin(None) | Course::Wait(_)) {
+        if edit_ms != self.lookout.edit_ms {
+            edits::record(&self.folder, edit_ms)?;
+            self.lookout.edit_ms = edit_ms;
+        }
+        let is_stuck =
+            self.was_there && matches!(self.course, Course::Begin(None) | Course::Wait(_));
+        if is_stuck || self.lookout.lost.is_some() {
             self.review_position(slot)?;
         }
         // A base backup is named by its position, so an idle database needs another one.
@@ -105,7 +123,8 @@ impl Archive {
         }
         self.review_tip();
         // The audit may not have found the newest base backup yet. After an error the next turn looks again.
-        let Ok(found) = renewal::newest(&self.folder) else {
+        let listed = self.sweep.list(&self.folder);
+        let Ok(found) = listed.and_then(|()| renewal::newest(&self.folder)) else {
             return;
         };
         if let (Some(found), Course::GoOn(work)) = (found, &mut self.course)
@@ -121,10 +140,7 @@ impl Archive {
         if let Some(tip) = self.tip()
             && let Some(node) = self.distrusted.iter().find(|node| tip.relies_on(node))
         {
-            let (tip, at) = (tip.clone(), tip.base.position);
-            let why = format!(
-                "{node} uploaded the base backup of position {at} or log segments after it, and was then found diverged"
-            );
+            let (tip, why) = (tip.clone(), distrust::reason(node, tip.base.position));
             self.doubt(&tip, &why);
         }
     }

@@ -3,6 +3,7 @@
 //! All releases restore the highest position of an epoch. So the primary moves past those commits with empty records
 //! before it takes a base backup, and they stay restorable by position or time.
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{Engine, ReadView, Seq};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_replica::archive::line::Mark;
@@ -18,9 +19,13 @@ const TICKS_MAX: u64 = 1_000;
 impl Archive {
     /// Begins anew behind the archive's end, if that is ahead of the primary. An error leaves the archive as it is.
     pub(super) fn review_position(&mut self, slot: &EngineSlot) -> Result<(), Error> {
-        let end = self.end_of_epoch(newest(slot)?.mark)?.unwrap_or(0);
+        let lost = self.lookout.lost;
+        let end = self
+            .end_of_epoch(newest(slot)?.mark)?
+            .max(lost)
+            .unwrap_or(0);
         // The head is read last, because a replica may have uploaded meanwhile.
-        if end <= newest(slot)?.mark.at.get() {
+        if lost.is_none() && end <= newest(slot)?.mark.at.get() {
             return Ok(());
         }
         let why = format!(
@@ -81,7 +86,7 @@ pub(super) fn move_past(slot: &EngineSlot, position: u64) -> Result<(), Error> {
 /// Reads the name and the time of the database's newest state.
 pub(super) fn newest(slot: &EngineSlot) -> Result<Reading, Error> {
     with_engine(slot, |engine| {
-        let (store, mut connection) = (engine.store(), engine.store().reader()?);
+        let (store, mut connection) = (engine.store(), engine.store().reader_for(Purpose::Local)?);
         Reading::of_view(&mut ReadView::begin(&mut connection, store.gate())?, store)
     })
 }

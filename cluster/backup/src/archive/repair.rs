@@ -111,6 +111,9 @@ impl Archive {
     /// a new base backup. To be called after a [look](Self::look) that succeeded.
     pub fn audit(&mut self, now: Instant, writes: bool) {
         self.repair.is_wanted = false;
+        if self.ends_elsewhere() {
+            return;
+        }
         self.take_finding(now);
         let Course::GoOn(work) = &self.course else {
             return self.pass_on(writes);

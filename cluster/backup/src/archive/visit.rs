@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{Engine, ReadView, Role, Seq};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_replica::archive::reading;
@@ -12,6 +13,21 @@ use crate::gaps;
 impl Archive {
     /// Reads the next state if this node `writes`, and writes what was read if that is due or `is_urgent`.
     pub fn visit(
+        &mut self,
+        slot: &EngineSlot,
+        writes: bool,
+        is_urgent: bool,
+    ) -> Result<(), String> {
+        let outcome = self.take_turn(slot, writes, is_urgent);
+        let behind = self
+            .is_held()
+            .then_some("its archive is further than this node's copy");
+        self.rivalry()
+            .or(behind)
+            .map_or(outcome, |alarm| Err(alarm.to_owned()))
+    }
+
+    fn take_turn(
         &mut self,
         slot: &EngineSlot,
         writes: bool,
@@ -29,15 +45,12 @@ impl Archive {
             // This may be the only log segment for days, so a base backup cannot wait for a second one.
             (self.looked, self.is_well) = (None, true);
         }
-        if !writes {
+        if !writes || self.is_held() {
             self.rest(now);
             return Ok(());
         }
         self.prepare()?;
         let engine = open()?;
-        engine
-            .require_confirmed()
-            .map_err(|error| error.to_string())?;
         let head = engine.head().borrow().seq;
         self.read(engine.store(), head, now, &|| slot.get().is_none())?;
         let found = if self.is_due(now) {
@@ -102,7 +115,7 @@ impl Archive {
 /// The time of the first change after a position. A replica's log has only the times of whole batches.
 fn first_change_ms(engine: &Engine, after: u64) -> Option<i64> {
     let store = (engine.role() == Role::Primary).then(|| engine.store())?;
-    let (mut connection, mut found) = (store.reader().ok()?, None);
+    let (mut connection, mut found) = (store.reader_for(Purpose::Local).ok()?, None);
     let sql = "SELECT change_time FROM turso_cdc WHERE change_id > ? ORDER BY change_id LIMIT 1";
     let mut view = ReadView::begin(&mut connection, store.gate()).ok()?;
     view.query(sql, &[Seq::new(after).to_sql().into()], |row| {

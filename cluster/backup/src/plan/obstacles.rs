@@ -12,6 +12,20 @@ use crate::folder::{BASES, COPIES, Folder};
 const EARLIER_MAX: usize = 3;
 
 impl Plan {
+    /// Plans a plain restore, which must get as far as this epoch and position.
+    pub(crate) fn reaching(folder: &Folder, least: (u64, u64)) -> Result<Self, Error> {
+        let plan = Self::to(folder, Target::End)?;
+        let end = plan.end();
+        if (end.epoch.get(), end.at.get()) < least {
+            let context = format!(
+                "a restore ends at position {} of epoch {}",
+                end.at, end.epoch
+            );
+            return Err(Error::missing(folder.site(), &folder.link_name(end)).within(&context));
+        }
+        Ok(plan)
+    }
+
     /// Another way to the same state after this one has failed with `error`: from a copy of that very state, or from an
     /// earlier base backup if this one is damaged. The base backup is read to find that out.
     pub fn detour(&self, folder: &Folder, error: &Error) -> Option<Self> {

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
 
+use tidegate_engine::batch::deferred::Deferred;
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
@@ -61,11 +62,11 @@ impl<'a> Attempt<'a> {
         plan: &Plan,
         finish: impl FnOnce(Restoring) -> EngineResult<T>,
     ) -> Result<(T, Proven), Error> {
-        self.complete(plan, self.fetch_base(plan)?, finish)
+        self.complete(plan, self.fetch_base(plan)?, None, finish)
     }
 
     /// Does the same, with a second try if the contents were wrong. That rebuilds bad indexes first, because a batch
-    /// cannot be applied to them.
+    /// cannot be applied to them. A third try builds the indexes last, and leaves out those that fail.
     pub(super) fn run_or_rebuild<T>(
         &self,
         plan: &Plan,
@@ -76,16 +77,26 @@ impl<'a> Attempt<'a> {
             Err(error) if self.obstacle.get() == Obstacle::Contents => error,
             outcome => return outcome,
         };
-        let (restoring, rebuilt) = match self.fetch_base(plan)?.rebuild_bad_indexes() {
-            Ok(rebuilt) => rebuilt,
-            Err(full @ EngineError::NoSpace(_)) => return Err(of_engine(full)),
+        let fetch = || match self.fetch_base(plan)?.rebuild_bad_indexes() {
+            Ok(rebuilt) => Ok(rebuilt),
+            Err(full @ EngineError::NoSpace(_)) => Err(of_engine(full)),
             // A malformed table can fail in any way.
             Err(_) => {
                 self.obstacle.set(Obstacle::Contents);
-                return Err(error);
+                Err(error.clone())
             }
         };
-        let done = self.complete(plan, restoring, finish)?;
+        let ((restoring, rebuilt), mut left_out) = (fetch()?, Vec::new());
+        let done = match self.complete(plan, restoring, None, finish) {
+            Err(_) if self.obstacle.get() == Obstacle::Contents => {
+                self.complete(plan, fetch()?.0, Some(&mut left_out), finish)?
+            }
+            done => done?,
+        };
+        if !left_out.is_empty() {
+            warnings.append(&mut left_out);
+            return Ok(done);
+        }
         let base = plan.base.dir();
         warnings.push(match rebuilt.is_empty() {
             true => format!("{base} passed its checks only at a second attempt: {error}"),
@@ -115,10 +126,12 @@ impl<'a> Attempt<'a> {
         Ok(restoring)
     }
 
+    /// With `left_out`, the indexes are built last, and it takes the warnings about those that fail.
     fn complete<T>(
         &self,
         plan: &Plan,
         mut restoring: Restoring,
+        left_out: Option<&mut Vec<String>>,
         finish: impl FnOnce(Restoring) -> EngineResult<T>,
     ) -> Result<(T, Proven), Error> {
         if self.is_hurried {
@@ -130,14 +143,25 @@ impl<'a> Attempt<'a> {
             .map(|it| it.link.bytes())
             .fold(0, u64::saturating_add);
         self.progress.begin(Step::Copying, log_bytes);
-        let proven = self.follow_segments(plan, &restoring)?;
+        let (proven, deferred) = self.follow_segments(plan, &restoring, left_out.is_some())?;
+        if let Some((indexes, left_out)) = deferred.zip(left_out) {
+            (restoring, *left_out) = self.judge(restoring.build_indexes(&indexes))?;
+        }
         Ok((self.judge(finish(restoring))?, proven))
     }
 
-    fn follow_segments(&self, plan: &Plan, restoring: &Restoring) -> Result<Proven, Error> {
+    fn follow_segments(
+        &self,
+        plan: &Plan,
+        restoring: &Restoring,
+        defers_indexes: bool,
+    ) -> Result<(Proven, Option<Deferred>), Error> {
         let (folder, base, last) = (self.folder, &plan.base.base, last_proof(plan));
         let cache_bytes = capacity::memory() / CACHE_SHARE;
         let mut copy = self.judge(Replay::begin(restoring.store(), cache_bytes))?;
+        if defers_indexes {
+            self.judge(copy.defer_indexes())?;
+        }
         // A later proof would cover it.
         if last.is_none() {
             self.judge(copy.prove(&base.fingerprint().map_err(Error::Failed)?))?;
@@ -176,8 +200,7 @@ impl<'a> Attempt<'a> {
             apply,
         )?;
         self.progress.begin(Step::Checking, 0);
-        self.judge(copy.end())?;
-        Ok(proven)
+        Ok((proven, self.judge(copy.end_with_deferred())?))
     }
 
     /// Tells a fault of the backup from one of this machine.
@@ -193,8 +216,8 @@ impl<'a> Attempt<'a> {
 }
 
 fn is_of_contents(error: &EngineError) -> bool {
-    use EngineError::{Corrupt, Diverging, Panicked};
-    matches!(error, Corrupt(_) | Diverging(_) | Panicked(_))
+    use EngineError::{Corrupt, Diverging, Panicked, Sql};
+    matches!(error, Corrupt(_) | Diverging(_) | Panicked(_) | Sql { .. })
         || error.code().starts_with("SQLITE_CONSTRAINT")
 }
 

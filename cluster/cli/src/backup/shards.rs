@@ -15,7 +15,7 @@ use crate::address::Node;
 use crate::answers::{self, read};
 
 /// A node of each shard, by name: the given one for its own. Empty without shards.
-async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
+pub(super) async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
     let (status, body) = node.get("/admin/v1/shards").await?;
     // Earlier releases lack the route, and a witness refuses the backup too.
     if matches!(status, 400 | 404) {

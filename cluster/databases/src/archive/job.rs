@@ -7,7 +7,7 @@ use tidegate_backup::archive::{Archive, Pace};
 use tidegate_backup::base::Maker;
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
-use tidegate_backup::{Error, named};
+use tidegate_backup::{Error, distrust, named};
 use tidegate_engine::clock;
 use tidegate_node::archive_end::ArchiveEnd;
 use tidegate_node::config::BackupConfig;
@@ -39,8 +39,10 @@ impl Archives {
         let (database, is_damaged) = (self.local.get(id), progress.book().damaged.contains(&id));
         let was_in_use = database.is_in_use();
         let wants_base = is_damaged || progress.book().requests.contains_key(&id);
-        let is_doubted =
-            self.host.archivable_mark(id).is_some() && progress.book().distrusted.contains_key(&id);
+        let remembered =
+            distrust::remembered(&self.host.parts().config.node.data_dir, folder.cluster());
+        let is_doubted = self.host.archivable_mark(id).is_some()
+            && (!remembered.is_empty() || progress.book().distrusted.contains_key(&id));
         if !was_in_use && !wants_base && !is_doubted && self.is_archived(&folder, id).await? {
             return Ok(());
         }
@@ -70,6 +72,7 @@ impl Archives {
             let is_urgent = self.is_urgent(&database)
                 || !was_in_use
                 || distrusted.is_some()
+                || archive.has_unrecorded_doubts()
                 || archive.is_renewing() && !archive.is_making();
             progress.book().urgent.remove(&id);
             let outcome;
@@ -105,6 +108,7 @@ impl Archives {
                 && (reach == mark || !was_in_use || needs_base)
                 && !archive.is_making()
                 && !archive.is_renewing()
+                && !archive.has_unrecorded_doubts()
             {
                 match archive.damage() {
                     Some(why) if writes && !is_damaged => self.note_damage(id, why),
@@ -164,6 +168,11 @@ impl Archives {
             .book()
             .note_end(database.id, archive.end(), false);
         self.retain_log(database);
+        if archive.rivalry().is_some() {
+            // This keeps the database in the queue, and retention away from its archive.
+            self.progress.book().reach.remove(&database.id);
+            return None;
+        }
         let end = archive.tip()?.mark;
         let (mut book, reach) = (self.progress.book(), (end.epoch.get(), end.at.get()));
         book.reach.insert(database.id, reach);
@@ -184,7 +193,7 @@ impl Archives {
     }
 
     /// Looks without opening the database, which would write an epoch record.
-    async fn is_archived(&self, folder: &Folder, id: Id) -> Result<bool, Error> {
+    pub(super) async fn is_archived(&self, folder: &Folder, id: Id) -> Result<bool, Error> {
         let Some(mark) = self.host.archivable_mark(id) else {
             return Ok(true);
         };
@@ -247,9 +256,7 @@ async fn visit(
         if let Ok(done) = tokio::time::timeout(until_phase(), &mut work).await {
             return done.map_err(|error| error.to_string());
         }
-        if let (Some(beside), Some(engine), slot) = (beside.clone(), slot.get(), slot.clone())
-            && !engine.is_in_doubt()
-        {
+        if let (Some(beside), Some(engine), slot) = (beside.clone(), slot.get(), slot.clone()) {
             let head = engine.head().borrow().seq;
             spawn_blocking(move || beside.read(engine.store(), head, &|| slot.get().is_none()))
                 .await

@@ -9,6 +9,7 @@ mod on_demand;
 pub(crate) mod progress;
 mod queue;
 mod retention;
+mod take_back;
 
 use std::sync::{Arc, OnceLock};
 

@@ -9,6 +9,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_backup::distrust;
 use tidegate_node::config::BackupConfig;
 use tokio::task::JoinSet;
 
@@ -117,8 +118,15 @@ impl Archives {
     /// Enters the databases of which a copy was found diverged, because that copy may have fed the archive.
     fn note_diverged(&self) {
         let all = self.host.diverged_copies();
+        let (found, parts) = (&all - &self.progress.book().diverged, self.host.parts());
+        for (id, node) in &found {
+            let archive = id
+                .cluster_id(&parts.frontend.status.borrow().cluster_id)
+                .to_string();
+            distrust::remember(&parts.config.node.data_dir, &archive, node);
+        }
         let mut book = self.progress.book();
-        for (id, node) in &all - &book.diverged {
+        for (id, node) in found {
             book.distrusted.entry(id).or_default().insert(node);
             book.enter(id, true);
         }

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt, stream};
 use tidegate_backup::copy::off_thread;
-use tidegate_backup::{Error, named, removal};
+use tidegate_backup::folder::Folder;
+use tidegate_backup::{Error, named, removal, take_back};
 use tidegate_engine::clock;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::status::NodeStatus;
@@ -82,8 +83,23 @@ impl Archives {
         if !self.host.view().is_erased(id) {
             return Err(Error::Failed("its erasure is not recorded".to_owned()));
         }
-        let folder = self.folder(config, id).await?;
-        off_thread(move || removal::remove(&folder, true)).await
+        let folders = self.all_folders(config, id).await?;
+        off_thread(move || folders.iter().map(|it| removal::remove(it, true)).sum()).await
+    }
+
+    /// Returns the archive of a database, and its places in discarded histories.
+    async fn all_folders(
+        self: &Arc<Self>,
+        config: &BackupConfig,
+        id: Id,
+    ) -> Result<Vec<Folder>, Error> {
+        let (folder, config) = (self.folder(config, id).await?, config.clone());
+        off_thread(move || {
+            let mut all = take_back::discarded(&config, folder.cluster())?;
+            all.push(folder);
+            Ok(all)
+        })
+        .await
     }
 
     /// Returns whether a database has neither an archive nor an on-demand backup.
@@ -92,8 +108,13 @@ impl Archives {
         config: &BackupConfig,
         id: Id,
     ) -> Result<bool, Error> {
-        let folder = self.folder(config, id).await?;
-        off_thread(move || Ok(folder.site().names(folder.cluster())?.is_empty())).await
+        let folders = self.all_folders(config, id).await?;
+        off_thread(move || {
+            folders.iter().try_fold(true, |is_empty, it| {
+                Ok(is_empty && it.site().names(it.cluster())?.is_empty())
+            })
+        })
+        .await
     }
 
     /// True if the archive has expired as a whole.
@@ -123,9 +144,19 @@ impl Archives {
             }
             return Ok(expires);
         }
-        if let Some((_, position)) = self.progress.reach(id) {
+        if let Some(reach) = self.progress.reach(id) {
+            let listed = folder.clone();
+            let newest = off_thread(move || named::newest(&listed)).await?;
+            if self
+                .host
+                .mark(id)
+                .is_some_and(|own| newest > Some((own.epoch, own.seq)))
+            {
+                self.look_again(id);
+                return Ok(false);
+            }
             let scratch = self.host.parts().config.node.data_dir.clone();
-            off_thread(move || named::tend(&folder, position, pace, &scratch)).await?;
+            off_thread(move || named::tend_at(&folder, reach, pace, &scratch)).await?;
         }
         Ok(false)
     }

@@ -10,7 +10,7 @@ use tidegate_e2e::node::{Node, NodeOptions};
 
 use super::failures::{put, refused, unavailable, wait_state};
 use super::{Shards, shard_order};
-use crate::backup::{Place, command, past_second, second};
+use crate::backup::{Place, command, past_second, second, wait_alarm};
 use crate::{LIMIT, dir_of, eventually, number, order, run};
 
 impl Shards {
@@ -535,6 +535,79 @@ async fn all_disks_of_a_shard_are_rolled_back() -> Result<()> {
     wait_state(&second, "out", "moved").await?;
     shards.expect("out", 0, 3).await?;
     shards.expect("in", 1, 1).await
+}
+
+#[tokio::test]
+async fn a_rolled_back_shard_takes_the_archives_of_its_databases_back() -> Result<()> {
+    let place = Place::new()?;
+    let mut shards = Shards::before_swap(&place.flags("--backup-every 1s")).await?;
+    put(&shards.create("idle", 1).await?, 1).await?;
+    for name in ["out", "idle"] {
+        place.wait_rows(name, 1).await?;
+    }
+    let dirs = Vec::from_iter(
+        shards.all[1]
+            .nodes
+            .iter()
+            .map(|it| it.options().data_dir.clone()),
+    );
+    shards.kill_shard(1)?;
+    for dir in &dirs {
+        let paths = [dir.clone(), dir.with_extension("old")];
+        ensure!(Command::new("cp").arg("-a").args(paths).status()?.success());
+    }
+    for row in 2..5 {
+        put(&shards.revive(1).await?.in_database("out"), row).await?;
+        put(&shards.create(&format!("late{row}"), 1).await?, 1).await?;
+        place.wait_rows(&format!("late{row}"), 1).await?;
+        place.wait_rows("out", row).await?;
+        shards.kill_shard(1)?;
+    }
+    for dir in &dirs {
+        std::fs::remove_dir_all(dir)?;
+        std::fs::rename(dir.with_extension("old"), dir)?;
+    }
+    put(&shards.revive(1).await?.in_database("out"), 9).await?;
+    let primary = &shards.all[1].nodes[shards.all[1].primary().await?];
+    wait_alarm(primary, "backup take-back", true).await?;
+    place.wait_rows("out", 4).await?;
+
+    let url = shards.primary(0).await?.url();
+    let said = command(&format!("backup take-back {url}")).await?;
+    ensure!(said.matches("nothing to take back").count() == 1, "{said}");
+    wait_alarm(primary, "archive_ahead", false).await?;
+    for (name, rows) in [("out", 2), ("idle", 1), ("in", 1)] {
+        place.wait_rows(name, rows).await?;
+    }
+    let advice = said
+        .lines()
+        .find_map(|it| it.trim().strip_prefix("tidegate "))
+        .context("a command")?;
+    let said = command(&format!("{advice} --data-dir {}", place.path("whole"))).await?;
+    for name in ["out", "idle", "late4"] {
+        ensure!(
+            said.contains(&format!("restored database `{name}`")),
+            "{said}"
+        );
+    }
+    let mut discarded = Place::new()?;
+    discarded.to = advice.split(' ').nth(1).context("a place")?.to_owned();
+    discarded.wait_rows("out", 4).await?;
+
+    let copies = |id: &str| -> Result<usize> {
+        let all = tidegate_e2e::paths::files(discarded.to.as_ref())?;
+        Ok(all
+            .iter()
+            .filter(|it| it.iter().any(|part| part == id))
+            .count())
+    };
+    let row = crate::listed(&primary.client(), "out").await?;
+    let id = row["id"].as_str().context("an id")?;
+    ensure!(copies(id)? > 0);
+    order(&primary.client(), "drop", json!({"name": "out"})).await?;
+    eventually(async || command(&format!("db erase out --confirm {id} --url {url}")).await).await?;
+    ensure!(copies(id)? == 0);
+    Ok(())
 }
 
 #[tokio::test]

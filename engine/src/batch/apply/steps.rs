@@ -15,6 +15,7 @@
 use std::sync::Arc;
 
 use crate::adapter::{Connection, INSERT_LOG_ROW};
+use crate::batch::deferred::Deferred;
 use crate::batch::finals::{self, HeaderValues, Sequence};
 use crate::batch::in_place::{self, Settled};
 use crate::batch::page_limit::{PageLimit, STEP_ROWS};
@@ -94,6 +95,7 @@ pub(super) struct Apply<'c> {
     sequences_before: Option<Vec<Sequence>>,
     /// What this copy alone has touched since the batch's start, if it is to be given up.
     pub(super) tail: Option<Touched>,
+    pub(super) deferred: Option<&'c mut Deferred>,
 }
 
 impl<'c> Apply<'c> {
@@ -113,6 +115,7 @@ impl<'c> Apply<'c> {
             limit: PageLimit::new(bytes_max),
             sequences_before: None,
             tail: None,
+            deferred: None,
         })
     }
 
@@ -208,6 +211,11 @@ impl<'c> Apply<'c> {
         for item in &self.items {
             if let LogItem::Ddl(ddl) = item {
                 let statement = parse_one(&ddl.sql)?;
+                if let Some(deferred) = &mut self.deferred
+                    && deferred.run(self.connection, &ddl.sql, &statement)?
+                {
+                    continue;
+                }
                 let change = Change::before(self.connection, &ddl.sql, &statement)?;
                 // Any error rolls the whole batch back.
                 let rows = self

@@ -8,6 +8,8 @@ use std::thread::{self, JoinHandle};
 
 use super::Fingerprint;
 use crate::STACK_BYTES;
+use crate::batch::deferred::Deferred;
+use crate::checks::catalogue;
 use crate::checks::digest::{KeyRange, RangeDigest, cut, digest_range, last_rowid};
 use crate::checks::file_check::threads;
 use crate::error::{Error, Result};
@@ -61,6 +63,15 @@ impl Proof {
             proof.add_thread(store, None)?;
         }
         Ok(proof)
+    }
+
+    /// Counts these indexes as a part of the copy's schema. Nobody may have committed since the beginning.
+    #[doc(hidden)]
+    pub fn count_in(&mut self, store: &Store, indexes: &Deferred) -> Result<()> {
+        let mut reader = store.reader()?;
+        let mut view = ReadView::begin(&mut reader, store.gate())?;
+        self.found.schema = catalogue::with_indexes(&mut view, &indexes.0)?.schema_hash;
+        Ok(())
     }
 
     /// Waits for its end. An error unless the copy held what was expected.

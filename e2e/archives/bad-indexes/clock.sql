@@ -1,0 +1,4 @@
+CREATE TABLE t (id INTEGER PRIMARY KEY, a, b); CREATE INDEX in_base ON t (julianday(a)); CREATE UNIQUE INDEX Good1 ON t (b); CREATE INDEX gone ON t (a); CREATE TABLE x (a); CREATE INDEX of_x ON x (a); INSERT INTO t VALUES (1, '2020-01-01', 1)
+-- backup base
+INSERT INTO t VALUES (2, 'now', 2); CREATE INDEX in_log ON t (b, julianday(a)); CREATE INDEX good2 ON t (lower(a) DESC) WHERE b > 0 OR a IS NULL
+DROP INDEX gone; DROP TABLE x; REINDEX good2; ALTER TABLE t RENAME COLUMN b TO c; ALTER TABLE t RENAME TO u
