@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use tidegate_e2e::listed::promote_offline;
 use tidegate_e2e::node::tidegate;
 use tidegate_replica::history::Standing;
 use tidegate_replica::ids::{BootId, Epoch, NodeId};
@@ -41,6 +42,9 @@ impl Scene {
     }
 
     async fn with(mut nodes: Vec<Node>, dir: tempfile::TempDir) -> Result<Self> {
+        let url = nodes[0].client().url();
+        let (code, said) = tidegate(&["db", "enable", "--url", &url], LIMIT).await?;
+        ensure!(code == 0, "{said}");
         run_soon(&nodes[0], "CREATE TABLE shown (a)").await?;
         let told = dial::describe(
             &nodes[0].options().peer_url(),
@@ -86,12 +90,7 @@ impl Scene {
     async fn expect(&self, at: usize, open: &str) -> Result<()> {
         let node = &self.nodes[at];
         for exit in open.split_whitespace() {
-            let wait = Wait::new(format!("the row at the exit `{exit}`"));
-            while let Err(why) = self.ask(node, exit).await {
-                wait.pause()
-                    .await
-                    .with_context(|| format!("{why:#}\n{}", node.log_tail()))?;
-            }
+            self.wait_open(at, exit).await?;
         }
         let closed = EXITS
             .split(' ')
@@ -107,6 +106,14 @@ impl Scene {
                 .flatten(),
         );
         ensure!(leaks.is_empty(), "rows leave by {leaks:?}");
+        Ok(())
+    }
+
+    async fn wait_open(&self, at: usize, exit: &str) -> Result<()> {
+        let wait = Wait::new(format!("the row at the exit `{exit}`"));
+        while let Err(why) = self.ask(&self.nodes[at], exit).await {
+            wait.pause().await.context(why)?;
+        }
         Ok(())
     }
 
@@ -166,7 +173,11 @@ impl Scene {
             }
             "stream" => {
                 let said = tokio_stream::once(hello.encode()).chain(tokio_stream::pending());
-                let mut heard = peer.follow(dial::request(said)).await?.into_inner();
+                let mut request = dial::request(said);
+                request
+                    .metadata_mut()
+                    .insert("tidegate-databases", "1".parse()?);
+                let mut heard = peer.follow(request).await?.into_inner();
                 let greeting = FromSource::decode(heard.message().await?.context("a greeting")?)?;
                 ensure!(matches!(greeting, FromSource::Accepted(_)), "{greeting:?}");
             }
@@ -215,7 +226,6 @@ async fn feed(node: &Node) -> Result<String> {
 
 async fn fork(node: &Node) -> Result<String> {
     let (client, url) = (node.client(), node.client().url());
-    tidegate(&["db", "enable", "--url", &url], LIMIT).await?;
     let (code, said) = tidegate(&["db", "fork", "default", "twin", "--url", &url], LIMIT).await?;
     ensure!(code == 0, "{said}");
     let twin = client.in_database("twin");
@@ -273,10 +283,8 @@ async fn a_drained_primary_takes_no_backup_on_demand() -> Result<()> {
 async fn a_damaged_primary_gives_rows_but_no_whole_copy() -> Result<()> {
     let mut scene = Scene::of(&["n1"]).await?;
     scene.start(0, "ready").await?;
-    let (node, wait) = (&mut scene.nodes[0], Wait::new("a base backup"));
-    while archive(node).await.is_err() {
-        wait.pause().await?;
-    }
+    scene.wait_open(0, "archive").await?;
+    let node = &mut scene.nodes[0];
     strike_running(node, Harm::Bit).await?;
     run(node, "INSERT INTO shown VALUES (1)").await?;
     scene
@@ -289,7 +297,8 @@ async fn a_primary_that_starts_damaged_gives_no_feed_or_archive() -> Result<()> 
     let mut scene = Scene::of(&["n1"]).await?;
     Harm::Bit.strike(&scene.nodes[0].database())?;
     scene.start(0, "io_error").await?;
-    scene.expect(0, "sql forwarded stream rejoin").await
+    // A rejoin is permitted, but a node that refuses writes cannot record the slot for it.
+    scene.expect(0, "sql forwarded stream").await
 }
 
 #[tokio::test]
@@ -356,4 +365,31 @@ async fn an_empty_replica_opens_no_exit() -> Result<()> {
     let node = &scene.nodes[1];
     ensure!(node.client().get("/admin/v1/copy?unready").await?.0 == 503);
     Ok(())
+}
+
+#[tokio::test]
+async fn a_stalled_replica_gives_no_backup() -> Result<()> {
+    let mut scene = Scene::of(&["n1", "n2"]).await?;
+    scene.edit(1, "CREATE UNIQUE INDEX only_here ON t (a)")?;
+    tidegate_engine::damage::write_sums(&scene.nodes[1].options().data_dir)?;
+    scene.nodes[0].spawn()?;
+    scene.nodes[0].wait_ready(LIMIT).await?;
+    run_soon(&scene.nodes[0], "INSERT INTO t VALUES ('last')").await?;
+    scene.start(1, "stalled").await?;
+    scene.nodes[0].kill()?;
+    scene.expect(1, "sql stream rejoin snapshot").await
+}
+
+#[tokio::test]
+async fn a_fenced_primary_gives_no_feed_and_no_backup_but_a_file() -> Result<()> {
+    let mut scene = Scene::of(&["n1", "n2"]).await?;
+    scene.start(0, "ready").await?;
+    // It commits nothing once it is fenced, so the archive has the row from before.
+    scene.wait_open(0, "archive").await?;
+    promote_offline(scene.nodes[1].options()).await?;
+    scene.nodes[1].spawn()?;
+    wait_state(&mut scene.nodes[0], "fenced").await?;
+    scene.nodes[1].kill()?;
+    // It cannot record a slot for a new peer either.
+    scene.expect(0, "sql forwarded archive warned").await
 }
