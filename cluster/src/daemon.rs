@@ -157,6 +157,7 @@ async fn serve(
     if let Some(control) = &control {
         control.prefer(extra);
         keeper.record_losses(control.loss_accepted());
+        keeper.record_rollbacks(control.rollback());
         node.watch_recoveries(control);
     }
     if extra.is_ordinal {

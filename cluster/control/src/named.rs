@@ -18,6 +18,10 @@ pub type Shortfalls = BTreeMap<String, Vec<String>>;
 /// How far a node's databases have come, all together. A node that is nowhere ahead of another has no greater one.
 pub type Extent = [u64; 5];
 
+/// The id of a database, with the epoch and the position up to which it was acknowledged.
+#[doc(hidden)]
+pub type Written = (String, (u64, u64));
+
 /// See the module's head.
 pub trait NamedDatabases: Send + Sync {
     /// False until `tidegate db enable`.
@@ -47,6 +51,18 @@ pub trait NamedDatabases: Send + Sync {
     /// On the primary: the members that could serve more databases than it can.
     fn heirs(&self) -> Vec<MemberId> {
         Vec::new()
+    }
+
+    /// On the primary of this epoch: the databases that were written last, filled up from an earlier list.
+    #[doc(hidden)]
+    fn last_written(&self, _epoch: u64, _earlier: &[Written]) -> Vec<Written> {
+        Vec::new()
+    }
+
+    /// Returns whether a copy that this node would serve lacks one of these writes.
+    #[doc(hidden)]
+    fn lacks(&self, _written: &[Written]) -> bool {
+        false
     }
 
     /// On the primary: why another member should lead.

@@ -37,6 +37,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, NextEpoch, Opening, Store};
@@ -145,6 +146,8 @@ pub struct RoleKeeper {
     going_on: Option<DropGuard>,
     /// The latest epoch for which an operator of a managed cluster has accepted a loss.
     loss_accepted: watch::Receiver<u64>,
+    /// The latest epoch that it was to begin after a rollback, and what that has lost.
+    rollback: watch::Receiver<(u64, String)>,
     /// Without data it founds no cluster before every peer has answered.
     awaits_peers: bool,
     named: Option<Arc<dyn NamedDatabases>>,
@@ -199,6 +202,7 @@ impl RoleKeeper {
             could_lead: true,
             going_on: None,
             loss_accepted: watch::channel(0).1,
+            rollback: watch::channel(Default::default()).1,
             awaits_peers: false,
             named: None,
         };
@@ -208,6 +212,12 @@ impl RoleKeeper {
     /// Has its epoch records say when an operator has accepted a loss for them.
     pub fn record_losses(&mut self, accepted: watch::Receiver<u64>) {
         self.loss_accepted = accepted;
+    }
+
+    /// Has its epoch records say what a rollback has lost.
+    #[doc(hidden)]
+    pub fn record_rollbacks(&mut self, rollback: watch::Receiver<(u64, String)>) {
+        self.rollback = rollback;
     }
 
     /// Has promotions and switchovers cover these too.
@@ -551,7 +561,7 @@ struct Past {
 
 fn read_history(dir: &Path) -> Result<Past, tidegate_engine::Error> {
     let store = Store::open(dir)?;
-    let mut connection = store.reader()?;
+    let mut connection = store.reader_for(Purpose::Local)?;
     let past = Past {
         openings: openings::openings(&mut connection)?,
         given_up: meta::stepped_down(&mut connection)?,

@@ -4,6 +4,7 @@
 //!
 //! With `TIDEGATE_TEST_TRACE=1`, a seed that passes prints its story too.
 
+mod floors;
 mod invariants;
 mod member;
 mod world;
@@ -35,13 +36,25 @@ fn a_damaged_copy_loses_no_acknowledged_write_and_is_rebuilt() {
 }
 
 #[test]
+fn disks_that_go_back_lose_no_write_that_a_voter_remembers_and_a_member_holds() {
+    if let Some(all) = run_all(World::going_back) {
+        assert!(all.gone_back > 0 && all.held_back > 0 && all.recorded_losses > 0);
+    }
+}
+
+#[test]
 fn the_simulation_notices_planted_faults() {
     for (flaw, words) in [
         (Flaw::ReadReplicasAcknowledge, "without Answer"),
         (Flaw::FormerVoters, "all speak for the cluster"),
+        (Flaw::NoFloor, "while another member holds"),
+        (Flaw::NoFloor, "is not recorded"),
     ] {
         let noticed = (0..SEARCH_SEEDS).find_map(|seed| {
-            let mut world = World::changing(seed);
+            let mut world = match flaw {
+                Flaw::NoFloor => World::going_back(seed),
+                _ => World::changing(seed),
+            };
             world.flaw = Some(flaw);
             let problem = world.run().err()?;
             problem.contains(words).then_some((seed, problem))

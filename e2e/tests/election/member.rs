@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use tidegate::control::ballot::Holding;
 use tidegate::control::company::Asked;
+use tidegate::control::floor::Floor;
 use tidegate::control::in_sync::Counting;
 use tidegate::control::lease::{Holder, Terms, Voter};
 use tidegate::control::quorum::MemberId;
@@ -12,6 +13,20 @@ use tidegate::control::state::State;
 
 /// A write: the epoch in which it was made, and its number. Number 0 opens the epoch.
 pub type Row = (u64, u64);
+
+/// The floor, and for the checks the last confirmed row that the member has heard of.
+#[derive(Clone, Default)]
+pub struct Memory {
+    pub floor: Floor,
+    pub row: Row,
+}
+
+#[derive(Clone)]
+pub struct Snapshot {
+    pub rows: Vec<Row>,
+    pub mark: usize,
+    pub memory: Memory,
+}
 
 pub struct Member {
     pub id: MemberId,
@@ -27,6 +42,9 @@ pub struct Member {
     pub mark: usize,
     pub is_damaged: bool,
     pub promised: u64,
+    /// This follows the memory of its run once a second.
+    pub stored: Memory,
+    pub snapshot: Option<Snapshot>,
     /// What is agreed on, as far as it knows.
     pub state: State,
     /// Commands that it has applied.
@@ -44,6 +62,7 @@ pub struct Member {
 
 /// What a crash takes.
 pub struct Run {
+    pub memory: Memory,
     pub voter: Voter<usize>,
     pub holder: Option<Holder>,
     /// The member list that it had when it was elected.
@@ -85,6 +104,8 @@ impl Member {
             mark: 0,
             is_damaged: false,
             promised: 0,
+            stored: Memory::default(),
+            snapshot: None,
             state: State::default(),
             known: 0,
             list: 0,
@@ -102,6 +123,7 @@ impl Member {
 
     pub fn start(&mut self, now: Instant, asked: Asked) {
         self.run = Some(Run {
+            memory: self.stored.clone(),
             voter: Voter::new(self.promised, self.list, now),
             holder: None,
             first_list: 0,

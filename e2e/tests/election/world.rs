@@ -9,12 +9,14 @@
 mod damage;
 mod duties;
 mod operator;
+mod snapshots;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use tidegate::control::ballot::{Ballot, Holding, Sealed};
 use tidegate::control::company::Asked;
+use tidegate::control::floor::Evidence;
 use tidegate::control::lease::Terms;
 use tidegate::control::membership::Change;
 use tidegate::control::quorum::MemberId;
@@ -22,7 +24,7 @@ use tidegate::control::state::{Command, State};
 use tidegate_e2e::rng::Rng;
 
 use crate::invariants;
-use crate::member::{Member, Row};
+use crate::member::{Member, Memory, Row};
 use operator::List;
 
 const TERMS: Terms = Terms {
@@ -50,6 +52,10 @@ pub struct Tally {
     pub cuts: u64,
     pub rolled_back: u64,
     pub damaged: u64,
+    pub gone_back: u64,
+    /// Turns in which only the floor kept a ballot open.
+    pub held_back: u64,
+    pub recorded_losses: u64,
     pub partitions: u64,
     pub voter_changes: u64,
     pub removed: u64,
@@ -73,6 +79,8 @@ pub enum Flaw {
     FormerVoters,
     /// The acknowledgements of read replicas count.
     ReadReplicasAcknowledge,
+    /// Elections ignore the voters' floor.
+    NoFloor,
 }
 
 pub struct World {
@@ -91,6 +99,17 @@ pub struct World {
     proposed: Option<usize>,
     has_operator: bool,
     damages: bool,
+    has_snapshots: bool,
+    /// The rows that a snapshot has taken from some disk, and the answered ones of them that a grant has given up.
+    taken: BTreeSet<Row>,
+    pub lost: BTreeSet<Row>,
+    evidence: Evidence,
+    /// The last confirmed row that a member of the ballot has heard of.
+    remembered: Row,
+    /// The operator accepts a loss on this member.
+    promoted: Option<MemberId>,
+    /// What a ballot has done wrong.
+    problem: Option<String>,
     /// The members of the ballot that are damaged, and have told their true positions.
     last_resorts: BTreeSet<MemberId>,
     /// The share of kills, freezes and cuts that happen. Few changes get through a full storm.
@@ -115,6 +134,7 @@ enum Entry {
 
 enum Message {
     Renew {
+        memory: Memory,
         list: usize,
         from: MemberId,
         epoch: u64,
@@ -136,6 +156,7 @@ enum Message {
         hold_left: Duration,
         answer: Option<Holding>,
         is_last_resort: bool,
+        memory: Memory,
     },
     Rows {
         from: MemberId,
@@ -182,6 +203,13 @@ impl World {
             proposed: None,
             has_operator: false,
             damages: false,
+            has_snapshots: false,
+            taken: BTreeSet::new(),
+            lost: BTreeSet::new(),
+            evidence: Evidence::default(),
+            remembered: (0, 0),
+            promoted: None,
+            problem: None,
             last_resorts: BTreeSet::new(),
             storm_percent: 100,
             request: None,
@@ -313,6 +341,8 @@ impl World {
                     self.make_coordinator(id % self.members.len() as u64 + 1);
                 }
             }
+            43..=54 if self.has_snapshots => self.take_snapshot(member),
+            55..=56 if self.has_snapshots && self.ballot.is_none() => self.go_back(member),
             37..=42 if self.damages => self.damage(member),
             31..=36 if self.has_operator && self.partitioned_until + 1_000 < self.now_ms => {
                 self.partition()
@@ -342,11 +372,24 @@ impl World {
         let is_sound = self.members.iter().all(|m| m.rows.len() >= m.mark);
         let in_sync = &self.latest.in_sync;
         let is_chosen = self.asked.goes_on && self.ballot.is_some();
-        is_sound && !is_chosen && (in_sync.len() > 1 || !in_sync.contains(&member))
+        !self.has_snapshots
+            && is_sound
+            && !is_chosen
+            && (in_sync.len() > 1 || !in_sync.contains(&member))
     }
 
     fn turn(&mut self) -> Result<(), String> {
+        let second = self.now_ms / 1_000;
         self.now_ms += 1 + self.rng.below(12);
+        for m in self
+            .members
+            .iter_mut()
+            .filter(|_| self.now_ms / 1_000 > second)
+        {
+            if let Some(run) = &m.run {
+                m.stored = run.memory.clone();
+            }
+        }
         self.deliver();
         for member in 0..self.members.len() {
             let is_awake = self.members[member].frozen_until <= self.now_ms;
@@ -361,6 +404,7 @@ impl World {
         if self.has_operator {
             self.operate();
         }
+        self.problem.take().map_or(Ok(()), Err)?;
         invariants::check(self)
     }
 
@@ -409,6 +453,7 @@ impl World {
         let (id, now) = (self.members[to].id, self.clock(to));
         match message {
             Message::Renew {
+                memory,
                 list,
                 from,
                 epoch,
@@ -418,6 +463,8 @@ impl World {
                 let run = self.members[to].run.as_mut().expect("it runs");
                 run.voter.see(own, now);
                 if list == own && run.voter.renew(epoch, now) {
+                    run.memory.floor.merge(&memory.floor);
+                    run.memory.row = run.memory.row.max(memory.row);
                     self.send(
                         id,
                         from,
@@ -448,8 +495,15 @@ impl World {
                 hold_left,
                 answer,
                 is_last_resort,
+                memory,
             } => {
                 if let Some((_, ballot, _)) = self.ballot.as_mut().filter(|b| b.0 == id) {
+                    self.evidence.floor.merge(&memory.floor);
+                    self.remembered = self.remembered.max(memory.row);
+                    self.evidence.reports.remove(&by);
+                    if let Some(holding) = answer.as_ref().filter(|_| promised == ballot.epoch) {
+                        self.evidence.reports.entry(by).or_default().reach = holding.reach;
+                    }
                     let answer = Sealed {
                         promised,
                         holds_until: now + hold_left,
@@ -516,11 +570,13 @@ impl World {
         if rests {
             run.leads = None;
         }
+        let memory = run.memory.clone();
         let answer = (rests && promised == epoch)
             .then(|| m.holding(asked))
             .flatten();
         Message::Sealed {
             by: m.id,
+            memory,
             is_last_resort: m.is_damaged && m.rows.len() >= m.mark,
             promised,
             hold_left,
@@ -551,6 +607,9 @@ impl Tally {
         self.crashes += other.crashes;
         self.freezes += other.freezes;
         self.cuts += other.cuts;
+        self.gone_back += other.gone_back;
+        self.held_back += other.held_back;
+        self.recorded_losses += other.recorded_losses;
         self.damaged += other.damaged;
         self.rolled_back += other.rolled_back;
         self.partitions += other.partitions;

@@ -10,5 +10,6 @@ mod reach;
 mod recovery;
 mod roles;
 mod slow;
+mod snapshots;
 mod split_brain;
 mod takeover;

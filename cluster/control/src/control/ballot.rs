@@ -13,7 +13,7 @@
 //!    if there are enough without it, or it would be chosen for ever.
 //!
 //! A damaged member whose position is true is a last resort. It is counted if there are too few without it, or if writes
-//! waited for no replica, and leads only if no sound member is as far.
+//! waited for no replica, and leads only if no sound member is as far. A stalled member is counted last, and never leads.
 //!
 //! The first epoch of all has no in-sync set. There every member with a database must speak, and
 //! the farthest leads: so an empty node never leads where another node has data.
@@ -133,7 +133,18 @@ impl Ballot {
         if may_pass_over && sound.is_ok() {
             return sound;
         }
-        self.choose_among(self.able(is_last_resort)?, candidacies)
+        match self.able(is_last_resort) {
+            Ok(able) => self.choose_among(able, candidacies),
+            Err(why) => self.choose_beside_stalled(candidacies).ok_or(why),
+        }
+    }
+
+    /// Stalled members can show that a sound one lacks no acknowledged write. Their repair needs a primary.
+    fn choose_beside_stalled(&self, candidacies: &BTreeMap<MemberId, Candidacy>) -> Option<Choice> {
+        let is_stalled = |member| candidacies.get(&member).is_some_and(|it| it.is_stalled);
+        let able = self.able(is_stalled).ok()?;
+        let choice = self.choose_among(able, candidacies).ok()?;
+        (!is_stalled(choice.grant.primary)).then_some(choice)
     }
 
     fn choose_among(
@@ -321,7 +332,7 @@ fn among<'a>(
 }
 
 /// Positions of different clusters do not compare, whatever loss is taken.
-fn check_cluster(able: &BTreeMap<MemberId, &Holding>) -> Result<(), String> {
+pub(super) fn check_cluster(able: &BTreeMap<MemberId, &Holding>) -> Result<(), String> {
     let clusters: BTreeSet<_> = able.values().filter_map(|h| h.cluster.as_ref()).collect();
     match clusters.len() {
         0 | 1 => Ok(()),
@@ -443,6 +454,26 @@ mod tests {
             "3 may have acknowledged 71"
         );
         assert_eq!(chosen(1, &[71], false), None);
+    }
+
+    #[test]
+    fn a_stalled_member_bounds_the_election_and_never_leads() {
+        let (now, mut ballot) = (Instant::now(), ballot(&[1, 2, 3], 1));
+        let mut stalled = at(now, 70);
+        stalled.holding.as_mut().unwrap().is_sound = false;
+        ballot.answers.extend([(2, stalled.clone()), (3, stalled)]);
+        let candidacy = Candidacy {
+            is_stalled: true,
+            ..Candidacy::default()
+        };
+        let said = [(2, candidacy), (3, candidacy)].into();
+        assert!(ballot.choose_by(&said).is_err());
+        for (seq, in_sync) in [(69, None), (70, Some([1].into())), (71, Some([1].into()))] {
+            ballot.answers.insert(1, at(now, seq));
+            let choice = ballot.choose_by(&said).ok();
+            assert_eq!(choice.map(|it| it.grant.in_sync), in_sync);
+            assert!(ballot.choose().is_err());
+        }
     }
 
     #[test]

@@ -13,8 +13,10 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use super::ballot::{Ballot, Choice, Sealed};
+use super::ballot::{Ballot, Choice};
+use super::floor::Outcome;
 use super::founding::Member;
+use super::hearing::Hearing;
 use super::low_disk_failover::low_disk_move;
 use super::membership;
 use super::quorum::MemberId;
@@ -335,8 +337,8 @@ impl Coordinator {
         let deadline = Instant::now() + patience;
         // This is taken now, so that a promise that hangs does not prolong the wait for itself.
         let answering = self.control.steps(2);
-        let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
-        let (mut extents, mut candidacies) = (BTreeMap::new(), BTreeMap::new());
+        let accepts_loss = ballot.accepts_loss;
+        let mut hearing = Hearing::new(&self.control, members);
         let seal = WordCall::Seal {
             epoch,
             accepts_loss,
@@ -346,21 +348,24 @@ impl Coordinator {
         let mut own = tokio::spawn(async move { own.seal(epoch, accepts_loss).await });
         let (mut own_is_over, mut others_are_over, mut possible_since) = (false, false, None);
         loop {
+            hearing.compare(&self.control, members, None).await?;
             let is_over = own_is_over && others_are_over;
-            let choice = ballot
-                .choose_by(&candidacies)
-                .and_then(|choice| match only {
-                    Some(only) if only != choice.grant.primary => Err(paused(members, only)),
-                    _ => Ok(choice),
-                });
-            let wait_until = match &choice {
-                Ok(choice) if is_over || ballot.is_complete() => due(choice, None),
+            let outcome = hearing.judge(&ballot).and_then(|outcome| match only {
+                Some(only) if only != outcome.choice.grant.primary => Err(paused(members, only)),
+                _ => Ok(outcome),
+            });
+            // A witness may be the only one that knows the floor.
+            let is_complete = ballot.is_complete()
+                && (ballot.wanted.is_some() || hearing.has_all_floors(&ballot));
+            let wait_until = match outcome.as_ref().map(|it| &it.choice) {
+                Ok(choice) if is_over || is_complete => due(choice, None),
                 Ok(choice) => {
                     let since = *possible_since.get_or_insert_with(Instant::now);
                     let others = match ballot.wanted {
                         Some(wanted) if !ballot.answers.contains_key(&wanted) => WANTED_MAX,
                         // A sound member may still answer.
-                        _ if candidacies
+                        _ if hearing
+                            .candidacies
                             .get(&choice.grant.primary)
                             .is_some_and(|it| it.is_last_resort) =>
                         {
@@ -380,26 +385,21 @@ impl Coordinator {
                 Err(_) => deadline,
             };
             if Instant::now() >= wait_until {
-                self.note_reach(&ballot, recovers_in)?;
-                let grant = self
-                    .control
-                    .with_all_databases(&ballot, members, choice?.grant, &extents, &candidacies)
-                    .await?;
-                return match only {
-                    Some(only) if only != grant.primary => Err(paused(members, only)),
-                    _ => Ok(grant),
-                };
+                self.note_reach(&ballot, &hearing)?;
+                let outcome = outcome?;
+                let grant = Some(&outcome.choice.grant);
+                if hearing.compare(&self.control, members, grant).await? {
+                    continue;
+                }
+                return self
+                    .conclude(&ballot, members, &hearing, outcome, only)
+                    .await;
             }
             tokio::select! {
                 answer = &mut own, if !own_is_over => {
                     own_is_over = true;
                     match answer.map_err(|error| error.to_string()).flatten() {
-                        Ok(own) => {
-                            recovers_in = recovers_in.max(own.recovers_in);
-                            extents.extend(own.extent.map(|it| (self.control.id, it)));
-                            candidacies.insert(self.control.id, own.candidacy);
-                            note(&mut ballot, self.control.id, own);
-                        }
+                        Ok(own) => hearing.note(&mut ballot, self.control.id, own),
                         // The others may be enough.
                         Err(why) => tracing::warn!("this member cannot promise an epoch: {why}"),
                     }
@@ -407,10 +407,7 @@ impl Coordinator {
                 answer = answers.recv(), if !others_are_over => match answer {
                     Some((member, answer)) => {
                         self.highest = self.highest.max(answer.promised);
-                        recovers_in = recovers_in.max(answer.recovers_in);
-                        extents.extend(answer.extent.map(|it| (member, it)));
-                        candidacies.insert(member, answer.candidacy);
-                        note(&mut ballot, member, answer);
+                        hearing.note(&mut ballot, member, answer);
                     }
                     None => others_are_over = true,
                 },
@@ -419,12 +416,37 @@ impl Coordinator {
         }
     }
 
+    /// Settles who leads in view of the named databases, and tells that member of a loss.
+    async fn conclude(
+        &self,
+        ballot: &Ballot,
+        members: &Members,
+        hearing: &Hearing,
+        outcome: Outcome,
+        only: Option<MemberId>,
+    ) -> Result<Grant, String> {
+        let (control, grant) = (&self.control, outcome.choice.grant);
+        let (extents, candidacies) = (&hearing.extents, &hearing.candidacies);
+        let grant = control
+            .with_all_databases(ballot, members, grant, extents, candidacies)
+            .await?;
+        if let Some(only) = only.filter(|only| *only != grant.primary) {
+            return Err(paused(members, only));
+        }
+        if let Some(loss) = outcome.loss {
+            hearing.tell_loss(control, members, &grant, loss).await?;
+        }
+        Ok(grant)
+    }
+
     /// Data that is of a later epoch than the one asked for: once more, with a higher one. It
     /// happens to clusters that were static before, and to those that recover from a lost quorum.
-    fn note_reach(&mut self, ballot: &Ballot, recovers_in: Option<u64>) -> Result<(), String> {
+    fn note_reach(&mut self, ballot: &Ballot, hearing: &Hearing) -> Result<(), String> {
         let holdings = ballot.answers.values().filter_map(|a| a.holding.as_ref());
-        let newest = holdings.map(|holding| holding.reach.0).max().unwrap_or(0);
-        let recovers_in = recovers_in.filter(|_| ballot.state.epoch == 0);
+        let newest = holdings
+            .map(|holding| holding.reach.0)
+            .fold(hearing.evidence.floor.epoch, u64::max);
+        let recovers_in = hearing.recovers_in.filter(|_| ballot.state.epoch == 0);
         let lowest = (newest + 1).max(recovers_in.unwrap_or(0));
         if lowest <= ballot.epoch {
             return Ok(());
@@ -619,17 +641,6 @@ impl Control {
 fn due(choice: &Choice, stragglers: Option<Instant>) -> Instant {
     let latest = [choice.not_before, stragglers].into_iter().flatten().max();
     latest.unwrap_or_else(Instant::now)
-}
-
-fn note(ballot: &mut Ballot, member: MemberId, word: SealedWord) {
-    let sealed = Sealed {
-        promised: word.promised,
-        holds_until: Instant::now() + Duration::from_millis(word.hold_left_ms),
-        holding: word
-            .holding
-            .filter(|_| ballot.candidates.contains_key(&member)),
-    };
-    ballot.answers.insert(member, sealed);
 }
 
 fn paused(members: &Members, primary: MemberId) -> String {

@@ -7,6 +7,7 @@
 //!   log       entries that are not in `state` yet, and a few before them
 //!   state     what was agreed on, and up to which entry
 //!   promise   the epoch that this member has promised
+//!   floor     how far writes were acknowledged; written in the background, and ignored if it is damaged
 //!   lease     `cluster.lease` as the last run had it
 //!   former    the names of members, past and present
 //!   recovery  the recovery that made this member, or is to
@@ -26,7 +27,7 @@
 //! A change is durable when [`Files::replace`] returns: temporary file, fsync, rename, fsync of the
 //! directory. A crash on the way leaves the old content or the new one, never a mixture, so there
 //! is no torn end to tell from damage: whatever does not read back is damage, and the node does
-//! not start with it. All of it takes a few kilobytes and changes a few times an hour.
+//! not start with it. All of it takes a few kilobytes.
 
 use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File, OpenOptions};
@@ -42,6 +43,9 @@ use tidegate_engine::watchdog;
 
 /// Name of the directory inside a data directory.
 pub const CONTROL_DIR: &str = "control";
+
+/// Name of the file that holds the voters' floor.
+pub(super) const FLOOR: &str = "floor";
 
 const MAGIC: [u8; 4] = *b"TGCP";
 const VERSION: u32 = 1;
@@ -147,6 +151,21 @@ impl Files {
             Err(_) => trouble.failed.or(Some(begun)),
         };
         written
+    }
+
+    /// Replaces a file that no vote depends on. It affects neither [`Self::failing_for`] nor the measured pace.
+    pub(super) fn replace_aside(&self, name: &str, content: &impl Serialize) -> Result<()> {
+        let bytes = encode(content)?;
+        let is_closed = self
+            .is_closed
+            .read()
+            .unwrap_or_else(PoisonError::into_inner);
+        if *is_closed {
+            return Ok(());
+        }
+        STEPS
+            .iter()
+            .try_for_each(|step| self.take(*step, name, &bytes))
     }
 
     /// Replaces a file that nobody reads, to measure the disk. It does not affect [`Self::failing_for`].

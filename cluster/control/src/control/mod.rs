@@ -19,7 +19,7 @@
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
 //! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`,
-//! `reach`, `full_set`, `preference`.
+//! `reach`, `full_set`, `floor`, `preference`.
 //! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
 pub mod ack_quorum;
@@ -32,9 +32,13 @@ mod changes;
 mod consensus;
 mod coordinator;
 pub mod files;
+#[doc(hidden)]
+pub mod floor;
+mod floor_keeping;
 mod former_members;
 pub mod founding;
 pub mod full_set;
+mod hearing;
 pub mod in_sync;
 pub mod lease;
 mod lease_members;
@@ -79,7 +83,7 @@ use std::time::{Duration, Instant};
 use openraft::{Raft, ServerState, SnapshotPolicy};
 use serde::{Deserialize, Serialize};
 use tidegate_engine::Lease;
-use tidegate_engine::store::DATABASE_FILE;
+use tidegate_engine::store::{DATABASE_FILE, Synchronous};
 use tidegate_node::config::Config;
 use tidegate_node::error::Error;
 use tidegate_node::mounted::EngineSlot;
@@ -178,6 +182,11 @@ pub struct Control {
     leaving: tokio::sync::Mutex<()>,
     /// The latest epoch for which an operator has accepted a loss.
     loss_accepted: watch::Sender<u64>,
+    /// The latest epoch that this member was to begin after a rollback, and what that has lost.
+    rollback: watch::Sender<(u64, String)>,
+    /// How far writes were acknowledged, as far as this member has heard.
+    floor: Mutex<floor::Floor>,
+    syncs_commits: bool,
     /// On the coordinator: why its last attempt to replace a missing primary failed.
     no_primary: watch::Sender<Option<String>>,
     /// A committed epoch and its primary, from the answer to a probe.
@@ -262,6 +271,9 @@ impl Control {
                 goes_on: config.cluster.goes_on,
             },
             addresses,
+            rollback: watch::Sender::default(),
+            floor: Mutex::new(stored_floor(&files)),
+            syncs_commits: config.sql.synchronous == Synchronous::Full,
             files,
             raft,
             began_in,
@@ -320,6 +332,12 @@ impl Control {
         self.loss_accepted.subscribe()
     }
 
+    /// Returns the latest epoch that this member was to begin after a rollback, and the loss for its epoch record.
+    #[doc(hidden)]
+    pub fn rollback(&self) -> watch::Receiver<(u64, String)> {
+        self.rollback.subscribe()
+    }
+
     fn spawn(self: &Arc<Self>, wished: mpsc::Receiver<Wish>) {
         let tasks = &self.parts.tasks;
         let stop = tasks.stopping();
@@ -330,6 +348,7 @@ impl Control {
         tasks.spawn("beginning", bootstrap::run(self.clone(), stop.clone()));
         tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
         tasks.spawn("disk pace", self.clone().keep_rehearsing(stop.clone()));
+        tasks.spawn("floor", self.clone().keep_storing_floor(stop.clone()));
         tasks.spawn("member probes", self.clone().keep_probing(stop.clone()));
         if self.parts.keeper.is_some() {
             tasks.spawn(
@@ -433,6 +452,15 @@ fn identity(files: &Files, name: &str) -> Result<Identity, Error> {
     };
     files.replace("member", &made).map_err(control_error)?;
     Ok(made)
+}
+
+/// A floor is no promise, so a member starts without one that it cannot read.
+fn stored_floor(files: &Files) -> floor::Floor {
+    let stored = files.read(files::FLOOR).unwrap_or_else(|error| {
+        tracing::warn!(cause = %error.kind(), "control/floor cannot be read; the primary will send it again");
+        None
+    });
+    stored.unwrap_or_default()
 }
 
 /// A member's word about what it holds is worth something only while it has its database.

@@ -29,6 +29,10 @@ pub struct Candidacy {
     pub is_doubtful: bool,
     /// In an election: it is unsound only because its file is damaged or edited, and its position is true.
     pub is_last_resort: bool,
+    /// In an election: it cannot apply a batch, and its position is true.
+    pub is_stalled: bool,
+    /// Its `sql.synchronous` is `full`. Releases up to 0.4.0 do not tell.
+    pub syncs_commits: Option<bool>,
 }
 
 impl Candidacy {

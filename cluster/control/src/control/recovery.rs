@@ -26,7 +26,7 @@ use tidegate_node::error::Error;
 
 pub use plan::Archived;
 
-use super::files::Files;
+use super::files::{FLOOR, Files};
 use super::quorum::MemberId;
 use super::wire::{Greeting, Question};
 use super::{ANSWER_MAX, Identity, Links, control_error, store};
@@ -88,7 +88,9 @@ impl Outset {
                 && intention.former_ids.contains(&own.id)
             {
                 // The id goes last: until then a start begins here again.
-                for name in ["log", "state", "vote", "promise", OUTRANKED, "member"] {
+                for name in [
+                    "log", "state", "vote", "promise", FLOOR, OUTRANKED, "member",
+                ] {
                     files.remove(name)?;
                 }
             }
@@ -189,13 +191,21 @@ pub fn generation_after(epoch: u64, now_ms: i64) -> u64 {
 }
 
 /// The reason in the record of `epoch`, for a primary whose data reaches to this epoch and position.
-/// `loss_accepted`: the latest epoch for which an operator has accepted a loss.
-pub(crate) fn reason((held, position): (u64, u64), epoch: u64, loss_accepted: u64) -> String {
+/// `loss_accepted`: the latest epoch for which an operator has accepted a loss. `rollback`: the latest for which the
+/// voters' floor has shown one, and its description.
+pub(crate) fn reason(
+    (held, position): (u64, u64),
+    epoch: u64,
+    loss_accepted: u64,
+    rollback: &(u64, String),
+) -> String {
     let lost = format!("{}, if any, are lost", beyond((held, position)));
     if generation(epoch) > generation(held) {
         format!("{ELECTED} of a recovery from a lost quorum: {lost}")
     } else if loss_accepted > held {
         format!("{ELECTED}, with --accept-loss: {lost}")
+    } else if rollback.0 > held {
+        format!("{ELECTED}, after a rollback: {}", rollback.1)
     } else {
         ELECTED.to_owned()
     }

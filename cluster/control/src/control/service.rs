@@ -129,7 +129,11 @@ impl Served for Service {
             _ => self.voting(to)?,
         };
         match call {
-            WordCall::Renew { epoch, listed } => {
+            WordCall::Renew {
+                epoch,
+                listed,
+                floor,
+            } => {
                 let ours = control.lease_members().await.map_err(Status::unavailable)?;
                 if caller.vouched.is_some() {
                     let primary = control.primary_of(epoch).await;
@@ -139,7 +143,18 @@ impl Served for Service {
                         None => return encode(&None::<Terms>),
                     }
                 }
-                encode(&control.local_voter.renew(epoch, listed, ours.listed))
+                let terms = control.local_voter.renew(epoch, listed, ours.listed);
+                if let Some(floor) = floor.filter(|_| terms.is_some()) {
+                    control.note_floor(&floor);
+                }
+                encode(&terms)
+            }
+            WordCall::Compare { floor } => encode(&control.compare_with(&floor).await),
+            WordCall::Loss { epoch, loss } => {
+                if epoch == control.local_voter.promised() {
+                    control.rollback.send_replace((epoch, loss));
+                }
+                encode(&())
             }
             WordCall::Look { epoch, cut_off } => {
                 if let Some(member) = cut_off {
@@ -263,6 +278,7 @@ impl Control {
         Looked {
             primary: agreed.primary.map(|id| (agreed.epoch, id)),
             candidacy: Some(candidacy),
+            floor: Some(self.floor()),
             level: LEVEL,
             pace: Some(self.pace()),
             lease: self.terms.lease,
@@ -320,6 +336,7 @@ impl Control {
             }
         }
         Ok(SealedWord {
+            floor: Some(self.floor()),
             candidacy: self.weigh_damage(holding.as_mut()),
             extent: self.named().map(|it| it.extent()),
             recovers_in: self.outset.first_epoch.filter(|_| self.agreed().epoch == 0),
@@ -332,6 +349,10 @@ impl Control {
     /// Makes a damaged or edited copy unsound. The candidacy says whether its position counts nevertheless.
     fn weigh_damage(&self, holding: Option<&mut Holding>) -> Candidacy {
         let mut candidacy = self.candidacy();
+        let has_stalled = self.parts.status.borrow().stalled.is_some();
+        candidacy.is_stalled = has_stalled
+            && !candidacy.is_damaged
+            && (self.parts.engine.get()).is_some_and(|it| it.rolled_back().is_none());
         if let Some(holding) = holding.filter(|_| candidacy.is_damaged || self.is_edited()) {
             candidacy.is_last_resort = std::mem::take(&mut holding.is_sound);
         }

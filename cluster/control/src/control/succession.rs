@@ -79,6 +79,8 @@ impl Control {
             is_damaged,
             is_doubtful: is_doubtful(&status) || is_edited,
             is_last_resort: false,
+            is_stalled: false,
+            syncs_commits: Some(self.syncs_commits),
         }
     }
 

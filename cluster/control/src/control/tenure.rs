@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Control;
 use super::assignment::Assignment;
+use super::floor::{Floor, Raising};
 use super::full_set::{FullSet, Seen};
 use super::in_sync::{Counting, LAG_MAX, Replica, Wish};
 use super::quorum::MemberId;
@@ -79,7 +80,7 @@ pub(super) async fn renew(
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut state = control.state.clone();
     let (lease, mut began) = (&control.parts.lease, Instant::now());
-    let silent = Silent::default();
+    let (silent, mut raising) = (Silent::default(), Raising::default());
     loop {
         // The reads that arrive during one round share the next.
         let wanted = async {
@@ -94,14 +95,16 @@ pub(super) async fn renew(
             changed = state.changed() => if changed.is_err() { stop.cancelled().await },
             () = stop.cancelled() => return Ok(()),
         }
+        let mut floor = None;
         if !is_for_reads {
+            floor = control.raise_floor(&mut raising);
             silent
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .clear();
         }
         began = Instant::now();
-        control.renew_once(&silent).await;
+        control.renew_once(&silent, floor).await;
     }
 }
 
@@ -189,7 +192,7 @@ impl Control {
         if !self.local_voter.take(epoch) {
             return;
         }
-        self.renew_once(&Silent::default()).await;
+        self.renew_once(&Silent::default(), None).await;
         self.local_voter.leased().await;
         self.count_only(epoch, &agreed.in_sync);
         self.await_full_set(agreed, &FullSet::new(self.terms.lease));
@@ -223,7 +226,7 @@ impl Control {
     }
 
     /// One round of questions. Answers are noted whenever they come.
-    async fn renew_once(&self, silent: &Silent) {
+    async fn renew_once(&self, silent: &Silent, floor: Option<Floor>) {
         let Some(epoch) = self.local_voter.holds() else {
             return;
         };
@@ -258,6 +261,7 @@ impl Control {
                 call: WordCall::Renew {
                     epoch,
                     listed: members.listed,
+                    floor: floor.clone(),
                 },
             };
             let (links, url) = (self.parts.links.clone(), self.url(member));

@@ -7,6 +7,7 @@ use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest, VoteRequest};
 use serde::{Deserialize, Serialize};
 
 use super::ballot::Holding;
+use super::floor::Floor;
 use super::founding::{Introduction, Member};
 use super::membership::{Change, Record, Running};
 use super::preference::Candidacy;
@@ -56,6 +57,21 @@ pub enum WordCall {
         epoch: u64,
         /// The list of members that it knows.
         listed: Listed,
+        /// How far writes were acknowledged.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        floor: Option<Floor>,
+    },
+    /// In an election. Answered with whether one of the member's named databases is below this floor.
+    Compare {
+        /// The highest that a member knows.
+        floor: Floor,
+    },
+    /// The member is about to be elected after a rollback.
+    Loss {
+        /// The epoch that it will begin.
+        epoch: u64,
+        /// What its record must say.
+        loss: String,
     },
     /// Changes nothing. Answered with [`Looked`].
     Look {
@@ -112,6 +128,9 @@ pub struct Looked {
     /// How fast its disk and its links are.
     #[serde(default)]
     pub pace: Option<Pace>,
+    /// How far it knows that writes were acknowledged. Releases up to 0.4.0 do not tell.
+    #[serde(default)]
+    pub floor: Option<Floor>,
 }
 
 impl Looked {
@@ -202,6 +221,9 @@ pub struct SealedWord {
     /// How well it would do as the primary.
     #[serde(default)]
     pub candidacy: Candidacy,
+    /// How far it knows that writes were acknowledged. Releases up to 0.4.0 do not tell.
+    #[serde(default)]
+    pub floor: Option<Floor>,
 }
 
 /// Everything else.

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, NextEpoch, Seq};
 use tidegate_node::blocking::blocking;
@@ -107,7 +108,12 @@ impl RoleKeeper {
         let engine = self.open_waiting_for(ack).await?;
         let begun = match self.check_reach(&engine, reach).await {
             Ok(()) => {
-                let why = recovery::reason(reach, epoch, *self.loss_accepted.borrow());
+                let why = recovery::reason(
+                    reach,
+                    epoch,
+                    *self.loss_accepted.borrow(),
+                    &self.rollback.borrow(),
+                );
                 if why != recovery::ELECTED {
                     tracing::warn!(epoch, "{why}");
                 }
@@ -340,7 +346,7 @@ async fn wait_while(at_most: Duration, holds: impl Fn() -> bool) {
 /// Rows are there although no primary has opened a history yet.
 async fn is_imported(engine: Arc<Engine>) -> Result<bool, tidegate_engine::Error> {
     let look = move || {
-        let mut connection = engine.store().reader()?;
+        let mut connection = engine.store().reader_for(Purpose::Local)?;
         let found = openings::has_user_objects(&mut connection)?;
         connection.close()?;
         Ok(found)

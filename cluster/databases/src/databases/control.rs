@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tidegate_control::compaction::{Compactable, Opened};
 use tidegate_control::control::full_set::{Awaited, Seen};
 use tidegate_control::control::quorum::MemberId;
-use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls};
+use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls, Written};
 use tidegate_engine::Engine;
 
 use super::Databases;
@@ -44,6 +44,14 @@ impl NamedDatabases for Databases {
 
     fn extent(&self) -> Extent {
         self.replication.extent()
+    }
+
+    fn last_written(&self, epoch: u64, earlier: &[Written]) -> Vec<Written> {
+        self.replication.last_written(epoch, earlier)
+    }
+
+    fn lacks(&self, written: &[Written]) -> bool {
+        self.replication.lacks(written)
     }
 
     fn unsound(&self) -> Option<String> {

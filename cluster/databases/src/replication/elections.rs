@@ -8,7 +8,7 @@ use std::time::Instant;
 use futures_util::future::{join_all, try_join_all};
 use tidegate_control::control::full_set::{Awaited, Seen};
 use tidegate_control::control::quorum::MemberId;
-use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls};
+use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls, Written};
 use tidegate_engine::Engine;
 
 use super::Replication;
@@ -159,6 +159,16 @@ impl NamedDatabases for Replication {
             epochs as u64,
             positions,
         ]
+    }
+
+    fn last_written(&self, epoch: u64, earlier: &[Written]) -> Vec<Written> {
+        self.host.ledger().own.last_written(epoch, earlier)
+    }
+
+    fn lacks(&self, written: &[Written]) -> bool {
+        let (view, ledger) = (self.host.view(), self.host.ledger());
+        let is_live = |id| view.state(id).is_none_or(|it| it == State::Live);
+        ledger.own.lacks(written, is_live)
     }
 
     fn unsound(&self) -> Option<String> {

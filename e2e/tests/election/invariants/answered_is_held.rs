@@ -1,4 +1,5 @@
-//! The node that has opened the newest epoch holds every write that was answered before.
+//! The node that has opened the newest epoch holds every write that was answered before, except those that went
+//! with a snapshot. `world::snapshots` judges these.
 
 use crate::world::World;
 
@@ -13,6 +14,7 @@ pub fn check(world: &World) -> Result<(), String> {
     for answer in world.answers.iter().rev().take(50) {
         let is_later = answer.epoch > epoch;
         if !is_later
+            && !world.lost.contains(&(answer.epoch, answer.write))
             && newest
                 .rows
                 .binary_search(&(answer.epoch, answer.write))

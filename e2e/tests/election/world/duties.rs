@@ -6,14 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use tidegate::control::ballot::Ballot;
+use tidegate::control::floor::{Evidence, Outcome};
 use tidegate::control::in_sync::{Replica, Wish};
 use tidegate::control::lease::Holder;
 use tidegate::control::membership;
 use tidegate::control::quorum::MemberId;
-use tidegate::control::state::{Command, Grant, InSync};
+use tidegate::control::state::{Command, InSync};
 use tidegate_engine::Seq;
 
 use super::{Answer, Entry, Flaw, Message, TERMS, World};
+use crate::member::Memory;
 
 impl World {
     /// Hears more of what was agreed on.
@@ -114,11 +116,13 @@ impl World {
             let terms = self.members[member].terms;
             self.members[member].renewed(epoch, id, now, terms);
         }
+        let memory = self.raise_floor(member);
         for other in self.others(id) {
             self.send(
                 id,
                 other,
                 Message::Renew {
+                    memory: memory.clone(),
                     list,
                     from: id,
                     epoch,
@@ -126,6 +130,22 @@ impl World {
                 },
             );
         }
+    }
+
+    fn raise_floor(&mut self, member: usize) -> Memory {
+        let m = &mut self.members[member];
+        let run = m.run.as_mut().expect("it runs");
+        if run.leads.is_some_and(|(epoch, _)| epoch == m.state.epoch) {
+            let row = m.rows[..run.held]
+                .last()
+                .filter(|row| row.0 == m.state.epoch);
+            let held = row.map(|_| run.held as u64);
+            run.memory
+                .floor
+                .raise(&m.state, held, Vec::new(), self.now_ms);
+            run.memory.row = row.copied().unwrap_or(run.memory.row);
+        }
+        run.memory.clone()
     }
 
     fn others(&self, id: MemberId) -> Vec<MemberId> {
@@ -322,17 +342,22 @@ impl World {
         let (id, now) = (self.members[at].id, self.clock(at));
         let epoch = self.members[at].state.epoch;
         let promised = self.members.iter().map(|m| m.promised).max().unwrap_or(0);
+        let (wanted, mut evidence) = (self.promoted.take(), Evidence::default());
         let (list, state) = (self.list(), &self.members[at].state);
         let ballot = Ballot {
             state: state.clone(),
             quorum: list.quorum.clone(),
-            candidates: membership::candidates(&list.records, state, None),
+            candidates: membership::candidates(&list.records, state, wanted),
             epoch: promised.max(epoch + 1),
-            wanted: None,
-            accepts_loss: false,
+            wanted,
+            accepts_loss: wanted.is_some(),
             company,
             answers: BTreeMap::new(),
         };
+        for (id, record) in list.records.iter().filter(|(_, it)| !it.member.is_witness) {
+            evidence.members.insert(*id, record.member.name.clone());
+        }
+        (self.evidence, self.remembered) = (evidence, (0, 0));
         let epoch = ballot.epoch;
         self.ballot = Some((id, ballot, Some(now + TERMS.hold() * 2)));
         let own = self.seal(at, epoch);
@@ -345,9 +370,13 @@ impl World {
     }
 
     /// The consensus may have another leader by now, and then takes nothing.
-    fn grant(&mut self, by: MemberId, grant: Grant) {
+    fn grant(&mut self, by: MemberId, ballot: &Ballot, outcome: Outcome) {
+        let (before, winner) = (self.latest.epoch, outcome.choice.grant.primary);
         if self.coordinator == by && !self.is_cut_off(by) {
-            self.commit(Command::Grant(grant));
+            self.commit(Command::Grant(outcome.choice.grant));
+        }
+        if self.latest.epoch > before {
+            self.account_for(ballot, winner, outcome.loss.is_some());
         }
     }
 
@@ -368,14 +397,14 @@ impl World {
         let Some((id, ballot, deadline)) = self.ballot.take() else {
             return;
         };
-        let choice = ballot.choose_with_damaged(&self.last_resorts);
+        let choice = self.judge(&ballot);
         if let (Err(why), true) = (&choice, deadline.is_some_and(|deadline| now >= deadline)) {
             let why = why.clone();
             self.tell(format!("{id} finds no primary: {why}"));
         }
         match choice {
-            Ok(choice) if choice.not_before.is_none_or(|moment| moment <= now) => {
-                self.grant(id, choice.grant);
+            Ok(outcome) if outcome.choice.not_before.is_none_or(|moment| moment <= now) => {
+                self.grant(id, &ballot, outcome);
             }
             _ if deadline.is_some_and(|deadline| now < deadline) => {
                 self.ballot = Some((id, ballot, deadline));

@@ -6,6 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::notes::Notes;
+use super::written::LastWritten;
 use crate::model::name::Id;
 
 /// The text of a fault begins with this if the copy is damaged.
@@ -75,6 +76,7 @@ pub struct Inventory {
     entries: HashMap<Id, (u64, Entry)>,
     changes: BTreeMap<u64, Id>,
     pub(super) notes: Notes,
+    pub(super) written: LastWritten,
 }
 
 /// The entries that changed between two versions.

@@ -11,6 +11,7 @@ mod notes;
 mod replicas;
 mod rulings;
 mod upstream;
+mod written;
 
 use std::collections::BTreeMap;
 use std::time::Instant;

@@ -1,0 +1,152 @@
+//! The coordinator collects the members' answers to one ballot, and asks what the voters' floor requires.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinSet;
+
+use super::ballot::{Ballot, Sealed};
+use super::floor::{Evidence, Floor, Outcome, Report};
+use super::members::Members;
+use super::preference::Candidacy;
+use super::quorum::MemberId;
+use super::state::Grant;
+use super::wire::{SealedWord, Word, WordCall};
+use super::{ANSWER_MAX, Control};
+use crate::named::Extent;
+
+/// The parts of the answers that a [`Ballot`] does not keep.
+#[derive(Default)]
+pub(super) struct Hearing {
+    pub extents: BTreeMap<MemberId, Extent>,
+    pub candidacies: BTreeMap<MemberId, Candidacy>,
+    pub recovers_in: Option<u64>,
+    pub evidence: Evidence,
+    /// The members that answered the last probe.
+    probed: BTreeSet<MemberId>,
+    /// Releases up to 0.4.0 know no floor, and are not among these.
+    know_floors: BTreeSet<MemberId>,
+    /// The floor with which each member has compared its named databases.
+    compared: BTreeMap<MemberId, Floor>,
+}
+
+impl Hearing {
+    /// Begins with the floors of the last probes, because the only member that remembers may be slow to promise.
+    pub fn new(control: &Control, members: &Members) -> Self {
+        let mut hearing = Self::default();
+        for (id, member) in members.all.iter().filter(|(_, it)| !it.is_witness) {
+            hearing.evidence.members.insert(*id, member.name.clone());
+        }
+        for (id, looked) in control.last_answers() {
+            hearing
+                .evidence
+                .floor
+                .merge(&looked.floor.unwrap_or_default());
+            hearing.probed.insert(id);
+        }
+        hearing
+    }
+
+    pub fn note(&mut self, ballot: &mut Ballot, member: MemberId, word: SealedWord) {
+        self.recovers_in = self.recovers_in.max(word.recovers_in);
+        self.extents.extend(word.extent.map(|it| (member, it)));
+        self.candidacies.insert(member, word.candidacy);
+        if let Some(floor) = &word.floor {
+            self.evidence.floor.merge(floor);
+            self.know_floors.insert(member);
+        }
+        if let Some(holding) = &word.holding {
+            let report = Report {
+                reach: holding.reach,
+                extent: word.extent,
+                lacks_named: false,
+                skips_syncs: word.candidacy.syncs_commits == Some(false)
+                    && ballot.state.in_sync.contains(&member),
+            };
+            self.evidence.reports.insert(member, report);
+        }
+        let sealed = Sealed {
+            promised: word.promised,
+            holds_until: Instant::now() + Duration::from_millis(word.hold_left_ms),
+            holding: word
+                .holding
+                .filter(|_| ballot.candidates.contains_key(&member)),
+        };
+        ballot.answers.insert(member, sealed);
+    }
+
+    /// Returns whether every voter has told its floor, now or to the last probe.
+    pub fn has_all_floors(&self, ballot: &Ballot) -> bool {
+        let mut voters = ballot.quorum.sets().iter().flatten();
+        voters.all(|id| self.probed.contains(id) || ballot.answers.contains_key(id))
+    }
+
+    pub fn judge(&self, ballot: &Ballot) -> Result<Outcome, String> {
+        self.evidence
+            .judge(ballot, |it| it.choose_by(&self.candidacies))
+    }
+
+    /// Has the data members compare their named databases with the floor. Returns false if all had done so already.
+    /// Those outside the grant's in-sync set are asked only once a member lacks writes, so they delay no other election.
+    pub async fn compare(
+        &mut self,
+        control: &Arc<Control>,
+        members: &Members,
+        grant: Option<&Grant>,
+    ) -> Result<bool, String> {
+        let (floor, mut asking) = (self.evidence.floor.clone(), JoinSet::new());
+        let any_lacks = self.evidence.reports.values().any(|it| it.lacks_named);
+        let is_due = |id: &MemberId| {
+            !floor.named.is_empty()
+                && self.know_floors.contains(id)
+                && self.evidence.reports.contains_key(id)
+                && self.compared.get(id) != Some(&floor)
+                && (any_lacks || grant.is_some_and(|it| it.in_sync.contains(id)))
+        };
+        for (&to, member) in members.all.iter().filter(|(id, _)| is_due(id)) {
+            let (url, control, floor) = (control.url(member), control.clone(), floor.clone());
+            asking.spawn(async move {
+                if to == control.id {
+                    return (to, Ok(control.compare_with(&floor).await));
+                }
+                let call = WordCall::Compare { floor };
+                let word = Word { to, call };
+                (to, control.parts.links.ask(&url, &word, ANSWER_MAX).await)
+            });
+        }
+        let has_asked = !asking.is_empty();
+        for (member, lacks) in asking.join_all().await {
+            let lacks = lacks
+                .map_err(|error| format!("the named databases cannot be compared: {error}"))?;
+            self.evidence.reports.entry(member).or_default().lacks_named = lacks;
+            self.compared.insert(member, floor.clone());
+        }
+        Ok(has_asked)
+    }
+
+    /// Tells the winner what its epoch record must say. This precedes the grant.
+    pub async fn tell_loss(
+        &self,
+        control: &Control,
+        members: &Members,
+        grant: &Grant,
+        loss: String,
+    ) -> Result<(), String> {
+        let (epoch, to) = (grant.epoch, grant.primary);
+        tracing::warn!(epoch, "a member's data was rolled back: {loss}");
+        if to == control.id {
+            control.rollback.send_replace((epoch, loss));
+        } else if let Some(member) = members
+            .all
+            .get(&to)
+            .filter(|_| self.know_floors.contains(&to))
+        {
+            let call = WordCall::Loss { epoch, loss };
+            let (url, word) = (control.url(member), Word { to, call });
+            let told: Result<(), _> = control.parts.links.ask(&url, &word, ANSWER_MAX).await;
+            told.map_err(|error| format!("{} cannot record the loss: {error}", member.name))?;
+        }
+        Ok(())
+    }
+}
