@@ -18,8 +18,10 @@
 //! an operator does something about it. A damaged copy is replaced without one: see `healing`.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{Applier, Engine, Error as EngineError, Seq};
 use tidegate_proto::PROTOCOL_VERSION;
 use tokio::sync::{mpsc, watch};
@@ -30,6 +32,7 @@ use crate::blocking::blocking;
 use crate::error::{Error, Result};
 use crate::follower::applying::Applying;
 use crate::follower::healing::Healing;
+use crate::follower::interrupted::Interrupted;
 use crate::follower::mount::Mount;
 use crate::follower::replays::Replays;
 use crate::follower::sink::Ended;
@@ -56,6 +59,7 @@ pub mod state;
 mod copying;
 mod forked;
 mod healing;
+mod interrupted;
 mod overwritten;
 mod streaming;
 
@@ -113,6 +117,7 @@ pub struct FollowerHandle {
     requests: mpsc::Sender<Request>,
     tables: watch::Receiver<Tables>,
     trusts: Trusts,
+    is_resuming: Arc<AtomicBool>,
 }
 
 /// See the module's head.
@@ -129,6 +134,9 @@ pub struct Follower {
     /// Why this node is to be repaired, until it is.
     repair: Option<String>,
     healing: Healing,
+    interrupted: Interrupted,
+    /// So many batches of a rejoin or a repair have broken off in a row.
+    broken_fetches: u32,
     trail: HeadTrail,
     level: LevelClock,
     replays: Replays,
@@ -168,6 +176,12 @@ impl FollowerHandle {
         self.replays.clone()
     }
 
+    /// Tells whether it has a part of a batch whose stream has broken. Closing the database would discard that.
+    #[doc(hidden)]
+    pub fn is_resuming(&self) -> bool {
+        self.is_resuming.load(Ordering::Relaxed)
+    }
+
     /// How far the pass under way, or the last one, has come in each table.
     pub fn tables(&self) -> Tables {
         self.tables.borrow().clone()
@@ -201,7 +215,9 @@ impl Follower {
         let (sender, requests) = mpsc::channel(REQUESTS_MAX);
         let state = watch::Sender::new(FollowerState::starting());
         let prover = Prover::new();
+        let interrupted = Interrupted::default();
         let handle = FollowerHandle {
+            is_resuming: interrupted.is_resuming.clone(),
             tables: prover.tables(),
             trusts: prover.trusts(),
             state: state.subscribe(),
@@ -219,6 +235,8 @@ impl Follower {
             streams: 0,
             repair: None,
             healing: Healing::default(),
+            interrupted,
+            broken_fetches: 0,
             trail: HeadTrail::default(),
             level: LevelClock::new(Instant::now()),
             replays: handle.replays.clone(),
@@ -242,6 +260,9 @@ impl Follower {
         loop {
             let begun = Instant::now();
             let next = self.step(&mut open, &stop).await;
+            if !matches!(next, Next::Wait) {
+                self.interrupted.clear();
+            }
             match next {
                 Next::Stop => break,
                 // A repair that waits for a source.
@@ -405,7 +426,7 @@ impl Follower {
     async fn hello(&mut self, engine: &Arc<Engine>, applied: Seq) -> Result<Hello> {
         let engine = engine.clone();
         let standing = blocking(move || {
-            let connection = &mut *engine.store().kept_reader()?;
+            let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
             standing::read(&engine, connection).map(|(standing, _)| standing)
         })
         .await?;

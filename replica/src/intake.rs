@@ -54,14 +54,17 @@ pub enum Verdict {
 pub struct Intake {
     /// Position after the newest batch that is wholly here.
     received: Seq,
-    open: Option<OpenBatch>,
+    /// This may pass to the next stream. The hash at its end covers the parts of all streams.
+    pub(crate) open: Option<OpenBatch>,
     batch_bytes_max: u64,
 }
 
-struct OpenBatch {
-    from: Seq,
-    to: Seq,
-    bytes: u64,
+/// A batch whose last part has not arrived.
+pub(crate) struct OpenBatch {
+    pub from: Seq,
+    pub to: Seq,
+    pub first_crc32c: u32,
+    pub bytes: u64,
     hash: Xxh3Default,
 }
 
@@ -138,6 +141,7 @@ impl Intake {
         let open = self.open.get_or_insert_with(|| OpenBatch {
             from: head.from,
             to: head.to,
+            first_crc32c: head.crc32c,
             bytes: 0,
             hash: Xxh3Default::new(),
         });

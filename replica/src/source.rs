@@ -22,6 +22,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::{
     Batch, BatchLimits, Engine, Error as EngineError, FinalsKnown, Head, ReadView, Seq, clock,
 };
@@ -36,6 +37,7 @@ use crate::locks::lock;
 use crate::proof::asking::Question;
 use crate::settings::Settings;
 use crate::source::account::Account;
+use crate::source::backlogs::{Bookmark, Keeping};
 use crate::source::feeding::Feeding;
 use crate::source::followers::{Attached, Command};
 use crate::source::offering::Offering;
@@ -44,6 +46,7 @@ use crate::wire::{self, FromFollower, Greeting};
 
 mod account;
 pub mod acknowledging;
+pub(crate) mod backlogs;
 mod beating;
 pub mod caller;
 pub mod feeding;
@@ -53,11 +56,12 @@ mod offering;
 pub(crate) mod peer;
 pub mod progress;
 pub mod rejoining;
-mod resumption;
+pub(crate) mod resumption;
 pub mod retention;
 mod ring;
 pub mod service;
 pub mod slots;
+pub(crate) mod stalls;
 pub mod transfer;
 pub mod trimmer;
 pub mod window;
@@ -87,6 +91,8 @@ pub struct Source<'a> {
     ring: Arc<Mutex<Ring>>,
     known: FinalsKnown,
     offering: Option<Offering>,
+    bookmark: Option<Bookmark>,
+    keeping: Option<Keeping>,
 }
 
 enum Event {
@@ -126,6 +132,8 @@ impl<'a> Source<'a> {
             outbound,
             known: FinalsKnown::default(),
             offering: None,
+            bookmark: None,
+            keeping: None,
         }
     }
 
@@ -138,6 +146,7 @@ impl<'a> Source<'a> {
     /// Does the same as a [loop](tidegate_engine::pool), which blocks and must not be a task of a runtime.
     async fn serve(mut self, connection: &mut Connection) -> Result<()> {
         let outcome = self.feed(connection).await;
+        self.release_if_received();
         let why = match &outcome {
             Ok(()) => "closed".to_owned(),
             Err(error) => error.to_string(),
@@ -150,7 +159,9 @@ impl<'a> Source<'a> {
     }
 
     async fn feed(&mut self, connection: &mut Connection) -> Result<()> {
+        self.resume()?;
         loop {
+            self.release_if_received();
             let shipped = Instant::now();
             // Ends with the ranges that may be outstanding, as no answer is read meanwhile.
             while self.ship(connection)? {}
@@ -287,10 +298,7 @@ impl<'a> Source<'a> {
         };
         let (batches, question) = self.read(connection, head, due.step)?;
         for dated in batches {
-            self.send_batch(
-                &dated.batch,
-                dated.committed_ms.max(wire::NOT_COMMITTED + 1),
-            )?;
+            self.send_committed(&dated, 0)?;
         }
         if self.sent() < head.seq {
             // The ring ended earlier.
@@ -313,7 +321,7 @@ impl<'a> Source<'a> {
         let room = self.account.lock().feeding.room();
         if has_step && self.account.lock().feeding.is_between_passes() {
             // Without writes it keeps its cached pages, and a pass has to read the file.
-            *connection = self.engine.store().reader()?;
+            *connection = self.engine.store().reader_for(Purpose::Stream)?;
         }
         // Before the view: a checkpoint waits for views, and whoever has the ring may wait for the checkpoint.
         let mut ring = (Arc::strong_count(&self.ring) > 1).then(|| lock(&self.ring));
@@ -372,8 +380,13 @@ impl<'a> Source<'a> {
         }
     }
 
-    fn send_batch(&mut self, batch: &Batch, committed_ms: u64) -> Result<()> {
-        let mut offset = 0;
+    fn send_committed(&mut self, dated: &Arc<Dated>, offset: u64) -> Result<()> {
+        self.keep_if_first(dated);
+        let committed_ms = dated.committed_ms.max(wire::NOT_COMMITTED + 1);
+        self.send_batch(&dated.batch, offset, committed_ms)
+    }
+
+    fn send_batch(&mut self, batch: &Batch, mut offset: u64, committed_ms: u64) -> Result<()> {
         loop {
             let mut entries = self.account.lock();
             let Some((place, bytes)) = entries.feeding.next_part(batch, offset, committed_ms)?

@@ -40,6 +40,8 @@ pub struct Passes {
     /// How many passes each replica had ended before.
     before: BTreeMap<String, u64>,
     asked: Instant,
+    /// A repair begins long after it was asked for, because its source is scrubbed first.
+    begun: Instant,
     /// The role and epoch of the node when it was asked. The request ends with either. Earlier releases tell no epoch.
     role: Value,
     epoch: Value,
@@ -80,6 +82,7 @@ impl Passes {
         Self {
             before: before.collect(),
             asked,
+            begun: Instant::now(),
             role: started["role"].clone(),
             epoch: started["epoch"].clone(),
             is_repair: true,
@@ -115,7 +118,11 @@ impl Passes {
         let has_passed = |it: &Value| it["passes"].as_u64() > self.passes_before(it);
         let is_lost = |it: &Value| {
             let is_away = it["state"] == "disconnected" && age > STATUS_AGE_MAX;
-            !self.is_repair && (is_away || status["stalled"].is_string())
+            match self.is_repair {
+                // It has stalled again.
+                true => it["reason"] == "apply" && now - self.begun > IDLE_MAX,
+                false => is_away || status["stalled"].is_string(),
+            }
         };
         let is_busy = replicas
             .iter()
@@ -131,7 +138,8 @@ impl Passes {
             if is_old && verdict["verdict"] == "diverged" {
                 verdict["differing"] = Value::Null;
             }
-            if let Some(why) = status["stalled"].as_str() {
+            let reported = (it["reason"] == "apply").then_some("its own status has the reason");
+            if let Some(why) = status["stalled"].as_str().or(reported) {
                 verdict["detail"] = json!(format!("it cannot apply the primary's changes: {why}"));
                 verdict["repair"] = json!("copies the whole database");
             }

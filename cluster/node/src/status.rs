@@ -433,6 +433,13 @@ impl NodeStatus {
         }
     }
 
+    /// Returns the command that ends a stall.
+    #[doc(hidden)]
+    pub fn repair_command(&self) -> String {
+        let primary = self.primary.as_deref().unwrap_or("PRIMARY");
+        format!("tidegate converge --repair --from {primary}")
+    }
+
     /// Changes that the log holds at most: on a replica it is compacted.
     pub fn log_records(&self) -> u64 {
         self.head.seq.saturating_sub(self.log_floor)
@@ -474,6 +481,14 @@ impl NodeStatus {
         };
         all_fields.extend(own);
         all
+    }
+}
+
+impl ReplicaStatus {
+    /// Tells whether it cannot apply a batch. Its primary sees it as disconnected then.
+    #[doc(hidden)]
+    pub fn is_stalled(&self) -> bool {
+        self.reason == Reason::Apply
     }
 }
 

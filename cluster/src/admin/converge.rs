@@ -62,7 +62,7 @@ async fn converge(State(admin): State<Arc<Admin>>, checks: Extension<Checks>) ->
     checks.begin(Passes::of_check, || admin.start_check())
 }
 
-/// Makes every attached replica that was found different, or this one, take over its source's side, if the source
+/// Makes every replica that was found different or has stalled, or this one, take over its source's side, if the source
 /// consents. A new pass follows by itself. The answer is like that of `converge`.
 async fn repair(
     State(admin): State<Arc<Admin>>,
@@ -76,7 +76,7 @@ async fn repair(
     }
     let replicas = admin.status.borrow().replica_list();
     let diverged: Vec<String> = (replicas.into_iter())
-        .filter(|replica| replica.state == NodeState::Diverged)
+        .filter(|replica| replica.state == NodeState::Diverged || replica.is_stalled())
         .map(|replica| replica.node)
         .collect();
     let start = move |kept: Value| {
@@ -143,7 +143,10 @@ impl Checks {
 impl Admin {
     pub(crate) fn start_check(&self) -> Value {
         let asked = |follower: &FollowerHandle| follower.request_pass("operator");
-        self.start(asked, |followers| followers.begin_pass(None))
+        // A stalled replica begins no pass, but it must get a verdict.
+        self.start(asked, |followers| {
+            [followers.begin_pass(None), followers.stalled()].concat()
+        })
     }
 
     /// A replica repairs itself, whichever nodes are named.

@@ -16,7 +16,7 @@ impl Repairs {
         let status = self.status();
         let diverged = status.replica_list().into_iter().filter(|it| {
             let verdict = it.proof.as_ref().map(|proof| proof.verdict);
-            it.state == State::Diverged || verdict == Some(Verdict::Diverged)
+            it.state == State::Diverged || verdict == Some(Verdict::Diverged) || it.is_stalled()
         });
         let stalled = status.stalled.is_some().then(|| status.node.clone());
         let default = diverged.map(|it| it.node).chain(stalled);

@@ -46,7 +46,7 @@ impl Repairs {
         if let Some(done) = self.ask(source, Question::Lead(scope)).await? {
             return Ok(done);
         }
-        // A stalled replica has no stream over which its primary could order the repair.
+        // A primary up to release 0.4.0 cannot order the repair of a stalled replica.
         let is_stalled = scope.covers(Target::Default) && self.status().stalled.is_some();
         if is_stalled {
             self.ask_primary::<()>(Question::Scrub(Target::Default))

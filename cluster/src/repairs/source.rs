@@ -122,7 +122,7 @@ impl Repairs {
     fn absent(&self) -> BTreeSet<String> {
         let mut absent = self.voters();
         for replica in self.status().replicas {
-            if replica.state != State::Disconnected {
+            if replica.state != State::Disconnected || replica.is_stalled() {
                 absent.remove(&replica.node);
             }
         }

@@ -37,7 +37,7 @@ const STATES = {
     "Compare the rows, and find out which side is right before you repair.",
     "convergence",
   ],
-  stalled: ["cannot apply a change", "Keep its data directory for a bug report, then start it with an empty one."],
+  stalled: ["cannot apply a change", "Run `tidegate converge --repair --from PRIMARY`. It keeps the former file."],
   fenced: [
     "was replaced as the primary",
     "Restart it or run `tidegate demote` on it: it then follows the new primary.",

@@ -1,6 +1,7 @@
 //! Named databases.
 
 mod archives;
+mod backlogs;
 mod backup;
 mod capacity;
 mod catalog;
@@ -18,6 +19,7 @@ mod pushes;
 mod repairing;
 mod shards;
 mod socket;
+mod stalls;
 mod sync;
 mod sync_damage;
 mod sync_routes;

@@ -20,7 +20,7 @@ use crate::{LIMIT, create, dir_of, eventually, number, pair, run, trio};
 const VALUE: &str = "SELECT v FROM t WHERE id = 1";
 
 /// Gives `default` and `shop` the row (1, 1).
-async fn fill(primary: &Node) -> Result<()> {
+pub(crate) async fn fill(primary: &Node) -> Result<()> {
     let default = primary.client();
     run(&default, "CREATE TABLE t (id INTEGER PRIMARY KEY, v)").await?;
     for client in [create(&default, "shop").await?, default] {
@@ -30,7 +30,7 @@ async fn fill(primary: &Node) -> Result<()> {
 }
 
 /// Returns a filled trio whose first node is the primary. The others are in the order of their names.
-async fn filled_trio(extra: &[&str]) -> Result<(Managed, TempDir)> {
+pub(crate) async fn filled_trio(extra: &[&str]) -> Result<(Managed, TempDir)> {
     let (mut cluster, dir) = trio(&[&["--ack=1"], extra].concat()).await?;
     let primary = cluster.primary().await?;
     cluster.nodes[..=primary].rotate_right(1);
@@ -44,7 +44,7 @@ async fn filled_pair() -> Result<Pair> {
     Ok(pair)
 }
 
-async fn dir_for(node: &Node, database: &str) -> Result<PathBuf> {
+pub(crate) async fn dir_for(node: &Node, database: &str) -> Result<PathBuf> {
     match database {
         "default" => Ok(node.options().data_dir.clone()),
         name => dir_of(node, name).await,
@@ -120,7 +120,7 @@ async fn has_kept(node: &Node, database: &str, value: i64) -> Result<()> {
     Ok(())
 }
 
-async fn reads(node: &Node, database: &str, sql: &str, expected: i64) -> Result<()> {
+pub(crate) async fn reads(node: &Node, database: &str, sql: &str, expected: i64) -> Result<()> {
     eventually(async || {
         let found = number(&node.client().in_database(database), sql).await?;
         ensure!(found == expected, "{sql}: {found} instead of {expected}");

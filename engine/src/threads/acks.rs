@@ -117,7 +117,8 @@ impl Acks {
         }
         Err(Error::NotEnoughReplicas(format!(
             "a write must be held by {} of the replicas (cluster.ack) and {attached} are attached; \
-             nothing was changed. Try again when they are back",
+             nothing was changed. Try again when they are back. If `tidegate status` shows one as stalled, \
+             run `tidegate converge --repair --from PRIMARY`",
             self.wanted
         )))
     }

@@ -78,6 +78,7 @@ impl Follower {
         self.draft.applied = position;
         self.draft.received = position;
         self.trail = HeadTrail::default();
+        self.broken_fetches = 0;
         self.backoff.reset();
     }
 

@@ -27,7 +27,7 @@ const SCHEMA_RETRIES_MAX: u32 = 20;
 
 /// One stream, as its follower sees it.
 pub struct Following {
-    intake: Intake,
+    pub(super) intake: Intake,
     /// Comparisons that are not answered yet.
     comparing: usize,
     /// The pass and number of a range that was spoiled. Those behind it do not count until it is asked again.

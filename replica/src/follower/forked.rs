@@ -13,18 +13,22 @@ use std::sync::Arc;
 use tidegate_engine::batch::rejoin;
 use tidegate_engine::change::Touched;
 use tidegate_engine::checks::integrity;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::{Engine, Error as EngineError, ReadView, Seq, Spool};
 use tokio_util::sync::CancellationToken;
 
-use super::{Follower, Next, Open, Request, blocking, moved, overwritten};
+use super::{Follower, Next, Open, Request, blocking, moved, overwritten, random};
 use crate::error::{Error, Result};
 use crate::follower::state::Phase;
 use crate::history::{Standing, shared_up_to};
 use crate::proof::repair::{self, Repair};
-use crate::source::rejoining;
+use crate::source::{rejoining, stalls};
 use crate::wire::RejoinAsk;
 use crate::{dial, standing};
+
+/// The batch of a rejoin or a repair does not resume. After so many breaks a snapshot is taken, which does.
+const BROKEN_FETCHES_MAX: u32 = 3;
 
 impl Follower {
     /// Writes down what was changed after `fork`. If that cannot be done nothing is given up.
@@ -40,7 +44,7 @@ impl Follower {
             text.to_owned(),
         ];
         let written = blocking(move || {
-            let mut connection = engine.store().reader()?;
+            let mut connection = engine.store().reader_for(Purpose::Local)?;
             let mut view = ReadView::begin(&mut connection, engine.store().gate())?;
             quarantine::write(&mut view, engine.store().dir(), fork, &about)
         });
@@ -133,6 +137,10 @@ impl Follower {
         match own {
             None => {}
             Some(Next::Rejoin(_)) => return self.take_snapshot(open, stop).await,
+            // Its change log cannot be decoded. The repair keeps the whole file.
+            Some(_) if self.draft.phase == Phase::Stalled => {
+                return self.take_snapshot(open, stop).await;
+            }
             Some(_) => {
                 tracing::error!(
                     "not repaired: the changes that only this node holds cannot be quarantined"
@@ -169,9 +177,20 @@ impl Follower {
 
     /// Nothing can be done until an operator asks for a repair.
     pub(super) async fn rest(&mut self, stop: &CancellationToken) {
+        // The inventory reports the stall of a named database.
+        let reports = self.draft.phase == Phase::Stalled && !self.mount.is_named();
+        let (config, number) = (self.config.clone(), random());
+        let source = || config.source.borrow().clone();
         while self.repair.is_none() {
+            let ordered = Box::pin(stalls::report(
+                source,
+                &config.node,
+                &config.settings,
+                number,
+            ));
             tokio::select! {
                 () = stop.cancelled() => return,
+                () = ordered, if reports => self.begin_repair("requested at the source".to_owned()),
                 request = self.requests.recv() => match request {
                     Some(Request::Repair { why }) => self.begin_repair(why),
                     Some(Request::Pass { .. }) => {}
@@ -207,10 +226,13 @@ impl Follower {
         };
         let reading = engine.clone();
         let ours = blocking(move || {
-            let mut connection = reading.store().reader()?;
+            let mut connection = reading.store().reader_for(Purpose::Local)?;
             standing::read(&reading, &mut connection).map(|(standing, _)| standing)
         });
-        let ours = ours.await?;
+        let ours = match ours.await {
+            Err(Error::Engine(error)) if !may_pass(&error) => return Ok(Some(self.failed(error))),
+            ours => ours?,
+        };
         let shared = shared_up_to(&source, &ours);
         if shared == ours.seq {
             return Ok(None);
@@ -253,6 +275,10 @@ impl Follower {
         rows: Rows,
         stop: &CancellationToken,
     ) -> Result<Option<(Spool, Seq)>> {
+        if self.broken_fetches >= BROKEN_FETCHES_MAX {
+            let why = "the connection keeps breaking".to_owned();
+            return Err(EngineError::SnapshotRequired(why).into());
+        }
         self.publish(Phase::Connecting, "fetching the rows that differ");
         let node = open.as_mut().ok_or(EngineError::Closed)?;
         let applied = node.applying.settle().await?;
@@ -269,12 +295,15 @@ impl Follower {
         let url = self.find_source()?;
         let mut source = self.config.source.clone();
         let dir = &self.mount.options().data_dir;
-        let fetching = rejoining::fetch(&url, ask, &self.config.settings, dir);
-        tokio::select! {
-            () = stop.cancelled() => Ok(None),
-            () = moved(&mut source) => Err(Error::network("the replication source changed")),
-            batch = fetching => Ok(Some((batch?, from))),
-        }
+        let mut batch = Spool::new(dir, self.config.settings.spool_memory_bytes);
+        let fetched = tokio::select! {
+            () = stop.cancelled() => return Ok(None),
+            () = moved(&mut source) => return Err(Error::network("the replication source changed")),
+            fetched = rejoining::fetch_into(&mut batch, &url, ask, &self.config.settings) => fetched,
+        };
+        let is_broken = matches!(fetched, Err(Error::Network(_))) && !batch.is_empty();
+        self.broken_fetches += u32::from(is_broken);
+        fetched.map(|()| Some((batch, from)))
     }
 }
 
@@ -295,7 +324,7 @@ fn may_pass(error: &EngineError) -> bool {
 /// Whatever changed the rows may have spoiled an index, which no exchange of rows repairs.
 async fn check_indexes(engine: Arc<Engine>) -> Result<(), EngineError> {
     blocking(move || {
-        let mut connection = engine.store().reader()?;
+        let mut connection = engine.store().reader_for(Purpose::Local)?;
         let mut view = ReadView::begin_long(&mut connection, engine.store().gate())?;
         let found = integrity::check(&mut view)?;
         match found.is_ok() {
@@ -308,7 +337,7 @@ async fn check_indexes(engine: Arc<Engine>) -> Result<(), EngineError> {
 
 async fn tail(engine: Arc<Engine>, fork: Seq) -> Result<Touched, EngineError> {
     blocking(move || {
-        let mut connection = engine.store().reader()?;
+        let mut connection = engine.store().reader_for(Purpose::Local)?;
         let mut view = ReadView::begin(&mut connection, engine.store().gate())?;
         rejoin::tail(&mut view, fork)
     })

@@ -76,6 +76,8 @@ pub struct Sink<'a> {
     out: mpsc::Sender<pb::FollowerMessage>,
     following: Following,
     spool: Option<Spool>,
+    /// The source has continued the batch of an earlier stream.
+    has_resumed: bool,
     /// Work that the applying thread has no capacity for yet; while there is some the stream is
     /// not read.
     pending: Option<Work>,
@@ -100,6 +102,7 @@ pub async fn open<'a>(
     let url = follower.source_url().to_owned();
     let (out, outgoing) = mpsc::channel(OUTBOUND_MAX);
     let applied = hello.standing.seq;
+    let bookmark = follower.interrupted.bookmark(applied);
     // The target of a move is no member of the source's cluster.
     let takes_offers = hello.member != 0 && engine.overlaps_syncs() && {
         let engine = engine.clone();
@@ -112,6 +115,9 @@ pub async fn open<'a>(
         let mut client = dial::dial(&url, &settings).await?;
         let mut request = dial::request(ReceiverStream::new(outgoing));
         dial::name_databases(request.metadata_mut());
+        if let Some(bookmark) = bookmark {
+            bookmark.put(request.metadata_mut());
+        }
         if takes_offers {
             request
                 .metadata_mut()
@@ -159,6 +165,7 @@ pub async fn open<'a>(
         out,
         following: Following::new(applied, accepted.head, settings.batch_bytes_max),
         spool: None,
+        has_resumed: false,
         pending: None,
         busy: Some(Instant::now()),
         interval: match is_named {
@@ -189,6 +196,9 @@ impl Sink<'_> {
         if ours.history.epoch() != accepted.history.epoch() {
             self.following.note_new_source();
         }
+        if self.following.has_caught_up() {
+            self.follower.interrupted.clear();
+        }
         let (follower, engine) = (&mut *self.follower, self.engine);
         follower
             .accepted(engine, ours, accepted, self.opened)
@@ -210,7 +220,22 @@ impl Sink<'_> {
         self.follower
             .prover()
             .interrupt(&why, self.following.applied(), Instant::now());
+        self.keep_unfinished(&ended);
         ended
+    }
+
+    fn keep_unfinished(&mut self, ended: &Ended) {
+        if !matches!(ended, Ended::Stop | Ended::Lost(Error::Network(_))) {
+            self.follower.interrupted.clear();
+            return;
+        }
+        if self.has_resumed {
+            self.follower.backoff.reset();
+        }
+        if let Some((batch, spool)) = self.following.intake.open.take().zip(self.spool.take()) {
+            tracing::info!(received = spool.len(), "a batch was interrupted");
+            self.follower.interrupted.keep(batch, spool);
+        }
     }
 
     async fn run(&mut self, stop: &CancellationToken) -> Result<(), Ended> {
@@ -274,6 +299,10 @@ impl Sink<'_> {
     }
 
     fn on_part(&mut self, head: &PartHead, data: &Bytes) -> Result<(), Ended> {
+        if let Some((batch, spool)) = self.follower.interrupted.take_for(head) {
+            (self.following.intake.open, self.spool) = (Some(batch), Some(spool));
+            self.has_resumed = true;
+        }
         let judged = self.following.part(head, data).map_err(Ended::Lost)?;
         let spool = match judged {
             Judged::Duplicate => return Ok(()),
@@ -286,6 +315,7 @@ impl Sink<'_> {
         spool.append(data).map_err(Ended::Failed)?;
         if let Some(mut end) = head.end {
             let spool = self.spool.take().expect("it was just appended to");
+            self.follower.interrupted.clear();
             if self.takes_offers && end.committed_ms == wire::NOT_COMMITTED {
                 self.unconfirmed = Some((head.to, self.applying.expect_offer(head.to)));
                 end.committed_ms = self.follower.time_of_offer();

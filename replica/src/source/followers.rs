@@ -19,11 +19,14 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::ids::{BootId, NodeId};
+use crate::locks::lock;
 use crate::proof::counts::Passes;
 use crate::proof::{PassProgress, PassReport};
+use crate::source::backlogs::Backlogs;
 use crate::source::resumption::Transfers;
 use crate::source::retention::Held;
 use crate::source::ring;
+use crate::source::stalls::Stall;
 use crate::wire::Hello;
 
 /// Why a node cannot have a slot.
@@ -117,6 +120,10 @@ pub struct Followers {
     pub(super) ring: Mutex<ring::Current>,
     /// The snapshots that they have asked for.
     pub(super) transfers: Transfers,
+    /// The batches that they may resume.
+    pub(super) backlogs: Backlogs,
+    /// The reports of those that have stalled.
+    pub(super) stalls: Mutex<BTreeMap<NodeId, Stall>>,
     /// The sessions that followers forward to this node.
     pub(crate) sessions: TaskTracker,
     /// Those take no more calls.
@@ -190,6 +197,8 @@ impl Followers {
             counted: Mutex::new(None),
             ring: Mutex::default(),
             transfers: Transfers::default(),
+            backlogs: Backlogs::default(),
+            stalls: Mutex::default(),
             sessions: TaskTracker::new(),
             dismissed: CancellationToken::new(),
             earlier_streams: Default::default(),
@@ -232,10 +241,14 @@ impl Followers {
         self.command(node, &Command::Pass)
     }
 
-    /// Tells all open streams, or the one of `node`, to take over this node's side: the
+    /// Tells all followers that have a stream or have stalled, or only `node`, to take over this node's side: the
     /// whole of it is copied over theirs. Gives the names of those that will.
     pub fn begin_repair(&self, node: Option<&NodeId>) -> Vec<NodeId> {
-        self.command(node, &Command::Repair)
+        [
+            self.command(node, &Command::Repair),
+            self.order_stalled(node),
+        ]
+        .concat()
     }
 
     fn command(&self, node: Option<&NodeId>, command: &Command) -> Vec<NodeId> {
@@ -276,6 +289,7 @@ impl Followers {
         applied: Seq,
         stop: &CancellationToken,
     ) -> Result<Attached<'_>, NoSlot> {
+        lock(&self.stalls).remove(node);
         self.take_slot(node, applied)?;
         let cancel = stop.child_token();
         let (sender, commands) = mpsc::channel(COMMANDS_MAX);
@@ -334,10 +348,10 @@ impl Followers {
         status.lag_taken.checked_sub(lag)
     }
 
-    /// Tells whether a snapshot is being sent, or is kept for a receiver that may return.
+    /// Tells whether a snapshot is being sent, or a snapshot or a batch is kept for a receiver that may return.
     #[doc(hidden)]
     pub fn has_transfers(&self) -> bool {
-        !self.transfers.is_empty()
+        !self.transfers.is_empty() || !self.backlogs.is_empty()
     }
 
     /// A copy of the whole database was sent to it.
@@ -439,6 +453,10 @@ impl Attached<'_> {
     /// Publishes a change of this follower. Does nothing once a newer stream has taken over.
     pub fn publish(&self, change: impl FnOnce(&mut FollowerStatus)) {
         self.place.publish(change);
+    }
+
+    pub(super) fn node(&self) -> &NodeId {
+        &self.place.node
     }
 
     pub(super) fn place(&self) -> Place {

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use tidegate_engine::adapter::Connection;
+use tidegate_engine::exits::Purpose;
 use tidegate_engine::meta::Level;
 use tidegate_engine::pool::Running;
 use tidegate_engine::{Engine, Error as EngineError, STACK_BYTES, Seq};
@@ -19,11 +20,12 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 use tracing::Instrument;
 
-use crate::condition::{EDITED, would_spread_edit};
+use crate::condition::against_stream;
 use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, SourceFacts, Standing, admit};
 use crate::ids::ClusterId;
 use crate::source::account::Account;
+use crate::source::backlogs::Bookmark;
 use crate::source::beating::Beating;
 use crate::source::caller::Caller;
 use crate::source::followers::Attached;
@@ -47,6 +49,13 @@ struct Hearing {
     account: OnceLock<Arc<Account>>,
 }
 
+/// What a follower has asked for in the metadata of its call.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Wishes {
+    pub takes_offers: bool,
+    pub bookmark: Option<Bookmark>,
+}
+
 /// A stream that was just opened.
 pub struct Incoming {
     /// Who opened it.
@@ -66,11 +75,11 @@ pub struct Incoming {
 impl Incoming {
     /// Reads the first message, starts the source's thread, and passes on what follows.
     pub async fn run(self) {
-        self.run_for(false).await;
+        self.run_for(Wishes::default()).await;
     }
 
-    /// Does the same for a follower that may have asked for offers.
-    pub(super) async fn run_for(mut self, takes_offers: bool) {
+    /// Does the same for a follower with further wishes.
+    pub(super) async fn run_for(mut self, wishes: Wishes) {
         let (hello, build) = match self.hello().await {
             Ok((hello, build)) => match self.caller.check(hello.node.as_str()) {
                 Ok(()) => (hello, build),
@@ -89,7 +98,7 @@ impl Incoming {
         let stop = self.stop.clone();
         self.watch_engine();
         let hearing = Arc::new(Hearing::default());
-        if let Err(error) = self.spawn(hello, build, takes_offers, inbound, hearing.clone()) {
+        if let Err(error) = self.spawn(hello, build, wishes, inbound, hearing.clone()) {
             tracing::error!(%error, "cannot start a thread for a replica");
             return;
         }
@@ -136,7 +145,7 @@ impl Incoming {
         &self,
         hello: Hello,
         build: slots::Build,
-        takes_offers: bool,
+        wishes: Wishes,
         inbound: Inbound,
         hearing: Arc<Hearing>,
     ) -> Result<()> {
@@ -147,7 +156,7 @@ impl Incoming {
             stop: self.stop.clone(),
             hearing,
             build,
-            takes_offers,
+            wishes,
             runtime: Handle::current(),
         };
         let thread = std::thread::Builder::new()
@@ -199,7 +208,7 @@ struct Serving {
     hearing: Arc<Hearing>,
     /// What the follower's release supports.
     build: slots::Build,
-    takes_offers: bool,
+    wishes: Wishes,
     runtime: Handle,
 }
 
@@ -214,7 +223,8 @@ impl Serving {
     }
 
     async fn serve(&self, hello: &Hello, inbound: Inbound) -> Result<()> {
-        let mut connection = self.engine.store().reader()?;
+        // A refusal tells the history too, so it is the greeting that asks whether a stream may begin.
+        let mut connection = self.engine.store().reader_for(Purpose::Local)?;
         let Some(attached) = self.greet(&mut connection, hello)? else {
             return Ok(());
         };
@@ -238,7 +248,8 @@ impl Serving {
             (inbound, self.outbound.clone()),
             applied,
         );
-        if self.takes_offers && self.engine.overlaps_syncs() {
+        source.bookmark = self.wishes.bookmark;
+        if self.wishes.takes_offers && self.engine.overlaps_syncs() {
             source.offering = Some(Offering::new(self.engine.offers(), beating));
         }
         if self.build.level > Level::First {
@@ -283,22 +294,22 @@ impl Serving {
                 admission => admission,
             }
         };
-        let (greeting, attached) = match (verdict, ours.cluster) {
-            (Admission::Accepted, _)
-                if would_spread_edit(&self.engine, connection, hello.standing.seq) =>
-            {
-                (not_ready(EDITED.to_owned(), &ours.history), None)
-            }
-            (Admission::Accepted, Some(cluster)) => match self.attach(hello)? {
+        let withheld = match verdict {
+            Admission::Accepted => against_stream(&self.engine, connection, hello.standing.seq),
+            _ => None,
+        };
+        let (greeting, attached) = match (verdict, ours.cluster, withheld) {
+            (_, _, Some(why)) => (not_ready(why, &ours.history), None),
+            (Admission::Accepted, Some(cluster), _) => match self.attach(hello)? {
                 Ok(attached) => (self.accept(cluster, ours, facts), Some(attached)),
                 Err(no_slot) => (no_slot_greeting(no_slot, hello, &ours.history), None),
             },
-            (Admission::SnapshotRequired(reason), _) => {
+            (Admission::SnapshotRequired(reason), ..) => {
                 let text = explain_snapshot(reason, hello.standing.seq, facts.floor);
                 (Greeting::SnapshotRequired(reason, text), None)
             }
-            (Admission::Refused(code), _) => (self.refuse(code, hello, &ours.history), None),
-            (Admission::Accepted, None) => {
+            (Admission::Refused(code), ..) => (self.refuse(code, hello, &ours.history), None),
+            (Admission::Accepted, None, _) => {
                 (self.refuse(Refusal::NotReady, hello, &ours.history), None)
             }
         };

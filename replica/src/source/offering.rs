@@ -65,6 +65,6 @@ impl Source<'_> {
         };
         offering.is_unconfirmed = true;
         self.known.clone_from(&offer.leaves);
-        self.send_batch(&offer.batch, NOT_COMMITTED)
+        self.send_batch(&offer.batch, 0, NOT_COMMITTED)
     }
 }

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::batch::spool::Spool;
+use tidegate_engine::exits::{Purpose, Ruling};
 use tidegate_engine::{
     Batch, BatchLimits, Engine, Error as EngineError, FinalsKnown, ReadView, clock,
 };
@@ -36,7 +37,7 @@ use crate::source::peer::Peer;
 use crate::source::slots;
 use crate::source::{Outbound, status};
 use crate::wire::{self, FromSource, Greeting, Refused, RejoinAsk};
-use crate::{condition, dial, standing};
+use crate::{dial, standing};
 
 /// Bytes of a request. A follower that has touched more rows than fit takes a snapshot.
 const REQUEST_BYTES_MAX: usize = 8 << 20;
@@ -123,13 +124,11 @@ impl Outgoing {
 
 /// The batch, or why not.
 fn prepare(engine: &Engine, peer: &Peer, ask: &RejoinAsk) -> Result<Result<Batch, Greeting>> {
-    let mut connection = engine.store().reader()?;
+    let mut connection = engine.store().reader_for(Purpose::Local)?;
     let (ours, facts) = standing::read(engine, &mut connection)?;
-    if let Err(error) = engine.require_confirmed() {
-        return Ok(Err(refused(&ours.history, &error.to_string())));
-    }
-    if condition::withholds_rows(engine) {
-        return Ok(Err(refused(&ours.history, condition::EDITED)));
+    if let Some(condition) = engine.store().condition(Purpose::Rejoin, Ruling::No) {
+        let why = format!("the source {}", condition.words());
+        return Ok(Err(refused(&ours.history, &why)));
     }
     let fork = match admit(&ours, facts, &ask.hello.standing) {
         Admission::SnapshotRequired(SnapshotReason::Forked { fork: Some(fork) }) => fork,
@@ -201,6 +200,18 @@ fn send_batch(
 
 /// Asks the node at `url` for the batch. [`EngineError::SnapshotRequired`] if it cannot be had.
 pub async fn fetch(url: &str, ask: RejoinAsk, settings: &Settings, dir: &Path) -> Result<Spool> {
+    let mut spool = Spool::new(dir, settings.spool_memory_bytes);
+    fetch_into(&mut spool, url, ask, settings).await?;
+    Ok(spool)
+}
+
+/// Does the same with an empty spool, which shows after a failure how much had arrived.
+pub(crate) async fn fetch_into(
+    spool: &mut Spool,
+    url: &str,
+    ask: RejoinAsk,
+    settings: &Settings,
+) -> Result<()> {
     let fork = ask.fork;
     let request = ask.encode();
     if prost::Message::encoded_len(&request) > REQUEST_BYTES_MAX {
@@ -217,7 +228,6 @@ pub async fn fetch(url: &str, ask: RejoinAsk, settings: &Settings, dir: &Path) -
         Err(status) => return Err(status.into()),
     };
     let mut intake = Intake::new(fork, settings.batch_bytes_max);
-    let mut spool = Spool::new(dir, settings.spool_memory_bytes);
     // The source reads everything since the fork before its first word, and others may be before
     // this node. That it lives is told by the connection's pings.
     let mut silence_max = Duration::MAX;
@@ -235,7 +245,7 @@ pub async fn fetch(url: &str, ask: RejoinAsk, settings: &Settings, dir: &Path) -
             _ => return Err(Error::protocol("no part of a batch")),
         }
     }
-    Ok(spool)
+    Ok(())
 }
 
 async fn next(

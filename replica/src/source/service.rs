@@ -10,6 +10,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::exits::{Purpose, Ruling};
 use tidegate_engine::log::meta;
 use tidegate_engine::{Engine, clock};
 use tidegate_proto::peer::v1 as pb;
@@ -38,12 +39,13 @@ use crate::proof::PassReport;
 use crate::sessions::parking::Reopen;
 use crate::sessions::session_service::IncomingSession;
 use crate::settings::Settings;
+use crate::source::backlogs::Bookmark;
 use crate::source::caller::Caller;
 use crate::source::followers::FollowerStatus;
 use crate::source::greeting;
 use crate::source::rejoining;
 use crate::source::resumption::Ticket;
-use crate::source::transfer;
+use crate::source::{stalls, transfer};
 use crate::standing;
 use crate::wire::{Asking, Description, FollowerDescription, ProofDescription};
 
@@ -206,7 +208,10 @@ impl Replication for PeerService {
         }
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let stop = self.stop.child_token();
-        let takes_offers = request.metadata().contains_key(dial::OVERLAP_METADATA);
+        let wishes = greeting::Wishes {
+            takes_offers: request.metadata().contains_key(dial::OVERLAP_METADATA),
+            bookmark: Bookmark::of(request.metadata()),
+        };
         let mut peer = self.peer.clone();
         let asked = request.metadata().get(dial::HEARTBEAT_METADATA);
         if engine.tenant().is_some()
@@ -226,7 +231,7 @@ impl Replication for PeerService {
         tokio::spawn(async move {
             let _earlier = earlier;
             tokio::select! {
-                () = stream.run_for(takes_offers) => {}
+                () = stream.run_for(wishes) => {}
                 // The follower learns of it with its next stream.
                 Ok(()) = enabled.changed() => stop.cancel(),
             }
@@ -293,8 +298,11 @@ impl Replication for PeerService {
         request: Request<Streaming<pb::SessionRequest>>,
     ) -> Result<Response<Self::SessionStream>, Status> {
         check_version(&request)?;
-        if self.engine().is_ok_and(|it| condition::withholds_rows(&it)) {
-            return Err(Status::unavailable(condition::EDITED));
+        if let Ok(engine) = self.engine()
+            && let Some(condition) = engine.store().condition(Purpose::Client, Ruling::No)
+        {
+            let why = format!("{} {}", self.peer.node, condition.words());
+            return Err(Status::unavailable(why));
         }
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let incoming = IncomingSession {
@@ -329,6 +337,7 @@ impl Replication for PeerService {
         if condition::is_suspicion(request.metadata()) {
             self.engine()?.suspect();
         }
+        let stall = stalls::number_in(request.metadata()).zip(NodeId::new(speaker.as_str()).ok());
         let caller = caller.address.map(|address| address.ip());
         let asking = Asking::decode(request.into_inner(), caller);
         let peer = self.peer.clone();
@@ -347,6 +356,10 @@ impl Replication for PeerService {
             .engine()
             .map_or(Condition::Follows, |it| Condition::of(&it));
         condition.put(reply.metadata_mut());
+        if let Some((number, node)) = stall {
+            let followers = &self.peer.followers;
+            followers.hear_stall(node, number, reply.metadata_mut());
+        }
         let base = self.peer.followers.base_backup();
         if let Some(base) = base.and_then(|base| base.parse().ok()) {
             reply
@@ -460,7 +473,7 @@ pub fn describe(peer: &Peer) -> Result<Description> {
 }
 
 fn describe_database(engine: &Engine, description: &mut Description) -> Result<()> {
-    let connection = &mut *engine.store().kept_reader()?;
+    let connection = &mut *engine.store().kept_reader_for(Purpose::Local)?;
     let (standing, source) = standing::read(engine, connection)?;
     description.is_open = true;
     description.cluster = standing.cluster;

@@ -74,7 +74,7 @@ impl Moves {
                 .send_if_modified(|present| std::mem::replace(present, url.clone()) != url);
             copy.offered = Instant::now();
             let now = copy.follower.state.borrow().clone();
-            if now.is_attached() || now.transfer.is_some() {
+            if now.is_attached() || now.transfer.is_some() || copy.follower.is_resuming() {
                 copy.fed = copy.offered;
             } else if now.failures > 0 && copy.fed.elapsed() > UNFED_MAX {
                 // A new stream needs the source's write lock for a moment.

@@ -432,7 +432,7 @@ fn schema(status: &NodeStatus) -> Outcome {
 
 fn apply(status: &NodeStatus) -> Outcome {
     match &status.stalled {
-        Some(why) => Err(format!("stalled: {why}")),
+        Some(why) => Err(format!("stalled: {why}. Run `{}`", status.repair_command())),
         None => Ok(format!("applied up to {}", status.head.seq)),
     }
 }

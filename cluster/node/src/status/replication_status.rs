@@ -403,11 +403,19 @@ pub async fn watch_followers(
         let head = slot
             .get()
             .map_or(Seq::ZERO, |engine| engine.head().borrow().seq);
-        let replicas: Vec<ReplicaStatus> = register
+        let mut replicas: Vec<ReplicaStatus> = register
             .borrow_and_update()
             .iter()
             .map(|(node, follower)| of_replica(node.as_str(), follower, head, &bounds, now))
             .collect();
+        let stalled = followers.stalled();
+        for replica in &mut replicas {
+            if replica.state == State::Disconnected
+                && stalled.iter().any(|it| it.as_str() == replica.node)
+            {
+                replica.reason = Reason::Apply;
+            }
+        }
         status.send_modify(|status| status.replicas = replicas);
         tokio::select! {
             _ = register.changed() => {}

@@ -11,8 +11,8 @@ use tidegate_node::mounted::Unavailable;
 use tidegate_node::status::State;
 use tidegate_node::status::replication_status::{LagBounds, of_follower, told};
 use tidegate_node::tasks::Tasks;
-use tidegate_replica::follower::FollowerConfig;
 use tidegate_replica::follower::state::{FollowerState, Phase};
+use tidegate_replica::follower::{FollowerConfig, FollowerHandle};
 use tidegate_replica::history::Refusal;
 use tokio::sync::watch;
 
@@ -173,9 +173,11 @@ impl Database {
         }
     }
 
-    /// A snapshot from the present primary goes on, although a broken link has also ended the inventory.
+    /// A snapshot or a broken batch from the present primary goes on, although a broken link has also ended the inventory.
     fn is_receiving(&self, state: &FollowerState, source: &watch::Sender<Option<String>>) -> bool {
-        state.transfer.is_some() && {
+        let is_resuming =
+            (self.follower.borrow().as_ref()).is_some_and(FollowerHandle::is_resuming);
+        (state.transfer.is_some() || is_resuming) && {
             let primary = self.host.parts().primary.borrow().clone();
             primary.is_some_and(|url| *source.borrow() == Some(self.address_at(&url)))
         }

@@ -24,7 +24,8 @@ impl Fault {
     }
 
     /// The copy cannot go on, and no checksum tells why.
-    pub(crate) fn is_stall(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_stall(&self) -> bool {
         matches!(self, Self::Stalled(_)) && !self.is_damage()
     }
 
