@@ -31,18 +31,24 @@ pub(crate) fn warning(notes: &[String], base: &Base) -> Option<String> {
     ))
 }
 
+/// Tells whether an edit was found in this second, accepted or not. Alarms and warnings name the state before it so.
+pub(crate) fn was_found_in(folder: &Folder, second: i64) -> Result<bool, Error> {
+    Ok(found(&notes::of_history(folder)?).any(|ms| ms.div_euclid(1000) == second))
+}
+
 /// Returns the times of the edits that the notes show as unaccepted.
 pub(crate) fn unaccepted(notes: &[String]) -> impl Iterator<Item = i64> {
+    found(notes).filter(move |ms| !notes.contains(&name(*ms, "ended")))
+}
+
+fn found(notes: &[String]) -> impl Iterator<Item = i64> {
     let time = |note: &String| {
         note.strip_prefix("unlogged-")?
             .strip_suffix("-found")?
             .parse::<i64>()
             .ok()
     };
-    notes
-        .iter()
-        .filter_map(time)
-        .filter(move |ms| !notes.contains(&name(*ms, "ended")))
+    notes.iter().filter_map(time)
 }
 
 fn name(ms: i64, event: &str) -> String {

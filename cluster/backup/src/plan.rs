@@ -228,7 +228,7 @@ impl Plan {
         };
         (plan.later, plan.unreadable) = (later, unreadable);
         if plan.next.is_none() && !plan.ends_at(target) {
-            plan.require_no_hole(folder, (&all, &(&bases | &copies)), line_end)?;
+            plan.require_no_hole(folder, target, (&all, &(&bases | &copies)), line_end)?;
         }
         Ok(plan)
     }

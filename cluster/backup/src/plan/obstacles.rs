@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use tidegate_replica::archive::line::Mark;
 
 use super::{Plan, Target};
-use crate::Error;
 use crate::folder::{BASES, COPIES, Folder};
+use crate::{Error, edits};
 
 /// So many earlier base backups are tried. Each has a longer log to apply.
 const EARLIER_MAX: usize = 3;
@@ -75,6 +75,7 @@ impl Plan {
     pub(super) fn require_no_hole(
         &self,
         folder: &Folder,
+        target: Target,
         (all, starts): (&BTreeSet<Mark>, &BTreeSet<Mark>),
         line_end: Option<Mark>,
     ) -> Result<(), Error> {
@@ -89,6 +90,11 @@ impl Plan {
             (None, None, _) => return Ok(()),
             (Some(why), ..) => why.to_string(),
             (None, Some(mark), _) if begins_anew(*mark) => {
+                if let Target::Second(second) = target
+                    && edits::was_found_in(folder, second)?
+                {
+                    return Ok(());
+                }
                 format!(
                     "the archive has a gap after position {at}, and restarts from a new base backup"
                 )
