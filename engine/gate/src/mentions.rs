@@ -117,6 +117,28 @@ impl Named {
     }
 }
 
+/// Gives the folded names of the tables, views and table functions that a statement reads. Those of its WITH tables count too.
+pub fn names_read(statement: &Stmt) -> Vec<String> {
+    let mut read = Vec::new();
+    walk::each_node(statement, Reach::Subqueries, |node| match node {
+        Node::Source(SelectTable::Table(name, ..)) => read.push(key(name.name.as_str())),
+        Node::Source(SelectTable::TableCall(call, ..)) => read.push(key(call.name.as_str())),
+        Node::Expr(Expr::InTable { rhs, .. }) => read.push(key(rhs.name.as_str())),
+        _ => {}
+    });
+    read
+}
+
+/// True if a statement or one of its subqueries has a call with OVER.
+pub fn calls_window_function(statement: &Stmt) -> bool {
+    walk::any(statement, Reach::Subqueries, |expr| match expr {
+        Expr::FunctionCall { filter_over, .. } | Expr::FunctionCallStar { filter_over, .. } => {
+            filter_over.over_clause.is_some()
+        }
+        _ => false,
+    })
+}
+
 fn lacks(table: &Name, column: &Name, facts: &SchemaFacts) -> bool {
     let (table, column) = (facts.table(table.as_str()), column.as_str());
     !names::is_rowid_alias(column) && table.is_some_and(|it| !has_column(it, column))

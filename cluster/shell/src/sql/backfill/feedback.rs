@@ -34,7 +34,7 @@ pub(super) async fn check(client: &mut Client, statement: &Ranged<'_>) -> Result
                 .iter()
                 .any(|it| is_unnamed || names::same(it, &key[3]));
             // What an action or a conflict clause does to its table is not worked out.
-            let does_both = at > 0 || statement.resolves_conflicts();
+            let does_both = at > 0 || statement.resolves_conflicts;
             let follows = acts(&key[1]) && (does_both || statement.deletes())
                 || acts(&key[2]) && (does_both || is_assigned);
             let child = ddl::fold(&key[0]);
@@ -62,7 +62,7 @@ async fn read_tables(client: &mut Client, sql: &str) -> Result<BTreeSet<String>,
     let (mut read, mut left) = (BTreeSet::new(), vec![sql]);
     while let Some(sql) = left.pop() {
         for name in sources(sql).map_err(|why| unsuitable(&why))? {
-            if read.insert(ddl::fold(&name)) {
+            if read.insert(name.clone()) {
                 let view = views.iter().find(|it| names::same(&it[0], &name));
                 left.extend(view.map(|it| it[1].as_str()));
             }

@@ -1,18 +1,21 @@
 //! A write that can be restricted to a range of its table's keys.
+//!
+//! The parsed statement says what it does. Its tokens only give the places at which its text is cut.
 
 use std::ops::Range;
 
 use tidegate_engine::ddl;
-use turso_parser::ast::{InsertBody, Name, OneSelect, QualifiedName, SelectTable, Stmt};
+use tidegate_engine::statement_gate::{calls_window_function, names_read};
+use turso_parser::ast::{
+    Distinctness, FromClause, InsertBody, JoinOperator, JoinType, OneSelect, QualifiedName,
+    ResolveType, Select, SelectTable, Stmt,
+};
 use turso_parser::lexer::Lexer;
 use turso_parser::token::TokenType;
 
 /// The parser recurses, so a longer statement is refused before it is parsed.
 const TOKENS_MAX: usize = 5_000;
 const FORMS: &str = "give one UPDATE, DELETE or INSERT … SELECT … FROM a table";
-/// With these clauses, the ranges together would not do what the statement does.
-const WHOLE_CLAUSES: &str =
-    "DISTINCT EXCEPT FULL GROUP HAVING INTERSECT LIMIT ORDER RETURNING RIGHT UNION WITH";
 /// These words can follow the first table of a join.
 const AFTER_TABLE: &str = ", CROSS INDEXED INNER JOIN LEFT NATURAL SET";
 
@@ -27,6 +30,8 @@ pub(super) struct Ranged<'a> {
     pub alias: String,
     /// The columns that an UPDATE sets.
     pub assigned: Vec<String>,
+    /// It is a REPLACE or an upsert.
+    pub resolves_conflicts: bool,
     /// Where the query of an INSERT begins.
     query: Option<usize>,
     /// The WHERE clause with its keyword, or the place for one.
@@ -42,7 +47,7 @@ pub(super) struct Ranged<'a> {
 struct Token<'a> {
     text: &'a str,
     at: usize,
-    /// It stands outside of all parentheses.
+    /// It stands outside of all parentheses and brackets.
     is_outer: bool,
 }
 
@@ -52,7 +57,9 @@ impl<'a> Ranged<'a> {
         let tokens = tokens(sql)?;
         let statement = ddl::parse_one(sql).map_err(|error| format!("{error}: {FORMS}"))?;
         let (written, walked) = tables(&statement).ok_or(FORMS)?;
-        check_clauses(&tokens)?;
+        if let Some(clause) = whole_clause(&statement) {
+            return Err(format!("its {clause} would apply to each range by itself"));
+        }
         let find = |word| {
             tokens
                 .iter()
@@ -60,10 +67,7 @@ impl<'a> Ranged<'a> {
                 .map(|it| it.at)
         };
         let length = tokens.last().map_or(0, |last| last.at + last.text.len());
-        let upsert = tokens
-            .windows(2)
-            .find(|it| it[0].is_outer && it[0].is("ON") && it[1].is("CONFLICT"));
-        let end = upsert.map_or(length, |it| it[0].at);
+        let end = place_of_upsert(&tokens).unwrap_or(length);
         let assigned = match &statement {
             Stmt::Update(update) => update.sets.iter().flat_map(|set| &set.col_names).collect(),
             _ => Vec::new(),
@@ -85,16 +89,9 @@ impl<'a> Ranged<'a> {
             query: find("SELECT"),
             has_rowid: false,
             hint: place_of_hint(&tokens),
-            joins: match &statement {
-                Stmt::Update(update) => update.from.is_some(),
-                Stmt::Insert {
-                    body: InsertBody::Select(select, _),
-                    ..
-                } => {
-                    matches!(&select.body.select, OneSelect::Select { from: Some(from), .. } if !from.joins.is_empty())
-                }
-                _ => false,
-            },
+            joins: from_clause(&statement)
+                .is_some_and(|from| matches!(statement, Stmt::Update(_)) || !from.joins.is_empty()),
+            resolves_conflicts: resolves_conflicts(&statement),
             condition: find("WHERE").map_or(end, |at| at.min(end))..end,
         })
     }
@@ -103,12 +100,6 @@ impl<'a> Ranged<'a> {
     pub fn identity(&self) -> String {
         let tokens = tokens(self.sql).unwrap_or_default();
         Vec::from_iter(tokens.iter().map(|it| it.text)).join(" ")
-    }
-
-    /// True for a REPLACE or an upsert.
-    pub fn resolves_conflicts(&self) -> bool {
-        let tokens = tokens(self.sql).unwrap_or_default();
-        self.condition.end < self.sql.len() || tokens.iter().take(3).any(|it| it.is("REPLACE"))
     }
 
     /// True for a DELETE.
@@ -153,11 +144,15 @@ impl Token<'_> {
 fn tokens(sql: &str) -> Result<Vec<Token<'_>>, String> {
     let (mut tokens, mut depth) = (Vec::new(), 0);
     let mut lexer = Lexer::new(sql.as_bytes());
-    let mut at = 0;
+    // The lexer takes a name in brackets apart.
+    let (mut at, mut is_in_name) = (0, false);
     while let Some(token) = lexer.next() {
         let kind = token.map_err(|error| error.to_string())?.token_type;
         let end = sql.len() - lexer.remaining().len();
         match kind {
+            TokenType::TK_LBRACKET => is_in_name = true,
+            TokenType::TK_RBRACKET => is_in_name = false,
+            _ if is_in_name => {}
             TokenType::TK_VARIABLE => {
                 return Err("write values in the place of the parameters".into());
             }
@@ -169,7 +164,7 @@ fn tokens(sql: &str) -> Result<Vec<Token<'_>>, String> {
             tokens.push(Token {
                 text: &sql[at..end],
                 at,
-                is_outer: depth == 0,
+                is_outer: depth == 0 && !is_in_name,
             });
         }
         if tokens.len() > TOKENS_MAX {
@@ -182,6 +177,17 @@ fn tokens(sql: &str) -> Result<Vec<Token<'_>>, String> {
     Ok(tokens)
 }
 
+/// Finds the first ON CONFLICT clause. The condition of a join can also begin with these two words.
+fn place_of_upsert(tokens: &[Token<'_>]) -> Option<usize> {
+    let found = tokens.windows(3).find(|it| {
+        it[0].is_outer
+            && it[0].is("ON")
+            && it[1].is("CONFLICT")
+            && (it[2].is("(") || it[2].is("DO"))
+    });
+    found.map(|it| it[0].at)
+}
+
 /// Finds the end of the walked table's name and alias in a join.
 fn place_of_hint(tokens: &[Token<'_>]) -> Option<usize> {
     let is_from = |it: &[Token<'_>]| it[1].is_outer && it[1].is("FROM") && !it[0].is("DISTINCT");
@@ -192,7 +198,7 @@ fn place_of_hint(tokens: &[Token<'_>]) -> Option<usize> {
     let end = tokens
         .iter()
         .skip(start)
-        .find(|it| AFTER_TABLE.split(' ').any(|word| it.is(word)))?;
+        .find(|it| it.is_outer && AFTER_TABLE.split(' ').any(|word| it.is(word)))?;
     (!end.is("INDEXED")).then_some(end.at)
 }
 
@@ -201,18 +207,8 @@ fn tables(statement: &Stmt) -> Option<(&QualifiedName, QualifiedName)> {
     match statement {
         Stmt::Update(update) => Some((&update.tbl_name, update.tbl_name.clone())),
         Stmt::Delete { tbl_name, .. } => Some((tbl_name, tbl_name.clone())),
-        Stmt::Insert {
-            tbl_name,
-            body: InsertBody::Select(select, _),
-            ..
-        } => {
-            let OneSelect::Select {
-                from: Some(from), ..
-            } = &select.body.select
-            else {
-                return None;
-            };
-            let SelectTable::Table(name, alias, _) = &*from.select else {
+        Stmt::Insert { tbl_name, .. } => {
+            let SelectTable::Table(name, alias, _) = &*from_clause(statement)?.select else {
                 return None;
             };
             let alias = alias.as_ref().map(|it| it.name().clone());
@@ -228,47 +224,90 @@ fn tables(statement: &Stmt) -> Option<(&QualifiedName, QualifiedName)> {
     }
 }
 
-fn check_clauses(tokens: &[Token<'_>]) -> Result<(), String> {
-    for (index, token) in tokens.iter().enumerate() {
-        let is_before = |word| tokens.get(index + 1).is_some_and(|next| next.is(word));
-        let is_after = |word| tokens[..index].last().is_some_and(|last| last.is(word));
-        let is_clause = WHOLE_CLAUSES.split(' ').any(|it| token.is(it))
-            && !is_before("FROM")
-            && !is_before("=");
-        if token.is_outer && is_clause || token.is("OVER") && is_after(")") {
-            return Err(format!(
-                "its {} would apply to each range by itself",
-                token.text.to_uppercase()
-            ));
-        }
+fn query(statement: &Stmt) -> Option<&Select> {
+    match statement {
+        Stmt::Insert {
+            body: InsertBody::Select(query, _),
+            ..
+        } => Some(query),
+        _ => None,
     }
-    Ok(())
 }
 
-/// Lists the words of a statement that stand where a table may stand.
+fn from_clause(statement: &Stmt) -> Option<&FromClause> {
+    if let Stmt::Update(update) = statement {
+        return update.from.as_ref();
+    }
+    match &query(statement)?.body.select {
+        OneSelect::Select { from, .. } => from.as_ref(),
+        OneSelect::Values(_) => None,
+    }
+}
+
+fn resolves_conflicts(statement: &Stmt) -> bool {
+    match statement {
+        Stmt::Update(update) => update.or_conflict == Some(ResolveType::Replace),
+        Stmt::Insert {
+            or_conflict, body, ..
+        } => {
+            *or_conflict == Some(ResolveType::Replace)
+                || matches!(body, InsertBody::Select(_, Some(_)))
+        }
+        _ => false,
+    }
+}
+
+/// Names a clause with which the ranges together would not do what the statement does.
+fn whole_clause(statement: &Stmt) -> Option<&'static str> {
+    let (with, returning) = match statement {
+        Stmt::Update(update) => (&update.with, &update.returning),
+        Stmt::Insert {
+            with, returning, ..
+        }
+        | Stmt::Delete {
+            with, returning, ..
+        } => (with, returning),
+        _ => return None,
+    };
+    let mut joins = from_clause(statement).into_iter().flat_map(|it| &it.joins);
+    let keeps_right = joins.any(|it| matches!(it.operator, JoinOperator::TypedJoin(Some(kind)) if kind.contains(JoinType::RIGHT)));
+    let mut clauses = vec![
+        ("WITH", with.is_some()),
+        ("RETURNING", !returning.is_empty()),
+        ("OVER", calls_window_function(statement)),
+        ("RIGHT or FULL JOIN", keeps_right),
+    ];
+    if let Some(query) = query(statement)
+        && let OneSelect::Select {
+            distinctness,
+            group_by,
+            ..
+        } = &query.body.select
+    {
+        clauses.extend([
+            ("WITH", query.with.is_some()),
+            (
+                "DISTINCT",
+                matches!(distinctness, Some(Distinctness::Distinct)),
+            ),
+            ("GROUP BY or HAVING", group_by.is_some()),
+            (
+                "UNION, EXCEPT or INTERSECT",
+                !query.body.compounds.is_empty(),
+            ),
+            ("ORDER BY", !query.order_by.is_empty()),
+            ("LIMIT", query.limit.is_some()),
+        ]);
+    }
+    clauses
+        .into_iter()
+        .find_map(|(name, is_there)| is_there.then_some(name))
+}
+
+/// Lists the folded names that a write or a view reads. A table is not read by being written.
 pub(super) fn sources(sql: &str) -> Result<Vec<String>, String> {
-    let mut tokens = tokens(sql)?;
-    tokens.retain(|it| !it.is("("));
-    // The written table is not read by being named.
-    let start = match &tokens[..] {
-        [first, _, _, dot, ..] if first.is("DELETE") && dot.is(".") => 5,
-        [first, ..] if first.is("DELETE") => 3,
-        all => all
-            .iter()
-            .position(|it| it.is("FROM") || it.is("IN"))
-            .unwrap_or(all.len()),
-    };
-    let is_source = |at: &usize| {
-        let is_after = |words: &[&str]| words.iter().any(|it| tokens[at - 1].is(it));
-        let is_text = tokens[*at].text.starts_with('\'');
-        (is_after(&["FROM", "JOIN", "."]) || is_after(&["IN", ","]) && !is_text)
-            && !tokens
-                .get(at + 1)
-                .is_some_and(|it| it.is(".") || it.is("="))
-    };
-    let name = |at: usize| Name::from_string(tokens[at].text).as_str().to_owned();
-    Ok((start.max(1)..tokens.len())
-        .filter(is_source)
-        .map(name)
-        .collect())
+    // This bounds the parser's recursion.
+    tokens(sql)?;
+    let statement = ddl::parse_one(sql).map_err(|error| error.to_string())?;
+    Ok(names_read(&statement))
 }
