@@ -22,6 +22,8 @@ pub(crate) mod commit_sync;
 mod corrected;
 mod covering;
 mod cursor;
+mod cycle_guard;
+mod cycle_triggers;
 pub(crate) mod data_file;
 mod dependent;
 mod dialect;

@@ -136,8 +136,9 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   cases: in a trigger, if the condition or the new key has RAISE, `random()` or the like; and if one comparison, JSON call
   or subquery in SET combines correlated and uncorrelated subqueries.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
-  the table has such a key and a second one. REPLACE is rejected if the ON DELETE actions of a replaced row lead back to an
-  insert into its table, or to an update of a unique column there.
+  the table has such a key and another index. REPLACE is rejected if the ON DELETE actions of a replaced row lead back to an
+  insert into its table, or to an update of a unique column there. If they lead back in another way, as in a tree, it is
+  rejected only for [rows that would damage an index](adr/0438-replace-cycles-are-guarded.md), such as a child that replaces its parent.
 - **ON CONFLICT IGNORE.** If an upsert is in a trigger, or can violate a further key that it does not target, it is
   rejected when a row violates the key with this clause. End it with `ON CONFLICT DO NOTHING`.
 - **NOT NULL ON CONFLICT.** An UPDATE is rejected when it sets such a column to NULL and the table has a BEFORE UPDATE

@@ -241,7 +241,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     // A search or a command can fail where the engine expects no error, so the caller must be ready to undo.
     let sets_off_more =
         inspector.searches || reach::sets_off_more(facts, &target.table, target.action);
-    evictions::check_cycles(&target, sets_off_more, facts)?;
+    super::replace_cycles::check(&target, sets_off_more, facts)?;
     let kind = Kind::Write(WriteInfo {
         table: target.table,
         returning,

@@ -9,9 +9,7 @@ use std::collections::BTreeSet;
 use turso_parser::ast::RefAct;
 
 use super::refusals;
-use super::schema_facts::{
-    Command, Event, ForeignKey, SchemaFacts, TableFacts, TriggerFacts, cascades, key,
-};
+use super::schema_facts::{Command, Event, ForeignKey, SchemaFacts, TableFacts, TriggerFacts, key};
 use super::steps::{self, Cause, Step};
 use super::{Inspected, Kind, parse};
 use crate::error::Result;
@@ -132,9 +130,11 @@ fn check_declared(step: &Step<'_>, table: &TableFacts, facts: &SchemaFacts) -> R
         let mut indexes = facts.indexes_of(&step.table);
         table.keys.len() > 1 || indexes.any(|index| !index.unique_inputs.is_empty())
     };
+    // The engine panics if the target replaces, and any index is checked after it.
+    let precedes_index = || !step.is_overridden && facts.indexes_of(&step.table).next().is_some();
     let differs = table.replaces
         && match (step.event, step.cause) {
-            (Event::Insert, _) => step.has_target && has_other_keys(),
+            (Event::Insert, _) => step.has_target && (has_other_keys() || precedes_index()),
             (Event::Update, Cause::Upsert) => has_other_keys(),
             (Event::Update, Cause::ForeignKey) => sets_default(table, &table.unique_inputs),
             _ => false,
@@ -146,56 +146,11 @@ fn check_declared(step: &Step<'_>, table: &TableFacts, facts: &SchemaFacts) -> R
 }
 
 /// True when a foreign key's SET DEFAULT assigns one of these folded columns.
-fn sets_default(table: &TableFacts, columns: &[String]) -> bool {
+pub(super) fn sets_default(table: &TableFacts, columns: &[String]) -> bool {
     table.foreign_keys.iter().any(|foreign: &ForeignKey| {
         [foreign.on_delete, foreign.on_update].contains(&RefAct::SetDefault)
             && foreign.columns.iter().any(|it| columns.contains(&key(it)))
     })
-}
-
-/// Refuses a statement if the actions of a row that it evicts can give a key to another row of that table. SQLite checks
-/// the keys again after an eviction. The engine does not, and no replica could apply the duplicate.
-pub(super) fn check_cycles(
-    command: &Command,
-    sets_off_more: bool,
-    facts: &SchemaFacts,
-) -> Result<()> {
-    if !(sets_off_more || command.replaces || facts.has_table_features) {
-        return Ok(());
-    }
-    let all = steps::of(facts, std::slice::from_ref(command));
-    for eviction in all.iter().filter(|step| step.cause == Cause::Eviction) {
-        // An eviction fires no trigger of its own table.
-        let actions = cascades(facts, &eviction.table, Event::Delete).into_iter();
-        let actions = actions.map(|(table, event)| Step {
-            table,
-            event,
-            cause: Cause::ForeignKey,
-            ..eviction.clone()
-        });
-        let caused = steps::following(facts, actions.collect());
-        if let Some(table) = facts.table(&eviction.table)
-            && caused
-                .iter()
-                .any(|step| step.table == eviction.table && takes_key(step, table, facts))
-        {
-            return Err(refusals::REPLACE_CYCLE.refuse(&table.name));
-        }
-    }
-    Ok(())
-}
-
-fn takes_key(step: &Step<'_>, table: &TableFacts, facts: &SchemaFacts) -> bool {
-    match (step.event, step.cause) {
-        (Event::Insert, _) => true,
-        (Event::Update, Cause::ForeignKey) => {
-            let mut indexes = facts.indexes_of(&step.table);
-            sets_default(table, &table.unique_inputs)
-                || indexes.any(|index| sets_default(table, &index.unique_inputs))
-        }
-        (Event::Update, _) => step.changes_key(table, facts),
-        (Event::Delete, _) => false,
-    }
 }
 
 /// Refuses a statement whose result `PRAGMA recursive_triggers` changes: the engine behaves as if it were off.

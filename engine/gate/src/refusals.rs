@@ -52,7 +52,8 @@ pub(crate) const UPDATE_OR_REPLACE: Refusal = Refusal {
 pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
     reason: "on_conflict_replace",
     what: "in a table with a key declared ON CONFLICT REPLACE: an upsert with a target or DO UPDATE, if there is a \
-              second key; SET DEFAULT of a unique column; ON UPDATE CASCADE that collides with another row",
+              second key; an upsert with a target, if there is any other index; \
+              SET DEFAULT of a unique column; ON UPDATE CASCADE that collides with another row",
     why: "beside a key declared ON CONFLICT REPLACE, the engine resolves this conflict differently from SQLite",
     instead: "use an UPDATE and an INSERT, or declare the key without ON CONFLICT REPLACE",
 };
@@ -60,8 +61,10 @@ pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
 pub(crate) const REPLACE_CYCLE: Refusal = Refusal {
     reason: "replace_cycle",
     what: "REPLACE in a table whose ON DELETE actions, or the triggers that they fire, insert into that table or assign \
-              one of its unique columns",
-    why: "the ON DELETE actions of a replaced row could store its key again, and the engine would keep the duplicate",
+              one of its unique columns; otherwise, a REPLACE at the moment that they delete the updated row, change its \
+              indexed columns, or give a key of the new row to another one",
+    why: "the ON DELETE actions of a replaced row could store a key twice or change the row that replaces it, which would \
+          damage an index",
     instead: "delete the rows in the way first and write without REPLACE, or use INSERT ... ON CONFLICT DO UPDATE",
 };
 

@@ -15,7 +15,7 @@ use tidegate_sql::builtins::{
 use turso_core as tc;
 
 use super::replacement::text;
-use super::{colliding, recording};
+use super::{colliding, cycle_guard, recording};
 use crate::collation::Collation;
 
 /// Opens a database with these functions.
@@ -55,6 +55,10 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     let (name, arity) = (colliding::NOTE.into(), FunctionArity::Exact(2));
     let note = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
     options = options.extension_function(note);
+    let compute: Compute = cycle_guard::guard;
+    let (name, arity) = (cycle_guard::GUARD.into(), FunctionArity::Exact(3));
+    let guard = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
+    options = options.extension_function(guard);
     let (name, arity) = (recording::ROW_ID.into(), FunctionArity::Exact(1));
     let compute: Compute = |args| recording::row_id(&args[0]);
     let row_id = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;

@@ -2,7 +2,7 @@
 //!
 //! They are of two kinds. One notes the rows that collide with an updated row, which the engine may evict without
 //! capturing it (ADR 226). The other does nothing: beside a BEFORE UPDATE trigger, the engine takes a path that is
-//! correct for generated columns (ADR 227).
+//! correct for generated columns (ADR 227). Those of `cycle_triggers` are added with them.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +12,13 @@ use turso_parser::ast::Stmt;
 
 use super::Connection;
 use super::colliding::{self, Colliding, NOTE};
+use super::cycle_guard::{self, GUARD};
+use super::cycle_triggers;
 use super::edited_schema::Edit;
 use crate::ddl::parse_one;
 use crate::error::{Error, Result};
 use crate::names::{self, quote};
-use crate::statement_gate::Watched;
+use crate::statement_gate::Outline;
 
 const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 
@@ -25,12 +27,20 @@ impl Connection {
     /// commit meanwhile: that would hand them to other connections.
     pub(crate) fn watching<T>(
         &mut self,
-        watched: &Watched,
+        outline: &Outline,
         run: impl FnOnce(&mut Self) -> Result<T>,
     ) -> (Result<T>, Colliding) {
         colliding::take();
-        let edits = edits(&self.inner.current_schema(), watched);
+        cycle_guard::take();
+        let edits = edits(self, outline);
         let outcome = edits.and_then(|edits| self.run_strictly_under(edits, run));
+        // The error of a statement that has ended its transaction must reach the client.
+        let outcome = match cycle_guard::take() {
+            Some(at) if !self.is_broken() && !self.is_autocommit() => {
+                Err(outline.cycles[at].refusal())
+            }
+            _ => outcome,
+        };
         (outcome, colliding::take())
     }
 
@@ -40,28 +50,40 @@ impl Connection {
     }
 }
 
-fn edits(schema: &Schema, watched: &Watched) -> Result<Vec<Edit>> {
+/// The trigger that is added last fires first.
+fn edits(connection: &Connection, outline: &Outline) -> Result<Vec<Edit>> {
+    let schema = connection.inner.current_schema();
     let mut triggers = Vec::new();
-    for (at, table) in watched.evicting.iter().enumerate() {
-        for body in collisions(schema, table, at) {
-            triggers.push(trigger(triggers.len(), table, &body)?);
+    for (at, table) in outline.watched.evicting.iter().enumerate() {
+        let cycle = outline.cycles.iter().position(|it| it.table == *table);
+        for body in collisions(&schema, table, at, cycle) {
+            triggers.push(format!("BEFORE UPDATE ON {} {body}", quote(table)));
         }
     }
-    for table in &watched.generated {
-        triggers.push(trigger(
-            triggers.len(),
-            table,
-            "WHEN 0 BEGIN SELECT 1; END",
-        )?);
+    for table in &outline.watched.generated {
+        let table = quote(table);
+        triggers.push(format!(
+            "BEFORE UPDATE ON {table} WHEN 0 BEGIN SELECT 1; END"
+        ));
     }
-    Ok(triggers.into_iter().map(Edit::add_trigger).collect())
-}
-
-fn trigger(number: usize, table: &str, body: &str) -> Result<Trigger> {
-    let table = quote(table);
-    parse_trigger(&format!(
-        "CREATE TRIGGER _tidegate_watch_{number} BEFORE UPDATE ON {table} {body}"
-    ))
+    for (at, cycle) in outline.cycles.iter().enumerate() {
+        if let Some(rowid) = rowid_name(&schema, &cycle.table) {
+            let keys = connection.unique_indexes(&cycle.table);
+            triggers.extend(cycle_triggers::triggers(
+                &schema,
+                (at, cycle),
+                &rowid,
+                &keys,
+            ));
+        }
+    }
+    let numbered = triggers.iter().enumerate();
+    numbered
+        .map(|(n, text)| {
+            parse_trigger(&format!("CREATE TRIGGER _tidegate_watch_{n} {text}"))
+                .map(Edit::add_trigger)
+        })
+        .collect()
 }
 
 /// A trigger for the schema in memory.
@@ -103,17 +125,21 @@ fn rowid_name(schema: &Schema, table: &str) -> Option<String> {
 }
 
 /// The bodies of the triggers that note each row which has a unique value of the new one. A row too many is harmless.
-fn collisions(schema: &Schema, name: &str, at: usize) -> Vec<String> {
+fn collisions(schema: &Schema, name: &str, at: usize, cycle: Option<usize>) -> Vec<String> {
     let (Some(table), Some(rowid)) = (schema.get_btree_table(ROOT, name), rowid_name(schema, name))
     else {
         return Vec::new();
     };
     let rowid = quote(&rowid);
-    let others = format!(
-        "SELECT {NOTE}({at}, {rowid}) FROM {} WHERE +{rowid} <> OLD.{rowid}",
-        quote(name)
-    );
-    let mut selects = format!("{others} AND {rowid} = NEW.{rowid};");
+    let report = |event: &str| {
+        let guard = cycle.map_or("0".to_owned(), |it| {
+            format!("{GUARD}('{event}', {it}, OLD.{rowid})")
+        });
+        let table = quote(name);
+        format!("SELECT {NOTE}({at}, {rowid}), {guard} FROM {table} WHERE +{rowid} <> OLD.{rowid}")
+    };
+    let others = report("takes_key");
+    let mut selects = format!("{} AND {rowid} = NEW.{rowid};", report("takes_id"));
     let mut in_keys = BTreeSet::new();
     // The gate refuses a statement that can evict by a key with an expression.
     let keys = schema.get_indices(ROOT, name).filter(|index| {

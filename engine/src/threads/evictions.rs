@@ -5,21 +5,21 @@ use crate::adapter::colliding::Colliding;
 use crate::error::{Error, Result};
 use crate::log::{DELETE_RECORD, logged};
 use crate::names;
-use crate::statement_gate::Watched;
+use crate::statement_gate::{Outline, Watched};
 use crate::threads::keys;
 
 /// Runs a statement with the triggers that it needs, and logs what it evicted.
 pub(crate) fn run<T>(
     connection: &mut Connection,
-    watched: &Watched,
+    outline: &Outline,
     run: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
-    match watched.cascading.is_empty() {
-        true => run_and_log(connection, watched, run),
+    match outline.watched.cascading.is_empty() && outline.cycles.is_empty() {
+        true => run_and_log(connection, outline, run),
         // It may be refused after it has run.
         false => {
             let (outcome, has_kept_rows) = keys::undone_on_error(connection, |connection| {
-                match run_and_log(connection, watched, run) {
+                match run_and_log(connection, outline, run) {
                     Err(error @ Error::Sql { .. }) if connection.has_kept_rows() => {
                         Ok((Err(error), true))
                     }
@@ -34,10 +34,10 @@ pub(crate) fn run<T>(
 
 fn run_and_log<T>(
     connection: &mut Connection,
-    watched: &Watched,
+    outline: &Outline,
     run: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
-    let (outcome, colliding) = connection.watching(watched, run);
+    let (outcome, colliding) = connection.watching(outline, run);
     // Any other error undoes the statement.
     let may_stay = outcome
         .as_ref()
@@ -45,7 +45,7 @@ fn run_and_log<T>(
         .is_none_or(|error| error.code().starts_with("SQLITE_CONSTRAINT"));
     if may_stay && !connection.is_broken() && !connection.is_autocommit() {
         let has_kept_rows = connection.has_kept_rows();
-        log(connection, watched, colliding)?;
+        log(connection, &outline.watched, colliding)?;
         connection.set_kept_rows(has_kept_rows);
     }
     outcome

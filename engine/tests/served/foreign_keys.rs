@@ -68,11 +68,15 @@ impl Twins {
     /// some REPLACEs, upserts and failed INSERTs.
     async fn same_unless_sqlite_errs(&mut self, sql: &str) -> Option<bool> {
         let ours = run(&mut self.session, sql).await.map(|result| result.rows);
-        self.compare(sql, ours)
+        self.compare(sql, ours, self.ask_sqlite(sql))
     }
 
-    fn compare(&mut self, sql: &str, ours: Result<Vec<Vec<Value>>, Error>) -> Option<bool> {
-        let theirs = self.ask_sqlite(sql);
+    fn compare(
+        &mut self,
+        sql: &str,
+        ours: Result<Vec<Vec<Value>>, Error>,
+        theirs: rusqlite::Result<Vec<Vec<Value>>>,
+    ) -> Option<bool> {
         let orphans = || self.ask_sqlite("PRAGMA foreign_key_check").unwrap().len();
         match (&ours, &theirs) {
             (Err(error), Ok(_)) if error.code() == VIOLATION && orphans() > 0 => return None,
@@ -112,7 +116,7 @@ impl Twins {
     }
 
     fn replica_is_equal(&mut self) {
-        let found = self.copies.check(self.node.engine.store());
+        let found = self.copies.compare(self.node.engine.store());
         assert!(found.is_ok(), "{found:?}\n{}", self.said.join(";\n"));
     }
 }

@@ -191,8 +191,11 @@ impl<'f> Search<'f> {
                 _ if self.is_dropped(&reference.key.parent) => None,
                 None => Some(Keys::new()),
                 Some(rows) => {
-                    let updated = (!reference.is_to_row_id()).then_some(&rows.updated);
-                    let rows = rows.deleted.iter().chain(updated.into_iter().flatten());
+                    // A row that moves is logged as a delete and an insert, and may evict the row that had its new id.
+                    let moved = rows.inserted.iter().filter(|_| !rows.deleted.is_empty());
+                    let written =
+                        (!reference.is_to_row_id()).then_some(rows.updated.iter().chain(moved));
+                    let rows = rows.deleted.iter().chain(written.into_iter().flatten());
                     Some(self.parent_keys(connection, reference, rows)?)
                 }
             };

@@ -500,6 +500,15 @@ CREATE TABLE w (a PRIMARY KEY) WITHOUT ROWID; -- engine: error: WITHOUT ROWID ta
 -- fact: an_update_that_evicts_another_row_does_not_log_the_eviction
 -- fact: an_evicting_update_in_a_trigger_does_not_log_the_eviction
 
+-- ## ReplaceCycles
+-- The engine goes on with an UPDATE whose row the actions of an evicted row have deleted.
+-- in: adapter/cycle_guard.rs adapter/cycle_triggers.rs
+-- bare
+CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE, p INT REFERENCES t ON DELETE CASCADE);
+INSERT INTO t VALUES (1, 1, NULL), (2, 2, 1), (3, 3, NULL);
+UPDATE OR REPLACE t SET a = 1 WHERE id = 2;
+SELECT id FROM t WHERE a > 0; -- engine: 2
+
 -- ## CopiedTables
 -- The engine does not log the rows of CREATE TABLE AS.
 -- in: log/logged.rs#create_empty

@@ -3,6 +3,7 @@
 //! SQLite leaves open in which order the actions of several keys run. So RESTRICT and SET DEFAULT, whose outcome
 //! depends on that order, are not made up.
 
+use tidegate_engine::{Error, Value};
 use tidegate_testing::cases::Cases;
 use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
 
@@ -94,6 +95,81 @@ fn write(rng: &mut Rng, tables: &[&str]) -> String {
     }
 }
 
+/// An update that gives one row the key of another, which is often its parent.
+struct Takeover {
+    update: String,
+    /// Deletes the other row.
+    eviction: String,
+    /// Reads the references of the updated row, unless it refers to itself.
+    references: String,
+}
+
+impl Takeover {
+    fn new(rng: &mut Rng, tables: &[&str]) -> Self {
+        let (table, id) = (rng.pick(tables), 1 + rng.below(5));
+        let key = rng.pick(&["k", "k", "id"]);
+        let value = format!("coalesce({}, 1)", rng.pick(&["r", "s", "x"]));
+        let row = format!("FROM {table} WHERE id = {id}");
+        Self {
+            update: format!("UPDATE OR REPLACE {table} SET {key} = {value} WHERE id = {id}"),
+            eviction: format!("DELETE FROM {table} WHERE {key} = (SELECT {value} {row})"),
+            references: format!("SELECT r, s, x, y {row} AND r IS NOT id AND s IS NOT k"),
+        }
+    }
+
+    /// Compares the update and rolls it back. It may be refused only if an action reaches its own row.
+    async fn compare(&self, twins: &mut Twins) {
+        twins.same("BEGIN").await;
+        let ours = run(&mut twins.session, &self.update).await;
+        let story = format!("{};\n{}", twins.said.join(";\n"), self.update);
+        assert_sound(twins, &story).await;
+        if matches!(&ours, Err(Error::Refused { reason, .. }) if *reason == "replace_cycle") {
+            twins.same_tables().await;
+            let ask = |sql: &str| twins.ask_sqlite(sql).unwrap();
+            let before = ask(&self.references);
+            ask("PRAGMA defer_foreign_keys = ON");
+            ask(&self.eviction);
+            assert!(
+                before.is_empty() || ask(&self.references) != before,
+                "{story}"
+            );
+        } else {
+            // SQLite can count a violation that the new key removes, so its count is used only if an orphan is due.
+            let orphans = ok(&mut twins.session, "PRAGMA foreign_key_check")
+                .await
+                .rows;
+            let defers = |orphan: &Vec<Value>| {
+                let create = format!("CREATE TABLE {}(", orphan[0].as_text().unwrap());
+                twins
+                    .said
+                    .iter()
+                    .any(|it| it.starts_with(&create) && it.contains("DEFERRED"))
+            };
+            if ours.is_ok() && orphans.iter().all(defers) {
+                twins.ask_sqlite("PRAGMA defer_foreign_keys = ON").unwrap();
+            }
+            // After an eviction with actions, SQLite can take the row for its own duplicate. No action here writes a key.
+            let theirs = twins.ask_sqlite(&self.update);
+            let errs = theirs
+                .as_ref()
+                .is_err_and(|it| it.to_string().starts_with("UNIQUE"));
+            if !errs
+                && twins
+                    .compare(&self.update, ours.map(|it| it.rows), theirs)
+                    .is_some()
+            {
+                twins.same_tables().await;
+            }
+        }
+        twins.same("ROLLBACK").await;
+    }
+}
+
+async fn assert_sound(twins: &mut Twins, story: &str) {
+    let found = ok(&mut twins.session, "PRAGMA integrity_check").await.rows;
+    assert_eq!(found[0][0].as_text(), Some("ok"), "{story}");
+}
+
 /// `None` where SQLite has lost count, after which nothing can be compared.
 async fn run_writes(twins: &mut Twins, rng: &mut Rng, tables: &[&str]) -> Option<()> {
     let mut left = WRITES;
@@ -121,10 +197,20 @@ async fn run_case(twins: &mut Twins, seed: u64) -> bool {
         assert!(twins.same(&sql).await, "{sql}");
     }
     twins.same("PRAGMA foreign_keys = ON").await;
+    let takeovers = &mut Rng::new(!seed);
+    for _ in 0..2 {
+        Takeover::new(takeovers, tables).compare(twins).await;
+    }
     let is_whole = run_writes(twins, rng, tables).await.is_some();
     // Either may still be in a transaction.
     run(&mut twins.session, "ROLLBACK").await.ok();
     twins.ask_sqlite("ROLLBACK").ok();
+    // The replica gets one too, unless it is refused or violates a key.
+    let last = Takeover::new(takeovers, tables).update;
+    run(&mut twins.session, &last).await.ok();
+    twins.said.push(last);
+    let story = twins.said.join(";\n");
+    assert_sound(twins, &story).await;
     let orphans = ok(&mut twins.session, "PRAGMA foreign_key_check")
         .await
         .rows;
@@ -133,7 +219,8 @@ async fn run_case(twins: &mut Twins, seed: u64) -> bool {
         "{orphans:?}\n{}",
         twins.said.join(";\n")
     );
-    twins.replica_is_equal();
+    let found = twins.copies.check(twins.node.engine.store());
+    assert!(found.is_ok(), "{found:?}\n{}", twins.said.join(";\n"));
     twins.same("PRAGMA foreign_keys = OFF").await;
     for table in tables {
         assert!(twins.same(&format!("DROP TABLE {table}")).await);
