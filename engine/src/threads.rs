@@ -3,7 +3,7 @@
 pub(crate) mod access;
 mod acks;
 mod alter_column;
-mod applicable;
+pub(crate) mod applicable;
 pub(crate) mod cancel;
 pub(crate) mod checkpoint;
 pub(crate) mod clearing;

@@ -200,6 +200,10 @@ async fn an_archive_is_not_taken_from_an_idle_clone_until_that_has_stopped() -> 
     insert(&mut nodes[0], 2).await?;
     // The clone goes on from before the base backup that the original watches.
     answer(&["backup", "base", &nodes[0].client().url()]).await?;
+    // It would obey that request too, and its own base backup would show it to the original at once.
+    for request in objects(&folder, "/renew/")? {
+        std::fs::remove_file(request)?;
+    }
     let mut options = NodeOptions::primary("n1", &snapshot_of(&nodes[0]))?;
     options.extra.clone_from(&nodes[0].options().extra);
     promote_offline(&options).await?;

@@ -411,7 +411,10 @@ async fn a_doubt_outlasts_a_restart_and_marks_every_base_backup_of_its_node() ->
 #[tokio::test]
 async fn an_index_that_release_0_4_0_has_spoilt_fails_no_restore() -> Result<()> {
     let archives = concat!(env!("CARGO_MANIFEST_DIR"), "/archives/bad-indexes");
-    for (name, left_out) in [("clock", &["in_base", "in_log"][..]), ("rowid", &[])] {
+    for (name, left_out) in [
+        ("clock", &["in_base", "in_log"][..]),
+        ("rowid", &["by_rowid"]),
+    ] {
         let dir = tidegate_e2e::scratch()?;
         let (from, file) = (format!("{archives}/{name}"), dir.path().join("plain.db"));
         answer(&[

@@ -30,7 +30,7 @@ pub(super) fn check_write(
 }
 
 /// Checks the table that a statement has just changed. After an error, the caller must undo the statement.
-pub(super) fn check_definition(
+pub(crate) fn check_definition(
     connection: &mut Connection,
     before: &SchemaFacts,
     statement: &Stmt,
@@ -44,8 +44,19 @@ pub(super) fn check_definition(
         },
         _ => return Ok(()),
     };
-    for query in before.clock_queries(statement, table.as_str())? {
-        connection.execute(&query, &[])?;
+    for query in before.queries_after(statement, table.as_str())? {
+        connection
+            .execute(&query, &[])
+            .map_err(|error| match error {
+                // After the error of a constraint, the caller would take the statement as undone already.
+                Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => {
+                    Error::Sql {
+                        code: "SQLITE_ERROR",
+                        message,
+                    }
+                }
+                other => other,
+            })?;
     }
     compile(connection, table.as_str(), true)
 }

@@ -82,8 +82,11 @@ impl Archives {
             .borrow()
             .cluster_id
             .clone();
-        let Some(archived) = Archived::read(&self.destination(config)?, &cluster)? else {
-            return Ok(Vec::new());
+        let archived = match Archived::read(&self.destination(config)?, &cluster) {
+            Ok(Some(archived)) => archived,
+            // Damage in the discarded history must not keep the live one from being archived.
+            Ok(None) | Err(Error::Damaged(_) | Error::NotRecoverable(_)) => return Ok(Vec::new()),
+            Err(error) => return Err(error),
         };
         let rows = archived
             .rows

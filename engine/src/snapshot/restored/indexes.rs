@@ -6,6 +6,7 @@
 use super::Restoring;
 use crate::batch::deferred::Deferred;
 use crate::checks::trees::{self, Table};
+use crate::ddl::parse_one;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::progress::Progress;
@@ -14,6 +15,8 @@ use crate::sqlite_file::Pages;
 use crate::sqlite_file::rewrite::put_u16;
 use crate::sqlite_file::tree::LEAF_INDEX;
 use crate::sqlite_file::walk::{Seen, each_cell};
+use crate::statement_gate::SchemaFacts;
+use crate::threads::applicable::check_definition;
 
 /// A page's header says here where its cells begin.
 const CONTENT_AT: usize = 5;
@@ -46,9 +49,10 @@ impl Restoring {
                 index.name
             ));
         };
+        let facts = SchemaFacts::read(&mut self.store.internal()?)?;
         for index in &indexes.0 {
             let shown = texts::shown(&mut self.store.reader()?, "index", &index.name, &index.sql)?;
-            match self.build(&index.sql)? {
+            match self.create(&index.sql, &facts)? {
                 Ok(()) => built.push((index, shown)),
                 Err(error) => leave_out(
                     index,
@@ -69,6 +73,15 @@ impl Restoring {
             }
         }
         Ok((this, warnings))
+    }
+
+    /// Creates an index unless a primary would refuse it. One that reads the clock may match its table for a while.
+    fn create(&self, sql: &str, facts: &SchemaFacts) -> Result<Result<()>> {
+        let statement = parse_one(sql)?;
+        of_index(self.store.internal()?.in_transaction(|connection| {
+            connection.execute(sql, &[])?;
+            check_definition(connection, facts, &statement)
+        }))
     }
 
     /// Runs a statement about an index. The inner error is the fault of that index.
