@@ -10,13 +10,13 @@ use turso_parser::ast::*;
 
 use super::calls::{call, is_among};
 use super::facts_of::inputs;
-use super::generated::{is_date_function, unconverted};
+use super::generated::{generated_column, is_date_function, unconverted};
 use super::object_traits::{Guards, Unsteady};
 use super::schema_facts::{SchemaFacts, TableFacts, key};
 use super::syntax::{shorten, sql_error};
 use super::walk::{self, Reach};
 use super::workarounds::parsed::expr_of;
-use super::workarounds::rare_forms;
+use super::workarounds::{rare_forms, unchecked_rows};
 use crate::builtins::FAIL;
 use crate::error::Result;
 use crate::names::{literal, quote};
@@ -96,7 +96,7 @@ impl SchemaFacts {
 
     /// Returns the queries that must succeed after a CREATE INDEX or an ADD COLUMN on this table.
     #[doc(hidden)]
-    pub fn clock_queries(&self, statement: &Stmt, table: &str) -> Result<Vec<String>> {
+    pub fn queries_after(&self, statement: &Stmt, table: &str) -> Result<Vec<String>> {
         let new = Guards::of(statement);
         if new.names_the_time && tidegate_sql::markers::default(statement).is_none() {
             let message = "non-deterministic functions prohibited in partial index WHERE clauses";
@@ -107,7 +107,17 @@ impl SchemaFacts {
         let old = old.into_iter().flat_map(|it| &it.guards.unsteady);
         let tests = (new.unsteady.iter().chain(old)).filter_map(Unsteady::clock_test);
         let query = |test| format!("SELECT count({test}) FROM {} NOT INDEXED", quote(table));
-        Ok(tests.map(query).collect())
+        let of_type = self.type_test(statement, table);
+        Ok(tests.chain(of_type).map(query).collect())
+    }
+
+    /// Returns a test of the type of a generated column that is added to a STRICT table, as a replica's INSERT makes it.
+    fn type_test(&self, statement: &Stmt, table: &str) -> Option<String> {
+        let column = generated_column(statement)?;
+        let mut after = self.table(table)?.is_strict.then(|| self.clone())?;
+        after.apply(statement);
+        let arm = unchecked_rows::wrong_type(after.table(table)?, "", column)?;
+        Some(format!("CASE {arm}END"))
     }
 
     /// Fails if an earlier release gave the table an index whose rows depend on the time.

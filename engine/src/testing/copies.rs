@@ -35,13 +35,18 @@ impl Copies {
         Ok(())
     }
 
-    /// Fails unless the replica equals the primary, the indexes of both match their tables, and a restore succeeds.
-    pub fn check(&mut self, primary: &Store) -> Result<()> {
+    /// Fails unless the replica then equals the primary.
+    pub fn compare(&mut self, primary: &Store) -> Result<()> {
         self.feed(primary)?;
-        let found = differences(primary, &self.replica.store)?;
-        if !found.is_empty() {
-            return Err(Error::Diverging(found.join("\n")));
+        match &differences(primary, &self.replica.store)?[..] {
+            [] => Ok(()),
+            found => Err(Error::Diverging(found.join("\n"))),
         }
+    }
+
+    /// Also requires that both pass the scrub's check of indexes, and that a restore succeeds.
+    pub fn check(&mut self, primary: &Store) -> Result<()> {
+        self.compare(primary)?;
         for store in [primary, &self.replica.store] {
             let mut reader = store.reader()?;
             let mut view = ReadView::begin_long(&mut reader, store.gate())?;

@@ -87,7 +87,17 @@ async fn a_definition_under_which_replicas_could_not_write_is_refused() {
         COMMIT
         CREATE TABLE missing (id INTEGER PRIMARY KEY)
         INSERT INTO t VALUES (2, 2) -- FOREIGN KEY
-        INSERT INTO t VALUES (2, NULL)";
+        INSERT INTO t VALUES (2, NULL)
+        CREATE TABLE s (a TEXT) STRICT
+        INSERT INTO s VALUES ('1.5'), ('2'), (NULL)
+        BEGIN
+        ALTER TABLE s ADD g INT AS (a) -- cannot store REAL value in INT column s.g
+        ALTER TABLE s ADD g REAL AS (a)
+        COMMIT
+        CREATE TRIGGER early BEFORE UPDATE ON s BEGIN SELECT 1; END
+        CREATE TRIGGER first BEFORE INSERT ON s BEGIN SELECT 1; END
+        UPDATE s SET a = 'x' -- cannot store
+        INSERT OR IGNORE INTO s VALUES ('x') -- cannot store";
     play("", script).await;
 }
 

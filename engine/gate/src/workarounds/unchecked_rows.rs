@@ -77,7 +77,7 @@ pub(crate) fn type_checks(table: &TableFacts) -> Result<Vec<Expr>> {
 }
 
 /// The arm of a CASE that fails for a value of the wrong type.
-fn wrong_type(table: &TableFacts, row: &str, column: &str) -> Option<String> {
+pub(crate) fn wrong_type(table: &TableFacts, row: &str, column: &str) -> Option<String> {
     let to = unquoted(&table.declared_types.get(&key(column))?.name).to_ascii_uppercase();
     let allowed = match to.as_str() {
         "INT" | "INTEGER" if !table.is_row_id(column) => "'integer'",

@@ -200,7 +200,7 @@ fn a_trigger_updates_any_keys_as_sqlite_does_or_is_refused() {
         let mut lines = Vec::from_iter(script.lines().map(|line| line.trim().to_owned()));
         lines.extend([-1, 2, -2].map(|d| format!("INSERT {outer} INTO signal VALUES ({d})")));
         statements += lines.len() as u64;
-        let played = Twins::new().play(&lines, &mut tally);
+        let played = Twins::for_generator().play(&lines, &mut tally);
         played.unwrap_or_else(|found| panic!("{}\n{found}", lines[..=found.line].join("\n")));
     }
     println!("{tally:#?}");

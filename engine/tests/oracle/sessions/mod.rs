@@ -31,7 +31,7 @@ fn two_sessions_see_what_two_connections_of_sqlite_see() {
         let mut script = schema::script(&mut rng);
         script.extend((0..STATEMENTS).map(|_| statements::turn(&mut rng)));
         statements += script.len() as u64;
-        if let Err(found) = Twins::new().play(&script, &mut tally) {
+        if let Err(found) = Twins::for_generator().play(&script, &mut tally) {
             differences += 1;
             let (script, found) = shrink(script, found);
             println!("-- {}\n{}\n{found}\n", repeat(seed), script.join("\n"));
@@ -66,7 +66,7 @@ fn shrink(mut script: Vec<String>, mut found: Difference) -> (Vec<String>, Diffe
             let start = end.saturating_sub(length);
             let shorter = [&script[..start], &script[end..]].concat();
             if Twins::is_valid(&shorter)
-                && let Err(again) = Twins::new().play(&shorter, &mut BTreeMap::new())
+                && let Err(again) = Twins::for_generator().play(&shorter, &mut BTreeMap::new())
                 && (again.kind(), again.line + 1) == (found.kind(), shorter.len())
             {
                 (script, found) = (shorter, again);

@@ -43,6 +43,7 @@ type Rows = Vec<Vec<Value>>;
 pub struct Twins {
     runtime: Runtime,
     copies: Copies,
+    is_generated: bool,
     engine: Arc<Engine>,
     sessions: [Session; 2],
     sqlite: [Connection; 2],
@@ -90,10 +91,18 @@ impl Twins {
             runtime: runtime.enable_all().build().expect("a runtime"),
             sessions: [engine.session(), engine.session()],
             sqlite: [connect(), connect()],
+            is_generated: false,
             copies: Copies::of(engine.store(), dir.path()).expect("copies"),
             engine,
             _dir: dir,
         }
+    }
+
+    /// Returns twins whose script ends with an index check and a restore.
+    pub fn for_generator() -> Self {
+        let mut twins = Self::new();
+        twins.is_generated = true;
+        twins
     }
 
     /// True when SQLite can prepare each statement.
@@ -181,7 +190,10 @@ impl Twins {
 
     /// The rows that a failed statement keeps must be in the log too.
     fn compare_replica(&mut self) -> Result<(), Difference> {
-        let found = self.copies.check(self.engine.store());
+        let found = match self.is_generated {
+            true => self.copies.check(self.engine.store()),
+            false => self.copies.compare(self.engine.store()),
+        };
         same("replica", found.map_err(|e| e.to_string()), Ok(()))
     }
 
