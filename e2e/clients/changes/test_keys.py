@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
 from consumers import Copy, Feed, Program, database, receiver, sql, tidegate
+from harness.copies import checked_pair
 from harness.hrana import Client, Hrana, execute, responses
 from harness.mysql import MySql
 from harness.servers import CONCURRENT, Node, managed_cluster, pair, single_node
@@ -109,7 +110,7 @@ class Keys(unittest.TestCase):
 
     def test_caches_by_key_equal_their_tables_after_random_writes(self):
         print(repeat(SEED), flush=True)
-        rng, nodes = random.Random(SEED), self.enterContext(pair(*CONCURRENT * (SEED % 2 == 0)))
+        rng, nodes = random.Random(SEED), self.enterContext(checked_pair(*CONCURRENT * (SEED % 2 == 0)))
         sql(nodes[1], ON, *(f"CREATE TABLE {name} {body}" for name, body in TABLES.items()), TRIGGER)
         wait_for("the replica", lambda: database(nodes[1]) == database(nodes[0]), rows=True)
         live = [(self.feed(node, f"{KEYED}&since=start"), Cache()) for node in nodes]
@@ -129,7 +130,6 @@ class Keys(unittest.TestCase):
                 gone += sum(event["type"] == "gone" for event in self.resume(roaming, rng.choice(nodes), nodes[0]))
         self.assertEqual([roaming.resets, *(cache.resets for _, cache in live)], [["start"]] * 4)
         self.assertGreater(gone, 10)
-        nodes[0].converge()
 
     def test_concurrent_writers_leave_no_stale_key_behind_a_chain_of_replicas(self):
         primary, middle = self.enterContext(pair(*CONCURRENT))

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from embedding import COMMANDS, PYTHON, Application, ClientError
+from harness.copies import checked_pair
 from harness.hrana import CLOSE, execute, responses, rows_of
-from harness.servers import Node, pair, single_node
+from harness.servers import Node, single_node
 from harness.sessions import Rows
 from states import require
 
@@ -116,7 +117,7 @@ class Stage:
     def __init__(self, resources: ExitStack, has_replica: bool = True) -> None:
         self.applications = {driver: resources.enter_context(Application(driver)) for driver in DRIVERS}
         enter, arguments = resources.enter_context, ("--sync-enabled=true",)
-        self.nodes = list(enter(pair(*arguments))) if has_replica else [enter(single_node(*arguments))]
+        self.nodes = list(enter(checked_pair(*arguments))) if has_replica else [enter(single_node(*arguments))]
         self.numbers = itertools.count()
         self.order("enable")
 

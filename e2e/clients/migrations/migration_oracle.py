@@ -21,7 +21,8 @@ from typing import Any
 
 import real_tools
 from folders import FAILING, Migration, Saving, generate
-from harness.servers import Node, single_node
+from harness.copies import Copies, checked_pair
+from harness.servers import Node
 from harness.sizes import count, first_seed, repeat, seeds, sized
 from harness.waiting import wait_for
 from real_tools import Tables
@@ -175,13 +176,16 @@ class Comparison:
         self.deploy(self.life.second, self.life.interruption)
 
 
-def compare(node: Node, seed: int, counts: Counter[str]) -> None:
+def compare(copies: Copies, seed: int, counts: Counter[str]) -> None:
+    node = copies.primary
     with tempfile.TemporaryDirectory() as directory:
         comparison = Comparison(node, seed, Path(directory), counts)
         created = node.call("/admin/v1/databases/create", {"name": comparison.name})
         assert created.status == 200, created.body
         try:
             comparison.run()
+            copies.replica.wait_ready()
+            copies.check_nodes()
         except AssertionError as error:
             counts["failed"] += 1
             print(f"{repeat(seed)}: {error}\n  {generate(seed)}", flush=True)
@@ -198,14 +202,15 @@ def main() -> None:
     if arguments.minutes is not None and (arguments.seeds or arguments.minutes <= 0):
         parser.error("--minutes takes a positive number, and its first seed comes from TIDEGATE_SEED")
     counts: Counter[str] = Counter()
-    with single_node("--databases-keep-dropped=1m") as node:
+    with checked_pair("--databases-keep-dropped=1m", "--ack=0") as copies:
+        node = copies.primary
         wait_for("named databases", lambda: node.call("/admin/v1/databases/enable", {}).status == 200)
         chosen: Iterable[int] = arguments.seeds or dict.fromkeys([*FIXED_SEEDS, *seeds(1, sized(12, 60, 200))])
         if arguments.minutes:
             end = time.monotonic() + 60 * arguments.minutes
             chosen = itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(first_seed(1)))
         for seed in chosen:
-            compare(node, seed, counts)
+            compare(copies, seed, counts)
     print(", ".join(f"{number} {name}" for name, number in sorted(counts.items())))
     for name in ("compared", "refused", "interrupted"):
         count(name, counts[name])

@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import NamedTuple, TypeVar
 
 from harness.cases import require_compared
+from harness.copies import checked_pair
 from harness.mysql import MySql, mariadb
-from harness.servers import QUIET, pair
+from harness.servers import QUIET
 from harness.sizes import first_seed, repeat, sized
 from moving import Outcome, outcome
 from random_programs import RESET, Grammar, Step, without_identical_rows
@@ -134,7 +135,7 @@ def main() -> bool:
     failed: dict[str, list[int]] = defaultdict(list)
     counts: Counter[str] = Counter()
     cases: Counter[str] = Counter()
-    with mariadb(*MARIADB) as theirs, pair(QUIET, "--synchronous=normal") as nodes:
+    with mariadb(*MARIADB) as theirs, checked_pair(QUIET, "--synchronous=normal") as nodes:
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while (seed < options.seed + options.seeds or time.monotonic() < end) and (options.keep_going or not failed):
             comparison = Comparison(nodes[seed % 2].mysql_port, theirs.mysql_port)
@@ -145,7 +146,7 @@ def main() -> bool:
                 if found.kind not in failed:
                     print(f"-- {repeat(seed)}\n{comparison.shrunk(found)}\n", flush=True)
                 failed[found.kind].append(seed)
-            nodes[0].converge()
+            nodes.check_nodes()
             seed += 1
     print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in counts.most_common()))
     for kind, seeds in failed.items():

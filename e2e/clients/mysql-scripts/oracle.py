@@ -10,8 +10,8 @@ from dataclasses import replace
 from random import Random
 
 from harness.cases import require_compared
+from harness.copies import checked_pair
 from harness.mysql import mariadb
-from harness.servers import single_node
 from harness.sizes import first_seed, repeat, sized
 from random_queries import Query, query, tables
 from scripts import Clients
@@ -121,11 +121,12 @@ def main() -> bool:
     parser.add_argument("--seeds", type=int, default=sized(3, 3, 100), help="run at least so many")
     parser.add_argument("--minutes", type=float, default=0, help="run at least so long")
     options = parser.parse_args()
-    with mariadb(*MARIADB) as theirs, single_node() as ours:
-        oracle = Oracle(ours.mysql_port, theirs.mysql_port)
+    with mariadb(*MARIADB) as theirs, checked_pair() as ours:
+        oracle = Oracle(ours.primary.mysql_port, theirs.mysql_port)
         seed, end = options.seed, time.monotonic() + 60 * options.minutes
         while seed < options.seed + options.seeds or time.monotonic() < end:
             oracle.run(seed)
+            ours.check_nodes()
             seed += 1
     print(f"seeds {options.seed} to {seed - 1}:", ", ".join(f"{n} {kind}" for kind, n in oracle.counts.most_common()))
     if not oracle.counts.keys() <= PASSES:

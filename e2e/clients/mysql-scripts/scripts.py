@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pymysql
+from harness.copies import Copies, checked_pair
 from pymysql.constants import CLIENT
 
 CASES = Path(__file__).parent / "cases"
@@ -160,7 +161,7 @@ def is_refusal(answer: str, expected: str) -> bool:
     return answer in REFUSALS or (answer in ["error 1062", "error 1451"] and expected.startswith("error"))
 
 
-def run(path: Path, port: int, record: bool) -> int:
+def run(path: Path, port: int, record: bool, copies: Copies | None = None) -> int:
     """Returns how many answers differ."""
     steps, clients, differences = read(path), Clients(port), 0
     statements = [step for step in steps if step.is_statement]
@@ -171,6 +172,8 @@ def run(path: Path, port: int, record: bool) -> int:
         is_skipping &= text != "ROLLBACK"
         if is_skipping:
             continue
+        if copies and text.startswith("DROP TABLE"):
+            copies.check_nodes()
         answer = clients.answer(text)
         expected = step.deviation or [MYSQL_ERRORS.get(line, line) for line in step.recorded]
         if record:
@@ -181,6 +184,8 @@ def run(path: Path, port: int, record: bool) -> int:
             differences += 1
             print(f"{path.name}:{step.line}: {text}\n  expected {expected}\n  got      {answer} {clients.last_error}")
     clients.close()
+    if copies:
+        copies.check()
     drop_tables(port, collation)
     if record:
         write(path, steps)
@@ -191,9 +196,16 @@ def run(path: Path, port: int, record: bool) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--record", action="store_true")
+    parser.add_argument("--checked", action="store_true", help="start a pair, and check its copies and its archive")
     parser.add_argument("names", nargs="*")
     arguments = parser.parse_args()
     paths = [CASES / f"{name}.sql" for name in arguments.names] or sorted(CASES.glob("*.sql"))
+    if arguments.checked:
+        differences = 0
+        for at in 0, 1:
+            with checked_pair() as copies:
+                differences += sum(run(path, copies[at].mysql_port, False, copies) for path in paths)
+        return 1 if differences else 0
     port = int(os.environ["TIDEGATE_MYSQL_PORT"])
     return 1 if sum(run(path, port, arguments.record) for path in paths) or not paths else 0
 

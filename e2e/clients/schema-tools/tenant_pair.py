@@ -5,6 +5,7 @@ import subprocess
 import unittest
 from typing import ClassVar
 
+from harness.copies import checked_pair
 from harness.hrana import CLOSE, execute, responses, rows_of
 from harness.servers import PATIENT, Node, pair
 from harness.sessions import Rows
@@ -35,11 +36,13 @@ def is_open(node: Node, name: str) -> bool:
 
 class PairTest(unittest.TestCase):
     arguments: ClassVar[tuple[str, ...]] = ()
+    is_generated: ClassVar[bool] = False
     nodes: ClassVar[tuple[Node, Node]]
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.nodes = cls.enterClassContext(pair(*PATIENT, *cls.arguments))
+        arguments = (*PATIENT, *cls.arguments)
+        cls.nodes = cls.enterClassContext(checked_pair(*arguments) if cls.is_generated else pair(*arguments))
         db(cls.nodes[0], "enable")
 
     def create(self, *statements: str) -> str:

@@ -95,6 +95,8 @@ def migration(rng):
 
 
 class Rebuilds(PairTest):
+    is_generated = True
+
     def send(self, rng, name, steps):
         """Returns the first error. Each statement outside a transaction goes to either node, as behind a balancer."""
         connections = [libsql.connect(f"{it.url}/db/{name}/fresh/0ms", isolation_level=None) for it in self.nodes]

@@ -2,7 +2,7 @@
 
 import unittest
 
-from harness.servers import pair
+from harness.copies import checked_pair
 from harness.sizes import repeat, seeds, sized
 from interleavings.databases import Sqlite, Tidegate
 from interleavings.grammar import generate, generate_batches
@@ -32,12 +32,12 @@ class Interleavings(unittest.TestCase):
         self.trials.require_compared(mode)
 
     def test_whole_batches_through_a_replica(self) -> None:
-        _, replica = self.enterContext(pair(*NODE))
+        copies = self.enterContext(checked_pair(*NODE))
         for mode in Mode:
             oracle = self.trials.innodb if mode.is_mysql else Sqlite()
             for seed in SEEDS[::5]:
                 history = History(generate_batches(mode, seed))
-                play_alone(Tidegate(replica), history)
+                play_alone(Tidegate(copies.replica, copies), history)
                 failure = next(broken_promises(history), None) or has_no_serial_order(history, oracle)
                 self.assertIsNone(failure, f"{mode.value}, {repeat(seed)}\n{transcript(history)}")
 

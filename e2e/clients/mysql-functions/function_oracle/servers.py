@@ -4,8 +4,8 @@ import shutil
 import subprocess
 import sys
 
+from harness.copies import checked_pair
 from harness.mysql import MYSQL8, MySql, MySql8, mariadb
-from harness.servers import single_node
 from harness.sizes import sized
 
 
@@ -13,7 +13,7 @@ def main() -> int:
     if not shutil.which("mariadbd") or not (MYSQL8 / "mysqld").exists():
         print("MariaDB or MySQL 8 is not installed; run .ci/install")
         return 77
-    with single_node() as node, mariadb() as first, MySql8() as second:
+    with checked_pair() as (node, _), mariadb() as first, MySql8() as second:
         second.wait_ready()
         with MySql(first.mysql_port) as session:
             session.run("SET PASSWORD = ''")

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from typing import Any
 
+from harness.copies import Copies
 from harness.hrana import Client
 from harness.mysql import MariaDB
 from harness.servers import Node
@@ -17,6 +18,8 @@ from .script import Script
 FOREIGN_KEYS = "PRAGMA foreign_keys = ON"
 # An idle transaction has the write lock until it is suspended. One that keeps it this long is taken to be pinned.
 SUSPENSION_SECONDS = 0.02
+# A check of the copies takes longer than a script, so it follows only one in so many.
+SCRIPTS_OF_A_CHECK = 10
 
 
 class Database:
@@ -26,6 +29,9 @@ class Database:
     def all_wait(self, statements: int) -> bool:
         """Whether so many statements are running, and each waits for a lock. Such a one has had no effect yet."""
         raise NotImplementedError
+
+    def before_drop(self) -> None:
+        """Is called while the tables have a script's final rows."""
 
     @contextmanager
     def session(self, script: Script) -> Iterator[Connection]:
@@ -41,6 +47,7 @@ class Database:
             connection.must(*script.setup)
             yield connection
             connection.ask("ROLLBACK")
+            self.before_drop()
             connection.must(*(f"DROP TABLE IF EXISTS {table.name}" for table in reversed(script.tables)))
 
 
@@ -56,12 +63,17 @@ class Sqlite(Database):
 
 
 class Tidegate(Database):
-    def __init__(self, node: Node) -> None:
-        self.node = node
+    def __init__(self, node: Node, copies: Copies | None = None) -> None:
+        self.node, self.copies, self.scripts = node, copies, 0
         self.suspected: tuple[object, float] = (None, 0)
         # How long a statement runs beside an idle holder of the write lock before it is taken to wait for that.
         self.patience = SUSPENSION_SECONDS
         self.has_guessed = False
+
+    def before_drop(self) -> None:
+        if self.copies and self.scripts % SCRIPTS_OF_A_CHECK == 0:
+            self.copies.check_nodes()
+        self.scripts += 1
 
     def connect(self, script: Script) -> Connection:
         level = "concurrent" if script.mode.is_concurrent else "serial"

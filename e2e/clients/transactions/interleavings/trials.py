@@ -7,8 +7,9 @@ from http.client import HTTPException
 from typing import NamedTuple, Self
 
 from harness.cases import require_compared
+from harness.copies import checked_pair
 from harness.mysql import mariadb
-from harness.servers import QUIET, single_node
+from harness.servers import QUIET
 from harness.sizes import repeat
 from pymysql import MySQLError
 
@@ -45,7 +46,7 @@ class Trial(NamedTuple):
 
 
 class Trials:
-    """Owns a node, and MariaDB once a script needs it."""
+    """Owns a pair, and MariaDB once a script needs it."""
 
     def __init__(self) -> None:
         self.stack = ExitStack()
@@ -61,8 +62,8 @@ class Trials:
         self.stack.close()
 
     def start_node(self) -> None:
-        self.node_stack.close()
-        self.tidegate = Tidegate(self.node_stack.enter_context(single_node(*NODE)))
+        copies = self.node_stack.enter_context(checked_pair(*NODE, "--ack=0"))
+        self.tidegate = Tidegate(copies.primary, copies)
 
     @cached_property
     def innodb(self) -> InnoDB:
@@ -74,6 +75,8 @@ class Trials:
             play(self.tidegate, history)
         except (Stuck, RuntimeError, OSError, HTTPException, MySQLError) as error:
             failure = Failure(BROKEN, f"{error!r}\n{self.tidegate.node.log()[-1000:]}")
+            # The exception keeps the broken pair from being checked.
+            self.node_stack.__exit__(type(error), error, None)
             self.start_node()
             return Trial(history, failure)
         if broken := next(broken_promises(history), None):

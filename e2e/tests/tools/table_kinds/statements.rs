@@ -9,7 +9,7 @@ use tidegate_e2e::listed::{run, started};
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::sizes::{seeds, sized};
 
-use crate::commands::{LIMIT, are_equal};
+use crate::commands::{LIMIT, are_equal, command, restored_file};
 
 /// One statement in each line, and an empty line between two scripts. Each drops what it has made.
 const WRITTEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sql/table_kinds.sql");
@@ -29,8 +29,12 @@ async fn statements_on_tables_of_every_kind_answer_as_in_sqlite_and_replicate() 
             &script.iter().map(String::as_str).collect::<Vec<_>>(),
         )
         .await?;
+        are_equal(&nodes[0], &[]).await?;
+        for node in &nodes {
+            command(&["scrub", "--url", &node.client().url()]).await?;
+        }
     }
-    are_equal(&nodes[0], &[]).await
+    restored_file(&nodes[0], dir.path()).await.map(drop)
 }
 
 #[tokio::test]
