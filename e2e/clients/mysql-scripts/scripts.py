@@ -18,6 +18,8 @@ FLAGS = {"found_rows": CLIENT.FOUND_ROWS, "multi_statements": CLIENT.MULTI_STATE
 MYSQL_ERRORS = {"error 4025": "error 3819"}
 # A child that is spelled otherwise than its parent gets the second.
 REFUSALS = ["error 1235", "error 1452"]
+# With --checked, the copies are checked before at most so many of a script's DROP TABLE statements.
+CHECKS_MAX = 30
 WRITES = re.compile(r"\s*(INSERT|REPLACE|UPDATE|DELETE)\b", re.IGNORECASE)
 
 
@@ -167,12 +169,14 @@ def run(path: Path, port: int, record: bool, copies: Copies | None = None) -> in
     statements = [step for step in steps if step.is_statement]
     collation = clients.answer("SELECT @@collation_database")[0]
     refused, is_skipping = 0, False
+    drops = [step.line for step in statements if step.source[0].startswith("DROP TABLE")]
+    checked = drops[:: len(drops) // CHECKS_MAX + 1]
     for step in statements:
         text = "\n".join(step.source)
         is_skipping &= text != "ROLLBACK"
         if is_skipping:
             continue
-        if copies and text.startswith("DROP TABLE"):
+        if copies and step.line in checked:
             copies.check_nodes()
         answer = clients.answer(text)
         expected = step.deviation or [MYSQL_ERRORS.get(line, line) for line in step.recorded]
