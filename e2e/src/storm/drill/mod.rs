@@ -20,7 +20,7 @@
 //! | `soak`, `usage` | a long run, and its use of resources |
 //! | `tally`, `report` | what has happened, and what was due |
 //! | `plan`, `playing`, `update` | what is to be played, its set-up, what an earlier release lacks, and the update from it |
-//! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
+//! | `procedures`, `emergencies`, `stalls` | what the operator does: a new feature adds its operations here |
 //! | `inspection`, `restores` | what is read for the checker |
 
 mod backfills;
@@ -52,6 +52,7 @@ mod shards;
 mod site;
 mod slowness;
 mod soak;
+mod stalls;
 mod stamps;
 mod streams;
 mod syncers;

@@ -55,6 +55,7 @@ pub(super) enum Procedure {
     RollBackAll,
     /// A disk is replaced by a copy that was made file by file while its node ran.
     PutCopyBack,
+    RepairStall,
 }
 
 impl Procedure {
@@ -68,6 +69,7 @@ impl Procedure {
             // These need the reserve of disk space, and a read lock that stops writes.
             Self::FillWithRows | Self::Dump => Offer::Db,
             Self::Recover | Self::RecoverDisks => Offer::Db,
+            Self::RepairStall => Offer::Backfill,
             _ if self.rolls_back() => Offer::Backfill,
             _ => Offer::Changes,
         }
@@ -75,7 +77,10 @@ impl Procedure {
 
     /// It concerns the first shard only.
     pub fn needs_default(self) -> bool {
-        matches!(self, Self::RecoverTable | Self::LoseObject)
+        matches!(
+            self,
+            Self::RecoverTable | Self::LoseObject | Self::RepairStall
+        )
     }
 
     /// The next one may rely on what this one has left in doubt.
@@ -87,9 +92,9 @@ impl Procedure {
         )
     }
 
-    /// An earlier release need not open what this one has restored, or withstand a rollback.
+    /// An earlier release need not open what this one has restored, end a stall, or withstand a rollback.
     pub fn needs_update(self) -> bool {
-        self == Self::ReplaceCluster || self.rolls_back()
+        matches!(self, Self::ReplaceCluster | Self::RepairStall) || self.rolls_back()
     }
 
     fn rolls_back(self) -> bool {
@@ -148,6 +153,7 @@ impl Procedure {
             (Self::RollBackTwo, 2 * managed),
             (Self::RollBackAll, 3),
             (Self::PutCopyBack, 2),
+            (Self::RepairStall, u64::from(shape.has_spare_copy())),
         ];
         choices.retain(|(it, _)| it.since() <= shape.offer);
         choices
@@ -224,6 +230,7 @@ impl Drill {
             Procedure::RestoreAtStartup => self.restore_at_startup().await?,
             Procedure::FillWithRows => self.fill_with_rows().await?,
             Procedure::DisturbMoves => return self.disturb_moves().await,
+            Procedure::RepairStall => return self.repair_stall().await,
             Procedure::Reclaim => return self.reclaim().await,
             Procedure::RollingUpdate => self.update().await?,
             Procedure::RollBackOne

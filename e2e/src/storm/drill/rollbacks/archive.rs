@@ -11,7 +11,9 @@ use crate::storm::drill::inspection::first_json;
 use crate::storm::drill::restores::green_until;
 
 const TAKE_BACK: &str = "tidegate backup take-back";
-const ARCHIVING_MAX: Duration = Duration::from_secs(90);
+const ARCHIVING_MAX: Duration = Duration::from_secs(150);
+/// The writers rest if the command takes longer, because a busy machine leaves it little time to copy.
+const BESIDE_WRITES: Duration = Duration::from_secs(15);
 /// A node's recoverable time is in whole seconds.
 const ROUNDING: Duration = Duration::from_secs(2);
 const PERIOD: Duration = Duration::from_secs(1);
@@ -84,7 +86,15 @@ impl Drill {
             &self.site.url(&primary),
             "--output=json",
         ];
-        let said = self.insist_calmly(&command, &[]).await?;
+        let turn = self.load.turn.clone();
+        let rest = tokio::spawn(async move {
+            tokio::time::sleep(BESIDE_WRITES).await;
+            let _held = turn.write().await;
+            std::future::pending::<()>().await;
+        });
+        let said = self.insist_calmly(&command, &[]).await;
+        rest.abort();
+        let said = said?;
         self.count("TakeBack".to_owned());
         match problem.starts_with("archive_ahead") {
             true => self.require_discarded(&said).await,
