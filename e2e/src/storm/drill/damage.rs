@@ -51,7 +51,12 @@ struct Case {
 
 impl Drill {
     /// Damages a cluster that is well, and counts the outcome. Nothing is counted if the chosen part does not exist.
-    pub(super) async fn damage(&mut self, stop: Stop) -> Result<()> {
+    pub(super) async fn damage(&mut self) -> Result<()> {
+        self.damage_for(Stop::Damage).await
+    }
+
+    /// Does the same with the kind of damage that this stop of a tour asks for.
+    pub(super) async fn damage_for(&mut self, stop: Stop) -> Result<()> {
         let choice = match stop {
             Stop::DamagedPages => self.choose_damaged_pages(),
             _ => self.choose_damage(),

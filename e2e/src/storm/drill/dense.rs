@@ -9,7 +9,6 @@ use tokio::sync::oneshot;
 use super::canaries::Database;
 use super::damage::{LOG_FILE, SUMS_FILE};
 use super::rollbacks::ROLLED_BACK;
-use super::route::Stop;
 use super::site::Targets;
 use super::tally::FAILED;
 use super::tenants::LASTING;
@@ -54,7 +53,7 @@ impl Drill {
         {
             self.rng = Rng::new(seeds.next_u64());
             match dense {
-                Dense::Damages(_) => self.damage(Stop::Damage).await?,
+                Dense::Damages(_) => self.damage().await?,
                 Dense::Outages(_) => self.outage().await?,
                 Dense::Crashes(_) => {
                     self.crash(count.saturating_sub(self.tally.injected).max(1))

@@ -189,7 +189,7 @@ impl Drill {
             self.rng = Rng::new(seeds.next_u64());
             let is_updated = self.site.outdated().is_empty();
             if shape.has_damage && is_updated {
-                self.damage(route::Stop::Damage).await?;
+                self.damage().await?;
                 if !self.checker.is_content() {
                     break;
                 }

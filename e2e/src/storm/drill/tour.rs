@@ -32,7 +32,7 @@ impl Drill {
                 Stop::Damage | Stop::DamagedPages => {
                     for _ in 0..OCCASIONS {
                         if self.lacks(stop) {
-                            self.damage(*stop).await?;
+                            self.damage_for(*stop).await?;
                         }
                     }
                 }
