@@ -187,6 +187,7 @@ class Others(unittest.TestCase):
 
     def test_an_unlisted_replica_is_unknown(self) -> None:
         with pair("--ack=1") as (primary, _):
+            wait_for("the replica in the status", lambda: primary.status()["replicas"])
             found = review(primary.url)
         self.assertIn("cluster.peers", found.of("nodes")[-1]["remedy"])
         self.assertIn("Writes stop", found.of("copies")[0]["problem"])
