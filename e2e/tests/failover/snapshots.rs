@@ -15,7 +15,7 @@ use tidegate_e2e::waiting::Wait;
 const WITNESS: usize = 2;
 const ROWS: usize = 5;
 
-/// Two data members and a witness. Both have a snapshot without rows, have acknowledged rows since, and were killed.
+/// Two data members and a witness. Both have a snapshot without rows.
 struct Pair {
     cluster: Managed,
     database: Option<&'static str>,
@@ -24,14 +24,14 @@ struct Pair {
 }
 
 impl Pair {
-    async fn killed(database: Option<&'static str>, flags: &[&str]) -> Result<Self> {
+    async fn with_snapshots(database: Option<&'static str>, flags: &[&str]) -> Result<Self> {
         let dir = tidegate_e2e::scratch()?;
         let flags = [flags, &["--lease=3s"]].concat();
         let mut cluster = Managed::start(dir.path(), &["n1", "n2", "w"], &flags).await?;
         cluster.wait_ready().await?;
         let primary = cluster.primary().await?;
         cluster.wait_in_sync(primary, 2).await?;
-        let mut pair = Self {
+        let pair = Self {
             cluster,
             database,
             primary,
@@ -52,6 +52,12 @@ impl Pair {
             ensure!(Command::new("cp").arg("-a").args(paths).status()?.success());
             pair.cluster.freeze(node, false)?;
         }
+        Ok(pair)
+    }
+
+    /// Both members have acknowledged rows since their snapshots, and were killed.
+    async fn killed(database: Option<&'static str>, flags: &[&str]) -> Result<Self> {
+        let mut pair = Self::with_snapshots(database, flags).await?;
         for row in 0..ROWS {
             pair.write(&format!("REPLACE INTO t VALUES ({row})"))
                 .await?;
@@ -250,4 +256,30 @@ async fn writes_that_are_unconfirmed_or_unsynced_make_no_floor() -> Result<()> {
         Wait::new("the election").until(leads).await?;
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn a_member_returns_from_a_snapshot_that_is_older_than_the_coordinators_log() -> Result<()> {
+    let mut pair = Pair::with_snapshots(None, &["--ack=1"]).await?;
+    // Raft purges its log after 64 entries.
+    for verb in ["pause", "resume"].repeat(45) {
+        let (code, said) = pair.command(WITNESS, &["members", verb]).await?;
+        ensure!(code == 0, "{said}");
+    }
+    pair.write("REPLACE INTO t VALUES (0)").await?;
+    // The coordinator must stay, because only it remembers how long the member's log was.
+    let status = pair.client(WITNESS).health_json("/status").await?;
+    let mut members = status["control"]["members"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    let old = usize::from(members.any(|it| it["node"] == "n1" && it["coordinates"] == true));
+    pair.cluster.nodes[old].kill()?;
+    pair.start_from_snapshot(old)?;
+    pair.ends_with(1).await?;
+    let primary = pair.cluster.primary().await?;
+    pair.cluster.wait_in_sync(primary, 2).await?;
+    let (code, said) = pair.command(primary, &["switchover"]).await?;
+    ensure!(code == 0, "{said}");
+    pair.ends_with(1).await.map(drop)
 }
