@@ -55,8 +55,8 @@ pub(crate) struct Guards {
     /// Some of the shapes may be exact forms.
     pub may_be_exact: bool,
     pub unsteady: Vec<Unsteady>,
-    /// The folded names in the terms and the condition of an index.
-    pub indexed_names: Vec<String>,
+    /// The folded names in the terms and the condition of an index, or of the generated columns that are NOT NULL.
+    pub binding_names: Vec<String>,
     /// That condition has CURRENT_TIMESTAMP or the like.
     pub names_the_time: bool,
 }

@@ -36,11 +36,11 @@ impl Guards {
     /// Notes the expressions of a CREATE INDEX.
     pub(super) fn note_index(&mut self, terms: &[SortedColumn], rows: Option<&Expr>) {
         for term in terms {
-            self.indexed_names.extend(inputs(&term.expr));
+            self.binding_names.extend(inputs(&term.expr));
             self.note(&term.expr, rows, None);
         }
         if let Some(rows) = rows {
-            self.indexed_names.extend(inputs(rows));
+            self.binding_names.extend(inputs(rows));
             self.note(rows, None, None);
             self.names_the_time = walk::any(rows, Reach::Own, |it| {
                 use Literal::{CurrentDate, CurrentTime, CurrentTimestamp};
@@ -58,6 +58,18 @@ impl Guards {
             if let ColumnConstraint::Generated { expr, .. } = &named.constraint {
                 let type_name = column.col_type.as_ref().map_or("", |it| &it.name);
                 self.note(unconverted(expr, type_name), None, Some(&column.col_name));
+                let mut constraints = column.constraints.iter();
+                if constraints.any(|it| {
+                    matches!(
+                        it.constraint,
+                        ColumnConstraint::NotNull {
+                            nullable: false,
+                            ..
+                        }
+                    )
+                }) {
+                    self.binding_names.push(key(column.col_name.as_str()));
+                }
             }
         }
     }
@@ -85,11 +97,11 @@ impl SchemaFacts {
         let columns = Vec::from_iter(table.columns.iter().map(|it| quote(it))).join(", ");
         let always = |test| format!("CASE WHEN {test} THEN 1 ELSE 0 IN (rowid, {columns}) END");
         let of_clock = all.iter().filter_map(|it| it.clock_test()).map(always);
-        let indexed = self.indexed_names(table);
-        let of_marks = all
-            .iter()
-            .filter(|it| it.column.as_ref().is_none_or(|it| indexed.contains(it)))
-            .filter_map(|it| it.mark_test(table));
+        let binding = self.binding_names(table);
+        let of_marks = all.iter().filter_map(|it| {
+            let is_binding = it.column.as_ref().is_none_or(|it| binding.contains(it));
+            it.mark_test(table, is_binding || table.is_strict)
+        });
         let tests = of_clock.chain(of_marks);
         tests.filter_map(|it| expr_of(&it).ok()).collect()
     }
@@ -103,7 +115,7 @@ impl SchemaFacts {
             return Err(sql_error(message.to_owned()));
         }
         // An earlier release may have admitted such a row to a generated column.
-        let old = self.table(table).filter(|_| !new.indexed_names.is_empty());
+        let old = self.table(table).filter(|_| !new.binding_names.is_empty());
         let old = old.into_iter().flat_map(|it| &it.guards.unsteady);
         let tests = (new.unsteady.iter().chain(old)).filter_map(Unsteady::clock_test);
         let query = |test| format!("SELECT count({test}) FROM {} NOT INDEXED", quote(table));
@@ -132,9 +144,9 @@ impl SchemaFacts {
         }
     }
 
-    /// Returns the folded names on which the entries of a table's indexes depend.
-    fn indexed_names<'a>(&'a self, table: &'a TableFacts) -> BTreeSet<&'a String> {
-        let named = self.guards_of(&table.name).flat_map(|it| &it.indexed_names);
+    /// Returns the folded names on which a table's indexes and NOT NULL constraints depend.
+    fn binding_names<'a>(&'a self, table: &'a TableFacts) -> BTreeSet<&'a String> {
+        let named = self.guards_of(&table.name).flat_map(|it| &it.binding_names);
         let mut open = Vec::from_iter(named.chain(&table.unique_inputs));
         let mut found = BTreeSet::new();
         while let Some(name) = open.pop() {
@@ -159,8 +171,8 @@ impl Unsteady {
         (value != self.value).then(|| format!("typeof({}) <> ''", self.computed(value)))
     }
 
-    /// Returns a condition that fails if the stored row would give another value than the one being written.
-    fn mark_test(&self, table: &TableFacts) -> Option<String> {
+    /// Returns a condition that fails if the stored row would give an error, or another value where the two must agree.
+    fn mark_test(&self, table: &TableFacts, must_agree: bool) -> Option<String> {
         let (mut stored, mut marks) = (self.value.clone(), BTreeSet::new());
         walk::each_mut(&mut stored, Reach::Own, |part| {
             if matches!(&*part, Expr::FunctionCall { name, .. } if reads_marks(name)) {
@@ -174,8 +186,13 @@ impl Unsteady {
             "the schema cannot compute {} correctly for this row: append || '' to the JSON that is written",
             shorten(&self.value.to_string())
         ));
+        let otherwise = if must_agree {
+            format!("{FAIL}({message})")
+        } else {
+            "1".to_owned()
+        };
         Some(format!(
-            "CASE WHEN NOT ({}) THEN 1 WHEN +({}) COLLATE BINARY IS +({}) THEN 1 ELSE {FAIL}({message}) END",
+            "CASE WHEN NOT ({}) THEN 1 WHEN +({}) COLLATE BINARY IS +({}) THEN 1 ELSE {otherwise} END",
             Vec::from_iter(marks).join(" OR "),
             self.computed(self.value.clone()),
             self.computed(stored)

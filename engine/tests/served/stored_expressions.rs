@@ -72,7 +72,13 @@ async fn an_index_does_not_depend_on_whether_a_text_was_written_as_json() {
         CREATE INDEX j ON t (json_quote(b))
         INSERT INTO t (a) VALUES (json_array(1)) -- append || ''
         UPDATE t SET b = json_array(1) -- append || ''
-        INSERT INTO t VALUES (json_array(1) || '', '[1]')";
+        INSERT INTO t VALUES (json_array(1) || '', '[1]')
+        CREATE TABLE required (a, g AS (json_object('k', a) ->> '$.k.x') NOT NULL)
+        INSERT INTO required VALUES (json_object('x', 1)) -- append || ''
+        CREATE TABLE typed (a TEXT, g INT AS (json_array(a) ->> '$[0].x'), h INT AS (iif(g, 1, 'x'))) STRICT
+        INSERT INTO typed VALUES (json_object('x', 1)) -- append || ''
+        CREATE TABLE failing (a, g AS (json(coalesce(json_array(a) ->> '$[0].x', 'bad'))))
+        INSERT INTO failing VALUES (json_object('x', 1)) -- malformed JSON";
     play("", script).await;
 }
 
