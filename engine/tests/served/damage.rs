@@ -370,6 +370,19 @@ async fn another_version_of_the_file_is_an_edit_unless_the_disk_has_lost_the_wri
 }
 
 #[tokio::test]
+async fn the_trace_of_a_reader_is_no_sign_of_an_edit() {
+    let first = Site::new().await;
+    let (site, modified) = (first.copy(), first.file().metadata().unwrap().modified());
+    flip(&site.file(), place(&site.file(), "value-0070"));
+    writable(&site.file())
+        .set_modified(modified.unwrap())
+        .unwrap();
+    std::fs::write(site.dir().join("tidegate.db-shm"), "").unwrap();
+    drop(site.open());
+    assert_eq!(site.kind(), Some(Kind::Page));
+}
+
+#[tokio::test]
 async fn the_sums_from_before_an_edit_are_kept_until_it_is_accepted() {
     let site = Site::new().await;
     let sums = std::fs::read(site.dir().join("incoming-sums/pages")).unwrap();

@@ -16,11 +16,13 @@ impl Opening<'_> {
     pub(super) fn shows_writer(&self, wrong: &Wrong) -> bool {
         // SQLite removes the write-ahead log when it closes a file, or else leaves its shared memory. A node does neither.
         let exists = |name: &str| self.dir.join(name).exists();
+        // A reader leaves the shared memory too.
+        let has_memory = exists(SQLITE_MEMORY_FILE) && !self.is_unmodified;
         wrong.count > 0
             && !self.is_sealed
             && self.guard.header().seal.bytes > 0
             && self.guard.damage().borrow().is_none()
-            && (!exists(LOG_FILE) || exists(SQLITE_MEMORY_FILE) || self.is_other_version(wrong))
+            && (!exists(LOG_FILE) || has_memory || self.is_other_version(wrong))
     }
 
     fn is_other_version(&self, wrong: &Wrong) -> bool {
