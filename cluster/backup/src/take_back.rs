@@ -159,8 +159,8 @@ pub fn run(
             .iter()
             .try_for_each(|name| claim.folder.site().remove(name))?;
     }
-    notes::remove(&default.folder, &format!("{BEGUN}{stamp}-{committed_ms}"))?;
     contested.iter().try_for_each(|it| it.end_rivalry())?;
+    notes::remove(&default.folder, &format!("{BEGUN}{stamp}-{committed_ms}"))?;
     tracing::warn!(
         discarded = taken.place,
         "the archive was taken back from another history"
@@ -172,11 +172,16 @@ pub fn run(
 fn begin(default: &Claim, contested: &[&Claim]) -> Result<(String, i64), Error> {
     let ends = contested.iter().filter_map(|it| it.newest);
     let last_ms = ends.map(|it| it.committed_ms).max().unwrap_or(0);
+    // After an interrupted run, an archive may end on a later commit of the live history.
+    let foreign = contested
+        .iter()
+        .filter_map(|it| it.newest.filter(|end| !end.id.is_on(&it.own)));
+    let foreign_ms = foreign.map(|it| it.committed_ms).max().unwrap_or(0);
     let begun = notes::of_history(&default.folder)?
         .into_iter()
         .find_map(|note| {
             let (stamp, ms) = note.strip_prefix(BEGUN)?.split_once('-')?;
-            let ms = ms.parse::<i64>().ok().filter(|ms| *ms >= last_ms)?;
+            let ms = ms.parse::<i64>().ok().filter(|ms| *ms >= foreign_ms)?;
             is_stamp(stamp).then(|| (stamp.to_owned(), ms))
         });
     let now = crate::clock::utc(clock::now_ms())

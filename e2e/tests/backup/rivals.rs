@@ -266,3 +266,28 @@ async fn a_take_back_is_repeated_after_a_failure_and_undoes_the_retention_of_the
     holds(text(&folder)?, 1, &[]).await?;
     holds(&discarded, 100, &[]).await
 }
+
+#[tokio::test]
+async fn a_primary_supersedes_the_base_backup_of_a_clone_that_stayed_behind_it() -> Result<()> {
+    let dir = tidegate_e2e::scratch()?;
+    let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
+    wait_archived(&mut nodes[0]).await?;
+    snapshot(&mut nodes)?;
+    start(&mut nodes).await?;
+    insert(&mut nodes[0], 2).await?;
+    nodes[0].kill()?;
+    let flags = std::mem::take(&mut nodes[0].options_mut().extra);
+    start(&mut nodes).await?;
+    for _ in 0..40 {
+        run(&nodes[0], "INSERT INTO t VALUES (1)").await?;
+    }
+    nodes[0].options_mut().extra = flags;
+    for data in [snapshot_of(&nodes[0]), nodes[0].options().data_dir.clone()] {
+        nodes[0].kill()?;
+        nodes[0].options_mut().data_dir = data;
+        start(&mut nodes).await?;
+        answer(&["backup", "base", &nodes[0].client().url()]).await?;
+        wait_archived(&mut nodes[0]).await?;
+    }
+    holds(text(&folder)?, 42, &[]).await
+}

@@ -37,6 +37,8 @@ pub(super) struct Lookout {
     /// The node writes nothing, because that could cut the other history off.
     is_held: bool,
     alarm: Option<String>,
+    /// The last foreign state of the node's own epoch on which the archive was seen to end.
+    stray: Option<End>,
     /// The archive ends at this position, which the primary has lost within its epoch.
     pub lost: Option<u64>,
     /// The archive's notes show an unaccepted edit of this time.
@@ -89,9 +91,29 @@ impl Archive {
         }
         let verdict = self.verdict(&own);
         self.obey(verdict, &own, leads, now);
+        if leads && serves {
+            self.supersede_stray(verdict, &own);
+        }
         match verdict {
             Verdict::Foreign(end) if leads && serves => self.note_rival(&own, end, now),
             _ => Ok(()),
+        }
+    }
+
+    /// A clone that stayed behind this primary may have left the newest base backup, which no log segment supersedes.
+    fn supersede_stray(&mut self, verdict: Verdict, own: &Standing) {
+        let newest = self.lookout.sight.as_ref().and_then(|it| it.newest);
+        let stray = newest.filter(|end| {
+            end.id.mark.epoch == own.history.epoch()
+                && Some(end.id.opening) != self.lookout.opening
+                && !end.id.is_on(own)
+        });
+        if stray.is_none() || stray == self.lookout.stray {
+            return;
+        }
+        self.lookout.stray = stray;
+        if verdict == Verdict::Clear && matches!(self.course, Course::GoOn(_)) {
+            self.course = self.begin_anew("the archive ends on a state of another history");
         }
     }
 
