@@ -279,6 +279,8 @@ fn arguments(id: &str, data: &Path, ports: [u16; 3], primary: Option<u16>) -> Ve
         &data,
         "--role",
         role,
+        // One statement loads a million rows, also on a slow machine.
+        "--write-timeout=100s",
     ]
     .map(str::to_owned)
     .to_vec();
