@@ -2,7 +2,7 @@
 """Prints the size and the import cycles of each crate, without compiling.
 
 Fails when an import cycle is too long, a manifest names a dependency that the crate never uses,
-a crate of the daemon lacks the lint of .clippy.toml,
+a crate of the daemon lacks the lint of its clippy.toml,
 or a folder of cluster/databases reaches past its place in the table of that crate's lib.rs.
 With --cycles it also lists the files of each cycle.
 Sources are read as text: calls of methods are not imports.
@@ -151,7 +151,7 @@ def unused_dependencies(package: dict[str, Any]) -> list[str]:
 
 
 def may_skip_purposes(package: dict[str, Any]) -> bool:
-    """Tells whether a crate of the daemon could open a reader without the lint of .clippy.toml."""
+    """Tells whether a crate of the daemon could open a reader without the lint of its clippy.toml."""
     folder = Path(package["manifest_path"]).parent
     return (
         folder.relative_to(ROOT).parts[0] in ("cluster", "replica")
