@@ -77,9 +77,7 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
   - `CAST` to NUMERIC of an integer of more than 308 digits. Cast it to REAL.
   - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
   - Months added to a time that has a zone and no date, such as `00:00+02:00`. Store the date too.
-  - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.
-- Do not name `rowid` in the condition of a partial index; name the INTEGER PRIMARY KEY. With such an index INSERT fails, and an
-  UPDATE stalls the replicas. Drop the index, with `ack` at 0 if they have stalled, and restart them.
+- An index or a row is refused if [other nodes could not reproduce it](#stored-expressions).
 - An UPDATE that searches a partial index by an expression also computes it for rows that leave the index, which can fail with
   `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.
 - An upsert or INSERT OR IGNORE into a STRICT table fails for a value of the wrong type, also in a row whose id exists.
@@ -150,6 +148,33 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   a day. A stream has up to 256. They are [replicated](adr/0229-views-and-temp-tables-use-ordinary-tables.md), so they
   need a writable primary and the role `schema`. AUTOINCREMENT counters of TEMP tables cannot be read. While a member
   runs 0.1.0, and in programs that embed the engine, a TEMP table must be dropped in the transaction that created it.
+
+### Stored expressions
+
+Each node computes indexes and generated columns for itself, so they may depend only on the stored row
+([why](adr/0436-a-primary-commits-only-what-its-copies-can-reproduce.md)). These statements fail:
+
+| Statement | Error | Instead |
+|---|---|---|
+| A write, CREATE INDEX or ADD COLUMN that gives a date function there the time `now`, `subsec` or `subsecond`, or the modifier `localtime` or `utc` | `non-deterministic use` | Store the time itself, such as `datetime('now')` |
+| A partial index whose condition has `CURRENT_TIMESTAMP`, `CURRENT_DATE` or `CURRENT_TIME` | `non-deterministic functions prohibited` | Compare with a fixed time |
+| A partial index whose condition has `rowid`, `oid` or `_rowid_`, which SQLite allows | `replicas could not apply` | Name the INTEGER PRIMARY KEY |
+| ADD COLUMN of a generated column to a STRICT table, if a row gives it a value of another type | `cannot store` | Use CAST, or the type ANY |
+| A write of a JSON function's result to a column that an index passes as a value to `json_array`, `json_quote` or the like. The same holds for a generated column on which an index, NOT NULL or STRICT depends | `the schema cannot compute` | Append `\\|\\| ''` to the result, or use `json(column)` in the expression |
+
+A DEFAULT or a CHECK may read the clock, because only the primary evaluates it.
+
+A database of 0.4.0 or earlier may already have such an index or row. It opens, and the writes above fail, as does any update
+that keeps such a time in its row. To repair it:
+
+1. Drop the index, before you change or delete the row. `tidegate scrub` names an index that does not match its table. If a
+   replica has stalled, the DROP INDEX takes effect even if it reports `TIDEGATE_INDETERMINATE`.
+2. Run `tidegate scrub` on each node that reports damage, and [repair any stalled replica](repair.md#a-stalled-replica).
+3. Correct the rows, and create the index again in a form that is allowed.
+4. Run `tidegate backup base`, so that a restore need not apply the former writes.
+
+The index of a UNIQUE constraint cannot be dropped, so copy the corrected rows into a new table. Drop a generated column in which
+`PRAGMA integrity_check` finds a value of another type.
 
 ### ALTER COLUMN
 
