@@ -12,6 +12,8 @@
 //!
 //! Internal to Tidegate.
 
+#![cfg_attr(not(test), warn(clippy::disallowed_methods))]
+
 mod accepting;
 mod gateway;
 mod messages;

@@ -16,7 +16,7 @@ use crate::batch::rows::{self, json_list};
 use crate::batch::spool::Spool;
 use crate::batch::{BatchReader, Record};
 use crate::ddl::fold;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::schema::TableShape;
 use crate::schema::objects::Objects;
 use crate::schema::row_statements::{list_query, range_query, update};
@@ -138,9 +138,16 @@ impl InPlace {
     fn flush(&mut self, connection: &mut Connection) -> Result<()> {
         self.waiting_bytes = 0;
         let waiting = std::mem::take(&mut self.waiting);
-        let (equal, changed, differing) = self.compare(connection, &waiting)?;
+        let (equal, mut changed, differing) = self.compare(connection, &waiting)?;
         let columns = || (0..differing.len()).filter(|column| differing[*column]);
         let sql = update(&self.shape, columns());
+        // Even with foreign keys off, the engine compiles no UPDATE of a parent unless it finds the index of each key.
+        if !changed.is_empty() {
+            match connection.prepare(&sql) {
+                Err(Error::Sql { .. }) => changed.clear(),
+                outcome => outcome?,
+            }
+        }
         for &at in &changed {
             let (rowid, values) = &waiting[at];
             let values = columns().map(|column| values[column].as_ref());

@@ -68,7 +68,6 @@ fn compile(connection: &mut Connection, table: &str, stores_rows: bool) -> Resul
     let mut statements = vec![row_statements::delete(&shape, "= ?")];
     if stores_rows {
         statements.push(row_statements::insert(&shape, 1));
-        statements.push(row_statements::update(&shape, 0..shape.columns.len()));
     }
     match connection.compile_as_replica(table, &statements) {
         Err(Error::Sql { code, message }) => Err(Error::Sql {

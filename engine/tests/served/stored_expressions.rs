@@ -131,3 +131,14 @@ async fn a_database_that_has_such_an_index_refuses_the_harmful_writes_until_it_i
         CREATE INDEX by_day ON u (julianday(a))";
     play(earlier, script).await;
 }
+
+#[tokio::test]
+async fn a_replica_updates_a_parent_whose_index_is_missing_or_has_another_order() {
+    let script = "CREATE TABLE c (a, b, FOREIGN KEY (a, b) REFERENCES p (a, b))
+        CREATE TABLE p (a, b, n)
+        INSERT INTO p SELECT value, value, 0 FROM generate_series(1, 100)
+        UPDATE p SET n = 1
+        CREATE UNIQUE INDEX reversed ON p (b, a)
+        UPDATE p SET n = 2";
+    play("", script).await;
+}
