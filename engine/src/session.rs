@@ -38,6 +38,7 @@ use crate::memory::Reservation;
 use crate::quotes;
 use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
+use crate::statement_gate::search::WORDS_PREFIX;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
 use crate::stats::{Asked, Family};
 use crate::streaming;
@@ -450,6 +451,10 @@ impl Session {
         self.ending = Ending::of(&inspected.kind);
         match &inspected.kind {
             Kind::Empty => (Asked::Read, Ok(ResultSet::default())),
+            Kind::Read if inspected.sql.contains(WORDS_PREFIX) => {
+                let search = self.search(facts, sql, params, want_rows);
+                (Asked::Read, Box::pin(search).await)
+            }
             Kind::Read => {
                 let outcome = match self.statement(inspected, params, want_rows) {
                     Ok(statement) => self.read(statement).await,
@@ -609,6 +614,31 @@ impl Session {
         let outcome = outcome?;
         self.shared().check_current()?;
         Ok(outcome)
+    }
+
+    /// A node replaces the index of a FULLTEXT key by itself, so a query that has lost it is planned again.
+    async fn search(
+        &mut self,
+        mut facts: Arc<Facts>,
+        sql: &str,
+        params: Params,
+        want_rows: bool,
+    ) -> Result<ResultSet> {
+        /// The facts of a schema are published shortly after its commit.
+        const FACTS_MAX: Duration = Duration::from_secs(5);
+        let deadline = Instant::now() + FACTS_MAX;
+        loop {
+            let statement =
+                self.statement(self.inspect(&facts, sql)?, params.clone(), want_rows)?;
+            let outcome = self.read(statement).await;
+            let has_lost_index = matches!(&outcome, Err(Error::Sql { message, .. })
+                if message.contains("no such table") && message.contains(WORDS_PREFIX) && !sql.contains(WORDS_PREFIX));
+            if !has_lost_index || Instant::now() >= deadline {
+                return outcome;
+            }
+            tokio::time::sleep(Duration::from_millis(5)).await;
+            facts = self.shared().facts.get();
+        }
     }
 
     fn push_read(&self, job: ReadJob, bytes: usize) {
