@@ -11,7 +11,6 @@ use tidegate::backup::retention;
 use tidegate_e2e::listed::{LIMIT, order, promote_offline, run, run_soon};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
-use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 
 use super::repairs::{insert, objects, restored_rows, wait_alarm};
@@ -80,15 +79,6 @@ async fn holds(place: &str, rows: i64, more: &[&str]) -> Result<()> {
 async fn switch_over(cluster: &mut Managed) -> Result<usize> {
     let primary = cluster.primary().await?;
     cluster.wait_in_sync(primary, 3).await?;
-    // A switchover is refused if it interrupts the first consistency check of a replica's new stream.
-    let client = cluster.nodes[primary].client();
-    let are_attached = async || {
-        let status = client.health_json("/status").await.unwrap_or_default();
-        let replicas = status["replicas"].as_array().into_iter().flatten();
-        replicas.filter(|it| it["state"] != "disconnected").count() == 2
-    };
-    Wait::new("both streams").until(are_attached).await?;
-    answer(&["converge", "--url", &client.url()]).await?;
     let (code, said) = order(&cluster.nodes[primary], "switchover", &[]).await?;
     ensure!(code == 0, "{said}");
     cluster.successor(Some(primary)).await

@@ -30,6 +30,8 @@ const REST_MAX: Duration = Duration::from_secs(1);
 const LEVEL_MAX: Duration = Duration::from_secs(5);
 /// A damaged primary waits only this long, if it can hand over without that.
 const DAMAGED_LEVEL_MAX: Duration = Duration::from_millis(1500);
+/// A handover waits this long for the slot of the next primary, while writes go on.
+const SLOT_MAX: Duration = Duration::from_secs(2);
 /// Open transactions hold a handover up for so long.
 const TRANSACTIONS_MAX: Duration = Duration::from_secs(1);
 /// So do named databases that the next primary has yet to attach to.
@@ -229,6 +231,12 @@ impl RoleKeeper {
                 self.parts.id
             ));
         }
+        // A new stream begins only when its slot is stored, which the fence would prevent.
+        let is_beginning = || {
+            let slot = self.parts.followers.slot(&node);
+            slot.is_some_and(|it| !it.durable) && engine.damage().is_none()
+        };
+        wait_while(SLOT_MAX, is_beginning).await;
         if let Some(named) = self.named().filter(|_| !self.may_leave_commits(&engine)) {
             wait_while(NAMED_MAX, || !named.is_near(to)).await;
             if !named.is_near(to) {
