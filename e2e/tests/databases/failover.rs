@@ -226,6 +226,35 @@ async fn a_pair_that_goes_on_alone_takes_its_replica_back() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_lone_survivor_in_doubt_exports_a_named_database() -> Result<()> {
+    let (mut cluster, dir) = trio(&["--ack=1", "--overlap-syncs"]).await?;
+    let primary = cluster.primary().await?;
+    let shop = create(&cluster.nodes[primary].client(), "shop").await?;
+    run(&shop, INSERT).await?;
+    let survivor = (primary + 1) % 3;
+    let client = cluster.nodes[survivor].client();
+    wait_rows(&client.in_database("shop"), 1).await?;
+    let copy = dir_of(&cluster.nodes[survivor], "shop").await?;
+    cluster.nodes.iter_mut().try_for_each(Node::kill)?;
+    // A power cut may leave this record without its position.
+    std::fs::write(copy.join("unconfirmed"), "")?;
+    cluster.nodes[survivor].spawn()?;
+    let file = format!("--file={}/shop.db", dir.path().display());
+    let said = eventually(async || {
+        let words = ["backup", &client.url(), "--database=shop", &file];
+        let (code, said) = tidegate_e2e::node::tidegate(&words, LIMIT).await?;
+        ensure!(code == 0, "{said}");
+        Ok(said)
+    })
+    .await?;
+    ensure!(
+        said.contains(", 1 row") && said.contains("its primary lacks"),
+        "{said}"
+    );
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_recovery_passes_over_a_survivor_that_lacks_a_database() -> Result<()> {
     let (mut cluster, _dir) = trio(&["--ack", "1"]).await?;
     let shop = create(&cluster.nodes[0].client(), "shop").await?;

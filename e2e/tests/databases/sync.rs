@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tidegate_e2e::client::Client;
 use tidegate_e2e::embedded::Embedded;
+use tidegate_e2e::node::tidegate;
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::sizes;
 
@@ -106,7 +107,8 @@ fn statement(rng: &mut Rng) -> String {
 
 #[tokio::test]
 async fn local_files_equal_the_database_under_generated_writes_and_schema_changes() -> Result<()> {
-    let (node, _dir) = lone(&[ON]).await?;
+    let pair = pair(&[ON]).await?;
+    let node = &pair.primary;
     let (client, mut replicas, mut rng) = (
         node.client(),
         Embedded::both()?,
@@ -150,6 +152,20 @@ async fn local_files_equal_the_database_under_generated_writes_and_schema_change
             .all(|line| !line.contains("is replaced") || line.contains("schema has changed")),
         "{log}"
     );
+    let dir = tidegate_e2e::scratch()?;
+    let [url, other] = [node, &pair.replica].map(|it| it.client().url());
+    let [backups, file] =
+        ["backups", "plain.db"].map(|it| format!("{}/{it}", dir.path().display()));
+    for words in [
+        &["converge", "--url", &url][..],
+        &["scrub", "--url", &url],
+        &["scrub", "--url", &other],
+        &["backup", &url, "--to", &backups],
+        &["restore", &backups, "--file", &file],
+    ] {
+        let (code, said) = tidegate(words, LIMIT).await?;
+        ensure!(code == 0 && !said.contains("left out"), "{words:?}: {said}");
+    }
     Ok(())
 }
 
@@ -245,9 +261,7 @@ async fn a_generation_that_a_promotion_has_lost_is_not_used_again() -> Result<()
     pair.primary.kill()?;
     pair.replica.spawn()?;
     eventually(async || {
-        let (code, said) =
-            tidegate_e2e::node::tidegate(&["promote", &new.url(), "--accept-loss=any"], LIMIT)
-                .await?;
+        let (code, said) = tidegate(&["promote", &new.url(), "--accept-loss=any"], LIMIT).await?;
         ensure!(code == 0, "{said}");
         Ok(())
     })
