@@ -111,7 +111,7 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     let scratch = std::env::temp_dir();
     scratch::check(&scratch).map_err(|error| Error::Scratch(scratch, error))?;
     while serve(config.clone(), &extra, sizes.clone(), &mut signals).await? == Ended::ForRecovery {
-        tracing::info!("starting again, to form a new cluster with the other survivors");
+        tracing::info!("starting again, with a new Raft state");
     }
     Ok(())
 }

@@ -10,7 +10,7 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
@@ -20,6 +20,8 @@ use super::{Control, store};
 /// A member waits for so many steps after it has voted or heard the leader. Three files are stored between a vote and the
 /// winner's first message.
 const SILENCE_STEPS: u32 = 4;
+/// For so many lease periods after its start, a member leaves the election to one that knows a later epoch.
+const DEFERRING_LEASES: u32 = 3;
 
 /// See the module's head.
 pub(super) struct Consensus {
@@ -95,6 +97,7 @@ impl Consensus {
     /// Lets openraft's election timer act only when the others have had their time.
     async fn pace_elections(&self) -> Infallible {
         let (config, terms) = (self.control.raft.runtime_config(), self.control.terms);
+        let defers_until = Instant::now() + terms.lease * DEFERRING_LEASES;
         loop {
             let patience = self.control.steps(SILENCE_STEPS);
             let mut is_due = patience <= terms.renewal();
@@ -103,6 +106,9 @@ impl Consensus {
                 config.elect(false);
                 is_due = self.has_waited(patience).await;
             }
+            // Members whose disks have gone back together could outvote it.
+            is_due &= Instant::now() > defers_until
+                || self.control.latest_grant() <= self.control.agreed().epoch;
             config.elect(is_due && self.is_fit.load(Ordering::Relaxed));
             tokio::time::sleep(terms.renewal() / 3).await;
         }

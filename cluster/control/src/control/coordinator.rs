@@ -297,6 +297,8 @@ impl Coordinator {
             }
         }
         self.highest = self.highest.max(self.control.local_voter.promised());
+        // A member does not report for an epoch that it knows as granted, which this one may have forgotten.
+        self.highest = self.highest.max(self.control.latest_grant() + 1);
         let ballot = Ballot {
             epoch: self.highest.max(state.epoch + 1),
             quorum: members.quorum.clone(),
@@ -381,7 +383,10 @@ impl Coordinator {
                 {
                     return Err(format!("{why}. {RECOVERY_ADVICE}"));
                 }
-                Err(why) if is_over => return Err(why.clone()),
+                Err(why) if is_over => {
+                    self.note_reach(&ballot, &hearing)?;
+                    return Err(why.clone());
+                }
                 Err(_) => deadline,
             };
             if Instant::now() >= wait_until {

@@ -35,6 +35,7 @@ pub mod files;
 #[doc(hidden)]
 pub mod floor;
 mod floor_keeping;
+mod forks;
 mod former_members;
 pub mod founding;
 pub mod full_set;
@@ -178,6 +179,8 @@ pub struct Control {
     outset: Outset,
     /// This member has left its Raft group for a recovery: the node must start again.
     has_left: watch::Sender<bool>,
+    log: store::Log,
+    applied: watch::Receiver<store::Agreed>,
     /// One order to leave is stored at a time.
     leaving: tokio::sync::Mutex<()>,
     /// The latest epoch for which an operator has accepted a loss.
@@ -238,7 +241,9 @@ impl Control {
         let dir = &config.node.data_dir;
         let files = Files::open(dir).map_err(control_error)?;
         let identity = identity(&files, &config.node.id)?;
-        let (log, machine, state) = store::open(&files).map_err(control_error)?;
+        let (mut log, machine, state) = store::open(&files).map_err(control_error)?;
+        log.owner = Some(identity.id);
+        let applied = machine.watch();
         if parts.keeper.is_some() {
             check_database(dir, &state.borrow())?;
         }
@@ -258,7 +263,14 @@ impl Control {
             lease: terms.lease,
         };
         let outranked_by: Option<u64> = files.read(recovery::OUTRANKED).map_err(control_error)?;
-        let raft = Raft::new(identity.id, raft_config(terms)?, network, log, machine).await;
+        let raft = Raft::new(
+            identity.id,
+            raft_config(terms)?,
+            network,
+            log.clone(),
+            machine,
+        )
+        .await;
         let raft = raft.map_err(|error| Error::Unsupported(format!("control plane: {error}")))?;
         let (wishes, wished) = mpsc::channel(WISHES_MAX);
         let began_in = state.borrow().epoch;
@@ -292,6 +304,8 @@ impl Control {
             cut_off: Mutex::default(),
             outset,
             has_left: watch::Sender::new(false),
+            log,
+            applied,
             leaving: tokio::sync::Mutex::default(),
             loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
@@ -349,6 +363,7 @@ impl Control {
         tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
         tasks.spawn("disk pace", self.clone().keep_rehearsing(stop.clone()));
         tasks.spawn("floor", self.clone().keep_storing_floor(stop.clone()));
+        tasks.spawn("forks", self.clone().watch_forks(stop.clone()));
         tasks.spawn("member probes", self.clone().keep_probing(stop.clone()));
         if self.parts.keeper.is_some() {
             tasks.spawn(

@@ -110,6 +110,13 @@ impl Control {
             .collect()
     }
 
+    /// Returns the latest epoch that a member knew to be granted at the last probe.
+    pub(super) fn latest_grant(&self) -> u64 {
+        let probes = self.probes.borrow();
+        let grants = probes.values().flatten().filter_map(|it| it.primary);
+        grants.map(|(epoch, _)| epoch).max().unwrap_or(0)
+    }
+
     /// The members that the last probe did not reach.
     pub(super) fn unreached(&self) -> BTreeSet<MemberId> {
         let probes = self.probes.borrow();

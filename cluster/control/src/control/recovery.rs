@@ -89,7 +89,14 @@ impl Outset {
             {
                 // The id goes last: until then a start begins here again.
                 for name in [
-                    "log", "state", "vote", "promise", FLOOR, OUTRANKED, "member",
+                    store::ADOPTED,
+                    "log",
+                    "state",
+                    "vote",
+                    "promise",
+                    FLOOR,
+                    OUTRANKED,
+                    "member",
                 ] {
                     files.remove(name)?;
                 }

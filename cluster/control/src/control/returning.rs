@@ -37,9 +37,24 @@ impl Control {
         if let Some((epoch, primary)) = latest
             && (1..epoch).contains(&known)
             && primary != self.id
+            && !self.has_live_primary()
             && self.records().contains_key(&primary)
         {
             self.heard.send_replace(latest);
+        }
+    }
+
+    /// While the lease of the agreed primary lasts, a later grant can only belong to a history that was rolled back.
+    fn has_live_primary(&self) -> bool {
+        let (agreed, voter) = (self.agreed(), &self.local_voter);
+        match agreed.primary == Some(self.id) {
+            true => self.parts.lease.is_valid(),
+            false => {
+                voter.promised() <= agreed.epoch
+                    && voter
+                        .silence(agreed.epoch)
+                        .is_some_and(|it| it < self.terms.lease)
+            }
         }
     }
 

@@ -116,7 +116,13 @@ impl Served for Service {
                 let answer: Result<_, RaftError<MemberId>> = raft.vote(vote).await;
                 encode(&answer)
             }
-            ConsensusCall::Append(entries) => encode(&raft.append_entries(entries).await),
+            ConsensusCall::Append(mut entries) => {
+                // After a fork such a commit can have a later term, and openraft would try to apply backwards.
+                entries
+                    .leader_commit
+                    .take_if(|it| control.has_applied(it.index));
+                encode(&raft.append_entries(entries).await)
+            }
             ConsensusCall::Snapshot(part) => encode(&raft.install_snapshot(part).await),
         }
     }
@@ -149,6 +155,7 @@ impl Served for Service {
                 }
                 encode(&terms)
             }
+            WordCall::Lineage => encode(&control.lineage().await),
             WordCall::Compare { floor } => encode(&control.compare_with(&floor).await),
             WordCall::Loss { epoch, loss } => {
                 if epoch == control.local_voter.promised() {

@@ -48,12 +48,16 @@ type Result<T, E = StorageError<MemberId>> = std::result::Result<T, E>;
 /// A full disk is tried again after this time.
 const FULL_PERIOD: Duration = Duration::from_secs(1);
 
+/// The next start takes the state in this file, and an empty log.
+pub(super) const ADOPTED: &str = "adopted";
+
 /// The vote and the log.
 #[derive(Clone)]
 pub struct Log {
     files: Files,
     log: Arc<Mutex<Entries>>,
     pub(super) known_list: KnownList,
+    pub(super) owner: Option<MemberId>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -65,16 +69,16 @@ struct Entries {
 /// The state machine.
 pub struct Machine {
     files: Files,
-    agreed: Agreed,
+    agreed: watch::Sender<Agreed>,
     state: watch::Sender<State>,
     known_list: KnownList,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-struct Agreed {
-    applied: Option<LogId<MemberId>>,
+pub(super) struct Agreed {
+    pub applied: Option<LogId<MemberId>>,
     membership: StoredMembership<MemberId, Record>,
-    state: State,
+    pub state: State,
 }
 
 /// Makes a snapshot of the state at one moment.
@@ -84,7 +88,14 @@ pub struct Copier {
 
 /// Opens both. The state is seen through the `watch`.
 pub fn open(files: &Files) -> std::io::Result<(Log, Machine, watch::Receiver<State>)> {
+    if let Some(adopted) = files.read::<Agreed>(ADOPTED)? {
+        let (purged, entries) = (adopted.applied, BTreeMap::new());
+        files.replace("log", &Entries { purged, entries })?;
+        files.replace("state", &adopted)?;
+        files.remove(ADOPTED)?;
+    }
     let log = Log {
+        owner: None,
         known_list: KnownList::default(),
         log: Arc::new(Mutex::new(files.read("log")?.unwrap_or_default())),
         files: files.clone(),
@@ -95,13 +106,19 @@ pub fn open(files: &Files) -> std::io::Result<(Log, Machine, watch::Receiver<Sta
     let machine = Machine {
         known_list: log.known_list.clone(),
         files: files.clone(),
-        agreed,
+        agreed: watch::Sender::new(agreed),
         state,
     };
     Ok((log, machine, seen))
 }
 
 impl Log {
+    pub(super) fn last_index(&self) -> Option<u64> {
+        let log = self.lock();
+        let last = log.entries.keys().next_back().copied();
+        last.or(log.purged.map(|it| it.index))
+    }
+
     fn lock(&self) -> MutexGuard<'_, Entries> {
         self.log.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -149,8 +166,13 @@ impl RaftLogStorage<Types> for Log {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<MemberId>>> {
-        let vote = self.files.read("vote");
-        vote.map_err(|e| StorageError::from_io_error(ErrorSubject::Vote, ErrorVerb::Read, e))
+        let unread = |e| StorageError::from_io_error(ErrorSubject::Vote, ErrorVerb::Read, e);
+        let mut vote: Option<Vote<MemberId>> = self.files.read("vote").map_err(unread)?;
+        // openraft would let a leader resume its term, in which it would reuse log ids if its disk has gone back.
+        if let Some(vote) = &mut vote {
+            vote.committed &= vote.leader_id().voted_for() != self.owner;
+        }
+        Ok(vote)
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types>) -> Result<()>
@@ -190,13 +212,17 @@ impl RaftLogStorage<Types> for Log {
 }
 
 impl Machine {
+    pub(super) fn watch(&self) -> watch::Receiver<Agreed> {
+        self.agreed.subscribe()
+    }
+
     async fn adopt(&mut self, next: Agreed) -> Result<()> {
         let written = replace(&self.files, "state", next.clone()).await;
         written.map_err(|e| failed(ErrorSubject::StateMachine, e))?;
-        self.agreed = next;
+        self.agreed.send_replace(next.clone());
         self.state.send_if_modified(|state| {
-            let moved = *state != self.agreed.state;
-            state.clone_from(&self.agreed.state);
+            let moved = *state != next.state;
+            *state = next.state;
             moved
         });
         Ok(())
@@ -209,7 +235,8 @@ impl RaftStateMachine<Types> for Machine {
     async fn applied_state(
         &mut self,
     ) -> Result<(Option<LogId<MemberId>>, StoredMembership<MemberId, Record>)> {
-        Ok((self.agreed.applied, self.agreed.membership.clone()))
+        let agreed = self.agreed.borrow();
+        Ok((agreed.applied, agreed.membership.clone()))
     }
 
     async fn apply<I>(&mut self, entries: I) -> Result<Vec<Outcome>>
@@ -217,7 +244,7 @@ impl RaftStateMachine<Types> for Machine {
         I: IntoIterator<Item = Entry<Types>> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut next = self.agreed.clone();
+        let mut next = self.agreed.borrow().clone();
         let mut outcomes = Vec::new();
         for entry in entries {
             next.applied = Some(entry.log_id);
@@ -237,7 +264,7 @@ impl RaftStateMachine<Types> for Machine {
 
     async fn get_snapshot_builder(&mut self) -> Copier {
         Copier {
-            agreed: self.agreed.clone(),
+            agreed: self.agreed.borrow().clone(),
         }
     }
 
@@ -262,7 +289,7 @@ impl RaftStateMachine<Types> for Machine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>> {
-        if self.agreed.applied.is_none() {
+        if self.agreed.borrow().applied.is_none() {
             return Ok(None);
         }
         // The state is durable, so it is its own snapshot.
@@ -418,7 +445,7 @@ mod tests {
             // A third entry, a vote and a state are under way when the power fails.
             let mut more = log.lock().clone();
             more.entries.insert(2, entry(1, 2));
-            let mut later = machine.agreed.clone();
+            let mut later = machine.agreed.borrow().clone();
             later.state.epoch = 9;
             crash(dir.path(), "log", &more, done, || {});
             crash(dir.path(), "vote", &Vote::new(2, 3), done, || {});
@@ -430,7 +457,7 @@ mod tests {
             let voted = log.read_vote().await.unwrap().unwrap();
             assert!(voted == vote || (done > 2 && voted == Vote::new(2, 3)));
             assert!(state.borrow().epoch == if done == STEPS_MAX { 9 } else { 0 });
-            assert!(machine.agreed.applied.is_some());
+            assert!(machine.agreed.borrow().applied.is_some());
         }
     }
 }

@@ -66,6 +66,8 @@ pub enum WordCall {
         /// The highest that a member knows.
         floor: Floor,
     },
+    /// Changes nothing. Answered with how far the member has come in the consensus.
+    Lineage,
     /// The member is about to be elected after a rollback.
     Loss {
         /// The epoch that it will begin.

@@ -211,7 +211,7 @@ impl Control {
         Ok(String::new())
     }
 
-    /// Ends when this member has left its group for a recovery. The node must then stop, and start again.
+    /// Ends when this member has left its group for a recovery, or its log after a fork. The node must then stop, and start again.
     pub async fn left(&self) {
         // The sender lives in self.
         self.has_left
