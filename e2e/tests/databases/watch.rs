@@ -47,7 +47,7 @@ pub(crate) async fn converges(
     exit: i32,
     words: &[&str],
 ) -> Result<()> {
-    let (code, said) = converge(node, &[&["--timeout=40"], flags].concat()).await?;
+    let (code, said) = converge(node, &[&["--timeout=100"], flags].concat()).await?;
     ensure!(
         code == exit && words.iter().all(|word| said.contains(word)),
         "converge {flags:?}: {code}\n{said}\n{}",

@@ -7,6 +7,13 @@ async fn lose_last_row(node: &mut Node) -> Result<PathBuf> {
     fill(&node.client()).await?;
     let dir = dir_of(node, "shop").await?;
     restart(node, None)?;
+    eventually(async || scan(node).await).await?;
+    // An older snapshot keeps the idle checkpoint from moving the row out of the log.
+    let client = node.client().in_database("shop");
+    let mut reader = client.stream();
+    for sql in ["BEGIN TRANSACTION READONLY", SCAN] {
+        reader.execute(sql, &[]).await.rows()?;
+    }
     write(node, "shop", 0).await?;
     node.kill()?;
     std::fs::write(dir.join("tidegate.db-wal"), [])?;
