@@ -9,6 +9,7 @@ use crate::storm::drill::Drill;
 use crate::storm::drill::clock::unix_time;
 use crate::storm::drill::inspection::first_json;
 use crate::storm::drill::restores::green_until;
+use crate::storm::drill::site::SHARDS;
 
 const TAKE_BACK: &str = "tidegate backup take-back";
 const ARCHIVING_MAX: Duration = Duration::from_secs(150);
@@ -107,7 +108,9 @@ impl Drill {
         let Some((cluster, due)) = self.discarded.take() else {
             return Ok(());
         };
-        let answer = first_json(said)?;
+        let all = first_json(said)?;
+        // `default` lives on the first shard.
+        let answer = all["shards"].get(SHARDS[0]).unwrap_or(&all);
         let place = answer["discarded"].as_str();
         let place = place.and_then(|it| it.get(it.rfind("discarded/")?..));
         let place = place.with_context(|| format!("nothing was set aside: {said}"))?;
