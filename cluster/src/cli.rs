@@ -5,8 +5,8 @@ use std::time::Duration;
 
 pub use tidegate_cli::{Exit, Failure, Output};
 use tidegate_cli::{ServeArgs, fit_into};
-use tidegate_node::capacity;
 use tidegate_node::options::to_usize;
+use tidegate_node::{capacity, stderr};
 
 use crate::autosize::{Limits, Sizes};
 use crate::daemon::{self, Error};
@@ -17,6 +17,7 @@ const THREADS_TIME: Duration = Duration::from_millis(500);
 
 /// Parses the command line and runs it.
 pub fn main() -> ExitCode {
+    let _flush = stderr::FlushOnDrop;
     tidegate_cli::main(serve, preflight::problems, env!("TIDEGATE_LONG_VERSION"))
 }
 
@@ -32,11 +33,12 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
         let cpus = config.node.cpus.unwrap_or(limits.cpus.ceil() as u64);
         fit_into(memory, cpus, sizes.result_bytes_max.value);
     }
+    capacity::require_threads(to_usize(sizes.workers.value)).map_err(Failure::usage)?;
+    stderr::start().map_err(Failure::usage)?;
     telemetry::init(&config.log).map_err(Failure::usage)?;
     for warning in warnings {
         tracing::warn!("{warning}");
     }
-    capacity::require_threads(to_usize(sizes.workers.value)).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(to_usize(sizes.workers.value))
         .thread_name("tidegate-async")

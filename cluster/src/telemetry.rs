@@ -3,11 +3,12 @@
 use std::io::IsTerminal;
 
 use tidegate_engine::tenant::SPAN;
-use tracing::{Event, Subscriber};
+use tidegate_node::stderr::{Kind, Lines};
+use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
 use tracing_subscriber::fmt::format::{JsonFields, Writer};
-use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormattedFields};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormattedFields, MakeWriter};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
@@ -45,6 +46,8 @@ pub enum Error {
 }
 
 /// Installs the process's log output. Call it once, from main.
+///
+/// The thread that logs a line writes it, so nothing needs a flush at exit. Only `tidegate serve` adds a queue.
 pub fn init(config: &LogConfig) -> Result<(), Error> {
     let filter = filter(config)?;
     let terminal = std::io::stderr().is_terminal();
@@ -54,7 +57,7 @@ pub fn init(config: &LogConfig) -> Result<(), Error> {
         LogFormat::Json => true,
     };
     let registry = tracing_subscriber::registry().with(filter);
-    let layer = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    let layer = tracing_subscriber::fmt::layer().with_writer(StandardError);
     if json {
         let layer = layer.json().flatten_event(true).with_current_span(false);
         registry
@@ -78,6 +81,24 @@ pub(crate) fn filter(config: &LogConfig) -> Result<EnvFilter, ParseError> {
         }
     }
     EnvFilter::try_new(&level)
+}
+
+/// Tells audit lines from others. The formatting layer passes each event in one write.
+struct StandardError;
+
+impl MakeWriter<'_> for StandardError {
+    type Writer = Lines;
+
+    fn make_writer(&self) -> Lines {
+        Lines(Kind::Other)
+    }
+
+    fn make_writer_for(&self, metadata: &Metadata<'_>) -> Lines {
+        match metadata.target() {
+            "audit" => Lines(Kind::Audit),
+            _ => Lines(Kind::Other),
+        }
+    }
 }
 
 /// Adds the field `database` to the JSON lines of a named database.

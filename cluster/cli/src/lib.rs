@@ -43,7 +43,6 @@ mod status;
 mod store;
 mod token;
 
-use std::io::Write;
 use std::process::ExitCode;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -233,8 +232,7 @@ pub fn main(
         Ok(exit) => exit.into(),
         Err(failure) => {
             let message = terminal::inert(&failure.message, &std::io::stderr());
-            // The terminal may be gone.
-            writeln!(std::io::stderr(), "tidegate: {message}").ok();
+            tidegate_node::stderr::say(&format!("tidegate: {message}"));
             interrupt::exit_if_interrupted();
             failure.exit.into()
         }

@@ -6,6 +6,7 @@
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`], [`underway`] | the node's status and readiness checks, and the progress of its copies |
+//! | `stderr` | the queue between a node and the reader of its log |
 //! | `exits` | the conditions of a node that keep its rows from leaving |
 //! | [`archive_end`], [`convergence`] | judgements of an archive, and of an operator's consistency check |
 //! | [`tasks`], [`threads`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
@@ -31,6 +32,8 @@ pub mod options;
 pub mod scratch;
 pub mod seen;
 pub mod status;
+#[doc(hidden)]
+pub mod stderr;
 pub mod tasks;
 pub mod threads;
 pub mod underway;

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use tidegate_engine::Role;
+use tidegate_node::stderr;
 use tidegate_replica::source::followers::FollowerStatus;
 use tokio::time::timeout;
 
@@ -26,7 +27,7 @@ impl Node {
             Err(error @ Error::Fatal(_)) => {
                 // No ordered shutdown: closing would write, and no write can be trusted any more.
                 tracing::error!(%error, "exiting at once");
-                std::process::exit(tidegate_node::error::Exit::Fatal as i32);
+                stderr::exit(tidegate_node::error::Exit::Fatal as i32);
             }
             Err(error) => tracing::error!(%error, "stopping"),
         }
@@ -38,7 +39,7 @@ impl Node {
             }
             if !matches!(outcome, Ok(Ended::ForRecovery)) {
                 tracing::warn!("a second signal: exiting at once");
-                std::process::exit(EXIT_SECOND_SIGNAL);
+                stderr::exit(EXIT_SECOND_SIGNAL);
             }
             // The recovery goes on at the next start.
             outcome = Ok(Ended::BySignal);

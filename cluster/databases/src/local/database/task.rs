@@ -173,7 +173,7 @@ impl Database {
         };
         if !engine.has_panicked() {
             tracing::error!(why, "the storage failed: exiting at once");
-            std::process::exit(Exit::Fatal as i32);
+            tidegate_node::stderr::exit(Exit::Fatal as i32);
         }
         true
     }
