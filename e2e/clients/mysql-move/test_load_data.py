@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pymysql
 from harness.mysql import MySql
+from harness.servers import CONCURRENT
 from harness.shards import shards
-from moving import Compared, reference
+from moving import Compared, OnPair, reference
 
 
 def connect(port: int, packet_bytes: int = 16384, database: str = "tidegate") -> MySql:
@@ -32,15 +33,62 @@ def connect(port: int, packet_bytes: int = 16384, database: str = "tidegate") ->
     return session
 
 
-def begin_load(session: MySql) -> socket.socket:
+def begin_load(session: MySql, rest: bytes = b"") -> socket.socket:
     """Sends more rows than one INSERT takes, but not the end of the file."""
     link: socket.socket = vars(session.connection)["_sock"]
     query = b"\x03LOAD DATA LOCAL INFILE 'rows' INTO TABLE t"
-    rows = b"".join(b"%d\n" % n for n in range(600))
+    rows = b"".join(b"%d%s\n" % (n, rest) for n in range(600))
     link.sendall(len(query).to_bytes(4, "little") + query)
     assert link.recv(4096)[4] == 0xFB
     link.sendall(len(rows).to_bytes(3, "little") + b"\x02" + rows)
     return link
+
+
+def end_load(link: socket.socket) -> int:
+    """Sends one more row and the end of the file. Returns the number of the error, or 0."""
+    link.sendall(b"\x04\0\0\x03600\n" + b"\0\0\0\x04")
+    answer = link.recv(4096)
+    return int.from_bytes(answer[5:7], "little") if answer[4] else 0
+
+
+class PausedSender(OnPair):
+    """A load that held a lock during its pause would be rolled back, or make the other writer fail."""
+
+    openings: tuple[tuple[str, ...], ...] = ((), ("SET autocommit = 0",))
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.ours.script("DROP TABLE IF EXISTS t", "CREATE TABLE t (id INT PRIMARY KEY, a TEXT)")
+        self.ours.run("SET innodb_lock_wait_timeout = 10")
+        self.primary.converge()
+
+    def test_others_write_while_a_file_arrives(self) -> None:
+        for node in (self.primary, self.replica):
+            for opening in self.openings:
+                with connect(node.mysql_port) as session:
+                    session.script(*opening)
+                    link = begin_load(session, b"\t" + b"x" * 300)
+                    self.ours.run("INSERT INTO t VALUES (0, 'first')")
+                    self.assertEqual(end_load(link), 0)
+                    self.assertEqual(session.run("SELECT count(*), sum(length(a)) FROM t"), [(601, 599 * 300 + 5)])
+                    session.run("ROLLBACK")
+                    self.assertEqual(self.ours.run("SELECT count(*) FROM t"), [(1 if opening else 601,)])
+                    self.ours.run("DELETE FROM t")
+
+    def test_a_kill_or_a_dropped_table_fails_the_load_and_keeps_its_connection(self) -> None:
+        session = self.enterContext(connect(self.primary.mysql_port))
+        [(number,)] = session.run("SELECT CONNECTION_ID()")
+        for sql, code in ((f"KILL QUERY {number}", 1317), ("DROP TABLE t", 1146)):
+            self.assertEqual(session.run("SELECT count(*) FROM t"), [(0,)])
+            link = begin_load(session)
+            self.ours.run(sql)
+            self.assertEqual(end_load(link), code)
+        self.assertEqual(session.run("SELECT 1"), [(1,)])
+
+
+class ConcurrentPausedSender(PausedSender):
+    arguments = CONCURRENT
+    openings = (*PausedSender.openings, ("BEGIN",), ("BEGIN", "SELECT * FROM t WHERE id = -1"))
 
 
 class LoadData(Compared):

@@ -11,6 +11,7 @@
 //! | `reading`, `locks` | the snapshot of a transaction before its first write; locking reads, table locks and named locks |
 //! | `read_lock`, `shared_snapshots` | one moment for the connections of a dump |
 //! | `restoring`, `dump_state` | the load of a dump whose rows need loose constraints |
+//! | `loading`, `spool` | the rows of a LOAD DATA; its file while that arrives |
 //! | `narrow_text` | the dump of a table whose text MySQL could not store |
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
@@ -79,6 +80,7 @@ mod set;
 mod sharding;
 mod shared_snapshots;
 mod sleep;
+mod spool;
 mod step;
 mod streaming;
 mod surveying;

@@ -14,6 +14,7 @@ use super::error::ends_transaction;
 use super::planning::Verb;
 use super::program_state::{RunningLoad, UsedVariables};
 use super::raised::shift_row;
+use super::run::Frame;
 use super::session::Session;
 use super::transaction::lost;
 use super::write_memory;
@@ -32,8 +33,36 @@ pub(super) struct Loading<'a> {
 }
 
 impl Session {
-    /// Opens the span of a load.
-    pub(super) async fn begin_load(&mut self, load: &Load) -> Result<(), MysqlError> {
+    /// Returns true if the session holds nothing that it would lose by being idle until a whole file has arrived.
+    pub(super) fn may_spool(&self) -> bool {
+        let is_free = match self.transaction.reading {
+            Some(_) => !self.has_fixed_snapshot(),
+            None => !self.has_engine_transaction(),
+        };
+        is_free && !self.holds_any_lock()
+    }
+
+    /// Checks the table, its columns and the client's rights in a frame that it rolls back. Needs [`Self::may_spool`].
+    pub(super) async fn rehearse_load(&mut self, load: &Load) -> Result<(), MysqlError> {
+        self.admit_load().await?;
+        // The client's transaction has at most a snapshot, which its first write would give up anyway.
+        let of_client = std::mem::take(&mut self.transaction);
+        self.forget_transaction().await;
+        let frame = match self.is_concurrent() {
+            true => Frame::Concurrent,
+            false => Frame::Transaction,
+        };
+        let mut checked = self.open_frame(frame).await;
+        if checked.is_ok() {
+            checked = Loading::new(self, load).await.map(drop);
+        }
+        let closed = self.close_frame(frame, false).await;
+        self.transaction = of_client;
+        self.note_new_snapshot();
+        checked.and(closed)
+    }
+
+    async fn admit_load(&mut self) -> Result<(), MysqlError> {
         if self.lost.is_some() {
             return Err(lost());
         }
@@ -43,7 +72,12 @@ impl Session {
             self.own_lock_wait,
         ) = (false, false, None);
         self.check_access(Verb::Writes, &Plan::Nothing).await?;
-        self.settle_temporary().await?;
+        self.settle_temporary().await
+    }
+
+    /// Opens the span of a load.
+    pub(super) async fn begin_load(&mut self, load: &Load) -> Result<(), MysqlError> {
+        self.admit_load().await?;
         self.begin_implicitly().await?;
         self.begin_writing().await?;
         self.pass_on_foreign_keys().await?;

@@ -1,4 +1,6 @@
 //! Receives the file of a LOAD DATA LOCAL. A client sends all of it before it reads an answer, even an error.
+//!
+//! The file goes to a spool before the load takes any lock. What is not spooled is loaded as it arrives (ADR 448).
 
 use tidegate_engine::activity::Scope;
 use tidegate_mysql_dialect::MysqlError;
@@ -10,13 +12,23 @@ use tidegate_mysql_wire::packet::Packets;
 use tidegate_mysql_wire::reply::Answer;
 use tokio::time::timeout;
 
-use super::{COUNTED_BYTES, Connection, Held};
+use super::{COUNTED_BYTES, Connection, Held, gone};
 use crate::crossing::{FILE, Frame, KILL, Visit};
+use crate::error::closing;
 use crate::handshake::Broken;
 use crate::loading::Loading;
+use crate::spool::Spool;
 
 /// Begins the packet that asks a client for a file.
 const REQUEST: u8 = 0xfb;
+
+/// Says how far a client is with its file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sender {
+    Unasked,
+    Sending,
+    Done,
+}
 
 impl Connection {
     /// Routes and runs a LOAD DATA.
@@ -36,7 +48,12 @@ impl Connection {
         };
         self.session.route(&insert, &[], None).await?;
         let running = self.session.begin_statement(text, statement);
-        let answer = match self.load_in_frame(&load).await {
+        let mut sender = Sender::Unasked;
+        let loaded = Box::pin(self.load_file(&load, &mut sender)).await;
+        while sender == Sender::Sending && matches!(loaded, Err(Broken::Told(_))) {
+            self.next_packet(&mut sender).await?;
+        }
+        let answer = match loaded {
             Ok(answer) => Ok(answer),
             Err(Broken::Told(error)) => Err(error),
             Err(Broken::Gone) => return Err(Broken::Gone),
@@ -66,24 +83,91 @@ impl Connection {
         }
     }
 
-    async fn load_in_frame(&mut self, load: &Load) -> Result<Answer, Broken> {
+    async fn load_file(&mut self, load: &Load, sender: &mut Sender) -> Result<Answer, Broken> {
+        let mut spooled = (Spool::default(), Vec::new());
+        if self.session.may_spool() {
+            Box::pin(self.session.rehearse_load(load)).await?;
+            spooled = Box::pin(self.spool(load, sender)).await?;
+            if self.session.is_in_foreign() {
+                let why = "the database has moved to another shard during this load: connect again";
+                return Err(closing(why).into());
+            }
+        }
         Box::pin(self.session.begin_load(load)).await?;
-        let mut is_sending = false;
-        let loaded = Box::pin(self.receive(load, &mut is_sending)).await;
+        let loaded = Box::pin(self.write_file(load, spooled, sender)).await;
         self.session.programs.load = None;
         let loaded = Box::pin(self.session.close_span(loaded)).await;
-        while is_sending && matches!(loaded, Err(Broken::Told(_))) {
-            is_sending = !self.file_packet().await?.0.is_empty();
-        }
         Ok(loaded?.answer(&mut self.session))
     }
 
-    async fn receive<'a>(
+    /// Receives as much of the file as a spool takes. Also returns the memory of a packet that did not fit.
+    async fn spool(
+        &mut self,
+        load: &Load,
+        sender: &mut Sender,
+    ) -> Result<(Spool, Vec<Held>), Broken> {
+        let mut spool = Spool::default();
+        let slot = &self.session.server.front.engine;
+        let Some(dir) = slot.get().map(|it| it.store().dir().to_owned()) else {
+            return Ok((spool, Vec::new()));
+        };
+        self.ask_for_file(load, sender).await?;
+        while *sender == Sender::Sending {
+            let (packet, held) = self.next_packet(sender).await?;
+            if self.session.activity.must_stop() {
+                self.session.check_stop()?;
+            }
+            if let Err(error) = spool.push(&dir, packet).await {
+                tracing::warn!(%error, "a LOAD DATA holds the write lock while the rest of its file arrives");
+                return Ok((spool, held));
+            }
+        }
+        Ok((spool, Vec::new()))
+    }
+
+    /// Writes the rows of the spool, and then those that the client has yet to send.
+    async fn write_file<'a>(
         &mut self,
         load: &'a Load,
-        is_sending: &mut bool,
+        (mut spool, held): (Spool, Vec<Held>),
+        sender: &mut Sender,
     ) -> Result<Loading<'a>, Broken> {
         let mut loading = Loading::new(&mut self.session, load).await?;
+        if *sender == Sender::Unasked {
+            self.ask_for_file(load, sender).await?;
+        }
+        while let Some(piece) = spool.pop().await.map_err(unreadable)? {
+            let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
+            loading.feed(&mut self.session, &piece).await?;
+            self.check_wanted(*sender).await?;
+        }
+        drop((spool, held));
+        if *sender == Sender::Done {
+            let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
+            loading.feed(&mut self.session, &[]).await?;
+        }
+        while *sender == Sender::Sending {
+            let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
+            let (packet, _held) = self.next_packet(sender).await?;
+            loading.feed(&mut self.session, &packet).await?;
+        }
+        Ok(loading)
+    }
+
+    /// Fails if the client has gone or the node stops, and takes note of a guest's kill. It does not wait.
+    async fn check_wanted(&mut self, sender: Sender) -> Result<(), Broken> {
+        let activity = self.session.activity.clone();
+        let of_guest = self.session.is_guest().then_some(&activity);
+        tokio::select! {
+            biased;
+            () = activity.terminated() => Err(Broken::Gone),
+            () = self.server.front.stopping.cancelled() => Err(Broken::Gone),
+            () = gone(&mut self.wire, of_guest), if sender == Sender::Done => Err(Broken::Gone),
+            () = self.session.meanwhile(std::future::ready(())) => Ok(()),
+        }
+    }
+
+    async fn ask_for_file(&mut self, load: &Load, sender: &mut Sender) -> Result<(), Broken> {
         self.packets.add(|out| {
             out.push(REQUEST);
             out.extend_from_slice(load.file.as_bytes());
@@ -93,14 +177,16 @@ impl Connection {
             true => self.send_frames(Some(Frame::File(sequence))).await?,
             false => self.flush().await?,
         }
-        (self.wire.sequence, *is_sending) = (sequence, true);
-        while *is_sending {
-            let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
-            let (packet, _held) = self.file_packet().await?;
-            *is_sending = !packet.is_empty();
-            loading.feed(&mut self.session, &packet).await?;
+        (self.wire.sequence, *sender) = (sequence, Sender::Sending);
+        Ok(())
+    }
+
+    async fn next_packet(&mut self, sender: &mut Sender) -> Result<(Vec<u8>, Vec<Held>), Broken> {
+        let (packet, held) = self.file_packet().await?;
+        if packet.is_empty() {
+            *sender = Sender::Done;
         }
-        Ok(loading)
+        Ok((packet, held))
     }
 
     fn hold_line(&self, bytes: usize) -> Result<Option<Held>, MysqlError> {
@@ -147,4 +233,9 @@ impl Connection {
         }
         read.map_err(|_| Broken::Gone)
     }
+}
+
+fn unreadable(error: tidegate_engine::Error) -> MysqlError {
+    let message = format!("Error reading the spooled file ({error}): check the node's disk");
+    MysqlError::of(errors::UNKNOWN_ERROR, message)
 }
