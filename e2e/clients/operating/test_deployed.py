@@ -1,13 +1,17 @@
 """Operations as a node is deployed: under the unit's system call filter, in a sandbox, and with linked files."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
 import unittest
+from contextlib import suppress
 from pathlib import Path
 
+from confined import UNIT
 from harness.evidence import scratch_directory
+from harness.mysql import MySql
 from harness.servers import Node, single_node
 
 DAEMON = os.environ["TIDEGATE_BIN"]
@@ -58,6 +62,37 @@ class Deployed(unittest.TestCase):
         for node in (replica, primary):
             node.stop()
             self.assertEqual(node.process.returncode, 0, node.log())
+
+    def test_named_databases_lower_their_priority_only_under_a_unit_that_allows_it(self):
+        of_unit = re.findall(r"^Environment=(.*)$", UNIT.read_text(), re.MULTILINE)
+        usual = os.getpriority(os.PRIO_PROCESS, 0)
+        for variables, expected in (([], usual), (of_unit, min(usual + 5, 19))):
+            node = Node("n1", "--role=primary")
+            node.command[:0] = ["env", "INVOCATION_ID=1", *variables, *CONFINED]
+            with node:
+                node.wait_ready()
+                self.succeed(DAEMON, "db", "enable", "--url", node.url)
+                self.succeed(DAEMON, "db", "create", "shop", "--url", node.url)
+                self.succeed(DAEMON, "sql", f"{node.url}/db/shop", "-c", ROWS)
+                found = set()
+                for thread in Path(f"/proc/{node.process.pid}/task").iterdir():
+                    with suppress(ProcessLookupError):
+                        found.add(os.getpriority(os.PRIO_PROCESS, int(thread.name)))
+                self.assertNotIn("SETPRIORITY", node.log())
+                self.assertEqual(found, {usual, expected})
+
+    def test_a_file_that_outgrows_its_spool_is_loaded(self):
+        (volume := self.directory / "volume").mkdir()
+        # The reserve and the margin leave about 2 MiB to spools.
+        self.succeed("mount", "-t", "tmpfs", "-o", "size=77m", "tmpfs", volume)
+        self.addCleanup(run, "umount", volume)
+        rows = [(n, f"{n:05}" * 1000) for n in range(800)]
+        (file := self.directory / "rows").write_text("".join(f"{n}\t{text}\n" for n, text in rows))
+        with single_node(data=volume / "data") as node, MySql(node.mysql_port, local_infile=True) as session:
+            session.run("CREATE TABLE t (id INT PRIMARY KEY, a TEXT)")
+            session.run(f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE t")
+            self.assertTrue(session.run("SELECT * FROM t ORDER BY id") == rows)
+            self.assertIn("the spool is at its limit", node.log())
 
     def test_a_statement_is_stopped_at_the_memory_limit_where_no_page_faults_are_counted(self):
         node = Node("n1", "--role=primary", "--memory=256MiB")

@@ -75,8 +75,10 @@ fn start(workers: usize) -> Option<Runtime> {
         .ok()
 }
 
-/// The systemd unit forbids the call, and that of earlier releases kills the process for it.
+/// The systemd unit of an earlier release may kill the process for the call, so a unit that allows it says so. No
+/// release takes a variable with this prefix for a misspelt key.
 fn may_set_priority() -> bool {
     std::env::var_os("INVOCATION_ID").is_none()
+        || std::env::var_os("TIDEGATE_SERVICE_ALLOWS_SETPRIORITY").is_some_and(|it| it == "1")
         || std::fs::read_to_string("/proc/self/status").is_ok_and(|it| it.contains("Seccomp:\t0"))
 }
