@@ -11,6 +11,7 @@
 //! | [`control`] | managed clusters: elections and automatic failover |
 //! | [`guards`], [`tls`], [`auth`], [`enforcement`], [`reload`] | TLS and authentication, reloaded without a restart |
 //! | [`status`], `monitor`, [`health`], [`metrics`] | status, readiness checks and metrics |
+//! | `agreement`, `machine` | the settings that must agree, and what the system allows, for `doctor` and the metrics |
 //! | [`backup`] | backups and point-in-time recovery |
 //! | `dashboard` | the page at `/ui/`, and the relay behind it |
 //! | `repairs` | who agrees with whom, and whose rows may overwrite the others |
@@ -21,12 +22,14 @@
 
 mod activity;
 pub mod admin;
+mod agreement;
 pub mod cli;
 mod compaction;
 pub mod daemon;
 mod dashboard;
 mod databases;
 pub mod health;
+mod machine;
 pub mod metrics;
 mod monitor;
 mod openapi;

@@ -5,8 +5,10 @@ mod changes;
 mod databases;
 mod locks;
 mod out;
+mod process;
 mod replication;
 mod scrub;
+mod setup;
 mod sync;
 
 use std::collections::BTreeMap;
@@ -33,6 +35,7 @@ use crate::scrub::Scrubber;
 use crate::status::readiness::{self, Bounds, Check};
 use crate::status::{NodeStatus, Role};
 use out::{Labels, Out};
+use setup::Setup;
 
 /// Makes the text.
 #[derive(Debug, Default)]
@@ -43,6 +46,7 @@ pub struct Metrics {
     mirrors: databases::Slot<Mirrors>,
     scrubber: databases::Slot<Scrubber>,
     control: databases::Slot<Control>,
+    setup: OnceLock<Setup>,
 }
 
 /// Counts how often the node became ready and unready.
@@ -172,8 +176,14 @@ impl Metrics {
             databases: None,
             mirrors: self.mirrors(),
             scrubs: self.scrubber.0.get().map(|it| it.figures()),
+            setup: self.setup().cloned(),
             is_of_node: true,
         }
+    }
+
+    fn setup(&self) -> Option<&Setup> {
+        let node = self.all_databases()?;
+        Some(self.setup.get_or_init(|| Setup::of(node)))
     }
 
     /// Notes whether the node is ready; called by the monitor too, so that a short change
@@ -209,6 +219,7 @@ struct Scrape {
     databases: Option<(Summary, u64)>,
     mirrors: Report,
     scrubs: Option<crate::scrub::Figures>,
+    setup: Option<Setup>,
     is_of_node: bool,
     insecure_listen: bool,
 }
@@ -223,6 +234,9 @@ impl Collector for Scrape {
         if self.is_of_node {
             changes::write(&mut out)?;
             sync::write(&mut out, &self.mirrors)?;
+        }
+        if let Some(setup) = &self.setup {
+            setup.write(&mut out)?;
         }
         if let Some(figures) = &self.scrubs {
             scrub::write(&mut out, figures)?;
@@ -246,8 +260,13 @@ impl Collector for Scrape {
 
 impl Scrape {
     fn text(self) -> String {
-        let mut registry = Registry::with_prefix("tidegate");
-        registry.register_collector(Box::new(self));
+        let mut registry = Registry::default();
+        if self.is_of_node {
+            let standard = registry.sub_registry_with_prefix("process");
+            standard.register_collector(Box::new(process::Process));
+        }
+        let own = registry.sub_registry_with_prefix("tidegate");
+        own.register_collector(Box::new(self));
         let mut text = String::new();
         encode(&mut text, &registry).expect("a String takes everything");
         text
@@ -370,6 +389,15 @@ impl Scrape {
             "backup_proven_timestamp_seconds",
             "Last successful restore verification, as a Unix time; before the first one, the start of the archive",
             backup.map(|backup| (vec![], backup.proven_ms as f64 / 1e3)),
+        )?;
+        let dropped = tidegate_node::stderr::dropped();
+        out.counters(
+            "log_lines_dropped",
+            "Log lines that standard error did not take",
+            [
+                (vec![("kind", "audit")], dropped.audit),
+                (vec![("kind", "other")], dropped.other),
+            ],
         )?;
         let insecure = f64::from(u8::from(self.insecure_listen));
         out.gauge(

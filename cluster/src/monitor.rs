@@ -61,6 +61,7 @@ pub async fn run(
         }
         note(&health, &status, &data_dir, (read.take(), write.take()));
         tell_change(&health, &mut ready);
+        crate::health::past::observe_damage();
         warn_of_expiry(&health, &mut warned);
     }
 }

@@ -208,3 +208,71 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} had a mirror for embedded replicas that differed from its database"
           runbook: docs/monitoring.md#tidegatemirrordiffered
+
+      - alert: TidegateMemoryHigh
+        expr: process_resident_memory_bytes / tidegate_system_memory_bytes > 0.9
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory"
+          runbook: docs/monitoring.md#tidegatememoryhigh
+
+      - alert: TidegateCpuSaturated
+        expr: rate(process_cpu_seconds_total[5m]) / tidegate_system_cpus > 0.9
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses nearly all of its CPU time"
+          runbook: docs/monitoring.md#tidegatecpusaturated
+
+      # Other programs export the same metric. The node may be down at the moment.
+      - alert: TidegateRestarting
+        expr: |
+          changes(process_start_time_seconds[1h]) > 2
+            and on (namespace, job, instance) last_over_time(tidegate_build_info[1h])
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times within an hour"
+          runbook: docs/monitoring.md#tidegaterestarting
+
+      # A rolling restart of three members may take three epochs. A starting node reports 0, or an old epoch.
+      - alert: TidegateFrequentElections
+        expr: |
+          max by (namespace, job) (tidegate_epoch)
+            - min_over_time((max by (namespace, job) (tidegate_epoch > 0))[30m:30s]) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "The epoch of {{ $labels.job }} has risen by {{ $value }} within 30 minutes"
+          runbook: docs/monitoring.md#tidegatefrequentelections
+
+      # The wait lets a rolling restart change a setting.
+      - alert: TidegateSettingsDiffer
+        expr: |
+          max by (namespace, job, key) (tidegate_setting_digest)
+            != min by (namespace, job, key) (tidegate_setting_digest)
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The nodes of {{ $labels.job }} disagree on {{ $labels.key }}"
+          runbook: docs/monitoring.md#tidegatesettingsdiffer
+
+      - alert: TidegateDataInMemory
+        expr: tidegate_data_in_memory == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has its data directory in memory"
+          runbook: docs/monitoring.md#tidegatedatainmemory
+
+      - alert: TidegateLogLinesDropped
+        expr: sum by (namespace, job, instance) (increase(tidegate_log_lines_dropped_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has dropped log lines"
+          runbook: docs/monitoring.md#tidegateloglinesdropped

@@ -312,3 +312,164 @@ tests:
             exp_annotations:
               summary: n1 had a mirror for embedded replicas that differed from its database
               runbook: docs/monitoring.md#tidegatemirrordiffered
+
+  - name: a node nears its memory limit
+    interval: 1m
+    input_series:
+      - series: process_resident_memory_bytes{job="db", instance="n1"}
+        values: 50x4 95x10
+      - series: tidegate_system_memory_bytes{job="db", instance="n1"}
+        values: 100x15
+      - series: process_resident_memory_bytes{job="db", instance="n2"}
+        values: 85x15
+      - series: tidegate_system_memory_bytes{job="db", instance="n2"}
+        values: 100x15
+    alert_rule_test:
+      - alertname: TidegateMemoryHigh
+        eval_time: 9m
+        exp_alerts: []
+      - alertname: TidegateMemoryHigh
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 uses 95% of its memory
+              runbook: docs/monitoring.md#tidegatememoryhigh
+
+  - name: a node uses up its CPU quota
+    interval: 1m
+    input_series:
+      - series: process_cpu_seconds_total{job="db", instance="n1"}
+        values: 0+15x30
+      - series: tidegate_system_cpus{job="db", instance="n1"}
+        values: 0.25x30
+      - series: process_cpu_seconds_total{job="db", instance="n2"}
+        values: 0+15x30
+      - series: tidegate_system_cpus{job="db", instance="n2"}
+        values: 2x30
+    alert_rule_test:
+      - alertname: TidegateCpuSaturated
+        eval_time: 14m
+        exp_alerts: []
+      - alertname: TidegateCpuSaturated
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 uses nearly all of its CPU time
+              runbook: docs/monitoring.md#tidegatecpusaturated
+
+  - name: a node keeps restarting, and so does another program
+    interval: 1m
+    input_series:
+      - series: process_start_time_seconds{job="db", instance="n1"}
+        values: 1x4 2x4 3x4 4 stale
+      - series: tidegate_build_info{job="db", instance="n1"}
+        values: 1x15 stale
+      - series: process_start_time_seconds{job="db", instance="n2"}
+        values: 1x4 2x20
+      - series: tidegate_build_info{job="db", instance="n2"}
+        values: 1x25
+      - series: process_start_time_seconds{job="web", instance="w1"}
+        values: 1+1x25
+    alert_rule_test:
+      - alertname: TidegateRestarting
+        eval_time: 14m
+        exp_alerts: []
+      - alertname: TidegateRestarting
+        eval_time: 70m
+        exp_alerts: []
+      - alertname: TidegateRestarting
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 has restarted 3 times within an hour
+              runbook: docs/monitoring.md#tidegaterestarting
+
+  - name: several elections fall between two scrapes, while another cluster only starts
+    interval: 1m
+    input_series:
+      - series: tidegate_epoch{job="db", instance="n1"}
+        values: 1x4 4x4 6x40
+      - series: tidegate_epoch{job="calm", instance="n1"}
+        values: 0 9x50
+      - series: tidegate_epoch{job="calm", instance="n2"}
+        values: 0x4 2 9x45
+    alert_rule_test:
+      - alertname: TidegateFrequentElections
+        eval_time: 9m
+        exp_alerts: []
+      - alertname: TidegateFrequentElections
+        eval_time: 45m
+        exp_alerts: []
+      - alertname: TidegateFrequentElections
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db}
+            exp_annotations:
+              summary: The epoch of db has risen by 5 within 30 minutes
+              runbook: docs/monitoring.md#tidegatefrequentelections
+
+  - name: one setting stays unequal, and another is rolled out
+    interval: 1m
+    input_series:
+      - series: tidegate_setting_digest{job="db", instance="n1", key="sql.foreign_keys"}
+        values: 7x40
+      - series: tidegate_setting_digest{job="db", instance="n2", key="sql.foreign_keys"}
+        values: 8x40
+      - series: tidegate_setting_digest{job="db", instance="n1", key="backup.keep"}
+        values: 1x40
+      - series: tidegate_setting_digest{job="db", instance="n2", key="backup.keep"}
+        values: 2x10 1x30
+      - series: tidegate_setting_digest{job="other", instance="n1", key="sql.foreign_keys"}
+        values: 9x40
+    alert_rule_test:
+      - alertname: TidegateSettingsDiffer
+        eval_time: 29m
+        exp_alerts: []
+      - alertname: TidegateSettingsDiffer
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, key: sql.foreign_keys}
+            exp_annotations:
+              summary: The nodes of db disagree on sql.foreign_keys
+              runbook: docs/monitoring.md#tidegatesettingsdiffer
+
+  - name: a data directory is on a tmpfs
+    interval: 1m
+    input_series:
+      - series: tidegate_data_in_memory{job="db", instance="n1"}
+        values: 1x2
+      - series: tidegate_data_in_memory{job="db", instance="n2"}
+        values: 0x2
+    alert_rule_test:
+      - alertname: TidegateDataInMemory
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 has its data directory in memory
+              runbook: docs/monitoring.md#tidegatedatainmemory
+
+  - name: the reader of the log stalls
+    interval: 1m
+    input_series:
+      - series: tidegate_log_lines_dropped_total{job="db", instance="n1"}
+        values: 0x5 40x30
+      - series: tidegate_log_lines_dropped_total{job="db", instance="n2"}
+        values: 3x35
+    alert_rule_test:
+      - alertname: TidegateLogLinesDropped
+        eval_time: 4m
+        exp_alerts: []
+      - alertname: TidegateLogLinesDropped
+        eval_time: 30m
+        exp_alerts: []
+      - alertname: TidegateLogLinesDropped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 has dropped log lines
+              runbook: docs/monitoring.md#tidegateloglinesdropped

@@ -265,6 +265,20 @@ impl Objects for Bucket {
         }
     }
 
+    fn is_versioned(&self, name: &str) -> Result<bool, String> {
+        let (store, path) = (self.store.clone(), self.path(name));
+        let version = async move {
+            let found = within(SILENCE_MAX, store.get(&path)).await;
+            found.map(|it| it.meta.version)
+        };
+        match self.wait(name, version)? {
+            // S3 gives this id to an object that was written without versioning.
+            Ok(version) => Ok(version.is_some_and(|id| id != "null")),
+            Err(Error::NotFound { .. }) => Ok(false),
+            Err(error) => Err(self.refused(name, &error)),
+        }
+    }
+
     fn piece_bytes(&self) -> usize {
         self.piece_bytes
     }

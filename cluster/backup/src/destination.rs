@@ -48,6 +48,11 @@ pub trait Objects: Send + Sync {
     fn remove(&self, name: &str) -> Result<(), String>;
     /// An error when nothing can be created here as an archive needs it. `is_alone`: nobody else writes.
     fn prepare(&self, cluster: &str, is_alone: bool) -> Result<(), String>;
+    /// Returns whether an object exists, and would remain as an old version if it were removed.
+    #[doc(hidden)]
+    fn is_versioned(&self, _name: &str) -> Result<bool, String> {
+        Ok(false)
+    }
     /// How long the pieces are that are written here, before compression.
     fn piece_bytes(&self) -> usize {
         PIECE_BYTES

@@ -183,6 +183,10 @@ impl Objects for Encrypted {
         self.destination.prepare(cluster, is_alone)
     }
 
+    fn is_versioned(&self, name: &str) -> Result<bool, String> {
+        self.destination.is_versioned(name)
+    }
+
     fn piece_bytes(&self) -> usize {
         self.destination.piece_bytes()
     }

@@ -172,6 +172,18 @@ impl Folder {
         Ok(there)
     }
 
+    /// Returns whether the store kept versions when the latest base backup was written.
+    #[doc(hidden)]
+    pub fn is_versioned(&self) -> Result<bool, Error> {
+        // The last one may be unfinished.
+        for mark in self.marks(BASES)?.into_iter().rev().take(2) {
+            if self.site().is_versioned(&self.base_name(BASES, mark))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Every log segment that begins there or later, and was not given up.
     pub fn list_segments(&self, from: Seq) -> Result<BTreeSet<Mark>, Error> {
         let first = Mark::new(from.max(self.first()?).get(), 0);

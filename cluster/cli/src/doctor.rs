@@ -1,15 +1,17 @@
 //! `tidegate doctor`: reviews a running cluster for production.
 //!
 //! `gather` reads what the nodes report into `facts`, and does all the I/O. `review` applies the rules of
-//! `availability`, `storage` and `access` to those facts, and `show` lays out the `findings`. A check passes only if
-//! every node has told what the check needs.
+//! `availability`, `storage`, `settings` and `access` to those facts, and `show` lays out the `findings` and `notes`.
+//! A check passes only if every node has told what the check needs.
 
 mod access;
 mod availability;
 mod facts;
 mod findings;
 mod gather;
+mod notes;
 mod review;
+mod settings;
 mod show;
 mod storage;
 

@@ -2,29 +2,17 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tidegate_node::threads;
-use tokio::sync::{Mutex, oneshot};
 
+use super::reading::Reading;
 use crate::backup::destination::{self, directory};
 use crate::backup::folder::{EXAMS, Folder};
 use crate::config::BackupConfig;
 
-/// The facts count as unknown after this time, which is shorter than the patience of the dashboard's relay.
-const READ_MAX: Duration = Duration::from_secs(3);
-/// A reading is reused for so long, because the health listener asks for no token.
-const REUSE_MAX: Duration = Duration::from_secs(2);
-
-/// The reading thread holds the lock, so a destination that hangs occupies only one thread.
-static LAST: Mutex<Option<Reading>> = Mutex::const_new(None);
-
-struct Reading {
-    cluster: String,
-    at: Instant,
-    facts: Option<Value>,
-}
+static FACTS: Reading = Reading::new();
+/// This is read apart, so that its requests cannot make the other facts late.
+static VERSIONING: Reading = Reading::new();
 
 /// Returns `None` if the archive cannot be read in time.
 pub(super) async fn facts(
@@ -33,25 +21,24 @@ pub(super) async fn facts(
     cluster: String,
 ) -> Option<Value> {
     let (backup, data_dir) = (backup.clone(), data_dir.to_owned());
-    let reading = async move {
-        let mut last = LAST.lock().await;
-        if let Some(known) = &*last
-            && known.cluster == cluster
-            && known.at.elapsed() < REUSE_MAX
-        {
-            return known.facts.clone();
-        }
-        let (sender, receiver) = oneshot::channel::<Option<Value>>();
-        threads::spawn(move || {
-            let facts = read(&backup, &data_dir, &cluster);
-            sender.send(facts.clone()).ok();
-            let at = Instant::now();
-            *last = Some(Reading { cluster, at, facts });
-        })
-        .ok()?;
-        receiver.await.ok()?
-    };
-    tokio::time::timeout(READ_MAX, reading).await.ok()?
+    let id = cluster.clone();
+    FACTS
+        .get(cluster, move || read(&backup, &data_dir, &id))
+        .await
+}
+
+/// Returns `None` if the archive cannot be read in time.
+pub(super) async fn is_versioned(backup: &BackupConfig, cluster: String) -> Option<Value> {
+    let (backup, id) = (backup.clone(), cluster.clone());
+    VERSIONING
+        .get(cluster, move || read_versioning(&backup, &id))
+        .await
+}
+
+fn read_versioning(backup: &BackupConfig, cluster: &str) -> Option<Value> {
+    let destination = destination::connect(&backup.to, &backup.access).ok()?;
+    let folder = Folder::new(&destination, cluster);
+    folder.is_versioned().ok().map(Value::Bool)
 }
 
 fn read(backup: &BackupConfig, data_dir: &Path, cluster: &str) -> Option<Value> {

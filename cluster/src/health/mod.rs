@@ -7,7 +7,9 @@ mod archive;
 mod databases;
 mod members;
 pub(crate) mod oldest_release;
+pub(crate) mod past;
 mod query;
+mod reading;
 mod setup;
 mod versions;
 

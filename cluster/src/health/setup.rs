@@ -1,7 +1,6 @@
 //! The settings and limits of a node that `tidegate doctor` judges. They name no path or database, because
 //! the health listener asks for no token.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::http::Uri;
@@ -12,13 +11,11 @@ use tidegate_engine::store::Synchronous;
 use tidegate_node::capacity;
 
 use super::query::Query;
-use super::{Health, archive};
+use super::{Health, archive, past};
+use crate::agreement;
 use crate::auth::Scope;
-use crate::autosize::Limits;
+use crate::machine::{self, LIMITS};
 use crate::scrub::Figures;
-
-// This is read once, because a node sizes itself only at startup.
-static SYSTEM_MEMORY: LazyLock<u64> = LazyLock::new(|| Limits::read().memory);
 
 impl Health {
     /// Adds `setup` to a status if the query asks for it. It visits every database and the archive, which a poll must not.
@@ -34,13 +31,23 @@ impl Health {
         setup["disk_free_min_bytes"] = json!(self.bounds.disk_free_min);
         let config = &node.parts().config;
         let cluster = self.status.borrow().cluster_id.clone();
-        if let Some(backup) = &config.backup
+        let engine = self.engine.get();
+        let epochs = past::recent_epochs(engine, cluster.clone());
+        let epochs = if let Some(backup) = &config.backup
             && !config.cluster.is_witness
             && !cluster.is_empty()
         {
-            let facts = archive::facts(backup, &config.node.data_dir, cluster).await;
+            let facts = archive::facts(backup, &config.node.data_dir, cluster.clone());
+            let is_versioned = archive::is_versioned(backup, cluster);
+            let (facts, is_versioned, epochs) = tokio::join!(facts, is_versioned, epochs);
             setup["archive"] = json!(facts);
-        }
+            setup["bucket_is_versioned"] = json!(is_versioned);
+            epochs
+        } else {
+            epochs.await
+        };
+        setup["recent_epochs"] = json!(epochs);
+        setup["damage_found_ms"] = json!(past::observe_damage());
         setup["now_ms"] = json!(clock::now_ms());
         status["setup"] = setup;
     }
@@ -68,7 +75,10 @@ fn settings(node: &Databases, scrubs: &Figures) -> Value {
         "awaits_first_scrub": scrubs.awaits_first || !is_surveyed,
         "largest_named_bytes": sizes.max().unwrap_or(0),
         "memory_bytes": config.node.memory,
-        "system_memory_bytes": *SYSTEM_MEMORY,
+        "system_memory_bytes": LIMITS.memory,
+        "system_cpus": LIMITS.cpus,
+        "data_in_memory": machine::is_in_memory(&config.node.data_dir),
+        "digests": agreement::digests(config, extra),
         "shortages": capacity::shortages(),
         "databases_max": extra.databases.max,
     })

@@ -47,6 +47,17 @@ impl Out<'_> {
         self.family(name, help, MetricType::Counter, values)
     }
 
+    /// Writes a counter of seconds, with their fraction.
+    pub(super) fn time_counter(
+        &mut self,
+        name: &str,
+        help: &str,
+        seconds: f64,
+    ) -> Result<(), std::fmt::Error> {
+        let values = [(vec![], ConstCounter::new(seconds))];
+        self.family(name, help, MetricType::Counter, values)
+    }
+
     pub(super) fn histograms<'l, 'h>(
         &mut self,
         name: &str,

@@ -301,6 +301,38 @@ class Buckets(unittest.TestCase):
         with sqlite3.connect(file) as back:
             self.assertEqual(2, back.execute("SELECT count(*) FROM t").fetchone()[0])
 
+    def told_of_versions(self):
+        """Returns whether `doctor` and `db erase` call the bucket of an encrypted archive versioned."""
+        key = self.folder / "backup.key"
+        key.write_text(os.urandom(32).hex())
+        flags = ["--backup-to=s3://shop/db", "--backup-every=1s", f"--backup-key-file={key}", *self.access]
+        node = self.enterContext(Node("n1", *flags))
+        node.wait_ready()
+        node.wait_archived()
+
+        def told(*words, check=True):
+            words = [DAEMON, *words, f"--url={node.url}"]
+            return subprocess.run(words, check=check, capture_output=True, text=True, timeout=LIMIT).stdout
+
+        told("db", "enable")
+        told("db", "create", "acme")
+        named_base = re.compile(r"PUT /shop/db/[^/ ]+/[^/ ]+/base/\S+/base\.json")
+        wait_for("a named archive", lambda: named_base.search((self.folder / "store.log").read_text()))
+        told("db", "drop", "acme")
+        answers = told("doctor", check=False), told("db", "erase", "acme")
+        return ["bucket is versioned" in it for it in answers]
+
+    def test_a_plain_bucket_is_not_called_versioned(self):
+        self.moto()
+        self.assertEqual([False, False], self.told_of_versions())
+
+    def test_doctor_and_an_erasure_name_a_versioned_bucket(self):
+        url = f"{self.moto().url}/shop?versioning"
+        body = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+        asked = urllib.request.Request(url, body, {"Content-Type": "application/xml"}, method="PUT")
+        urllib.request.urlopen(asked, timeout=LIMIT).close()
+        self.assertEqual([True, True], self.told_of_versions())
+
     def test_a_store_that_overwrites_is_found_out_and_used_by_one_node_alone(self):
         server = self.moto()
         self.between(server).mood = "careless"

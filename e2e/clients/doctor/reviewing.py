@@ -26,6 +26,10 @@ class Review:
     def problems(self, check: str) -> str:
         return " ".join(it["problem"] for it in self.of(check))
 
+    def notes(self, check: str) -> str:
+        notes = self.body["notes"]
+        return " ".join(it["problem"] for it in notes if it["check"] == check)
+
 
 def tidegate(*arguments: str, check: bool = False) -> subprocess.CompletedProcess[str]:
     command = [os.environ["TIDEGATE_BIN"], *arguments]

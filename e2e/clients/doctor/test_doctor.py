@@ -131,7 +131,7 @@ class Others(unittest.TestCase):
         found = review(*by("ops"))
         self.assertEqual(
             (found.exit_code, found.body["findings"], len(found.body["passed"])),
-            (0, [], 14),
+            (0, [], 15),
         )
         places = {
             "https://db.example:8080": primary.url,

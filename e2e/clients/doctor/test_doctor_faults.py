@@ -35,6 +35,8 @@ def wait_archived(node: Node) -> None:
 def restart(node: Node, *flags: str, days_later: int = 0) -> None:
     node.stop()
     clock = f"TIDEGATE_TEST_CLOCK_OFFSET_MS={days_later * DAY_MS}"
+    if node.command[0] == "env":
+        del node.command[:2]
     node.command = ["env", clock, *node.command, *flags]
     node.start()
     node.wait_ready()
@@ -125,7 +127,8 @@ class Machines(unittest.TestCase):
         with node:
             wait_scrubbed(node)
             fill(node, 20)
-            self.assertIn("disk", review(node.url).body["passed"])
+            (only,) = review(node.url).of("disk")
+            self.assertIn("tmpfs", only["problem"])
             volume = Path(f"/proc/{node.process.pid}/root{node.data}")
             spare = (
                 shutil.disk_usage(volume).free - setup_of(node)["disk_free_min_bytes"]

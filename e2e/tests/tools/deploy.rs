@@ -245,6 +245,7 @@ impl Selector {
 fn selectors(text: &str) -> BTreeSet<Selector> {
     let starts = text
         .match_indices("tidegate_")
+        .chain(text.match_indices("process_"))
         .map(|(start, _)| &text[start..]);
     let read = |rest: &str| {
         let end = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');

@@ -82,8 +82,13 @@ pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> 
             found.add(Warning, name, problem, "Set `sql.synchronous = \"full\"`.");
         }
     }
-    require_same(cluster, "ack", "cluster.ack", found);
-    require_same(cluster, "goes_on_alone", "cluster.ack_when_alone", found);
+    require_same(cluster.holders(), "ack", "cluster.ack", found);
+    require_same(
+        cluster.holders(),
+        "goes_on_alone",
+        "cluster.ack_when_alone",
+        found,
+    );
     let (_, setup) = cluster.setups().next()?;
     let unless = if setup.goes_on_alone {
         ", unless replicas are down"
@@ -129,7 +134,12 @@ pub(super) fn failover(cluster: &Cluster, found: &mut Findings) -> Option<String
 pub(super) fn lease(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     // A static cluster has no lease, and a single voter has no round trip.
     cluster.voters().nth(1)?;
-    require_same(cluster, "lease_seconds", "cluster.lease", found);
+    require_same(
+        cluster.nodes.iter(),
+        "lease_seconds",
+        "cluster.lease",
+        found,
+    );
     let lease = cluster
         .setups()
         .map(|(_, it)| it.lease_seconds)
@@ -326,11 +336,13 @@ fn measured<'a>(cluster: &'a Cluster, field: &str) -> Vec<(&'a str, Option<f64>)
 }
 
 /// Nodes do not compare the settings that must agree.
-fn require_same(cluster: &Cluster, field: &str, key: &str, found: &mut Findings) {
-    let values = cluster
-        .nodes
-        .iter()
-        .filter_map(|it| it.status["setup"].get(field));
+fn require_same<'a>(
+    nodes: impl Iterator<Item = &'a Report>,
+    field: &str,
+    key: &str,
+    found: &mut Findings,
+) {
+    let values = nodes.filter_map(|it| it.status["setup"].get(field));
     if values.map(Value::to_string).collect::<BTreeSet<_>>().len() > 1 {
         let remedy = format!("Give `{key}` the same value on every node.");
         found.add(

@@ -60,6 +60,22 @@ pub(super) struct Setup {
     pub system_memory_bytes: u64,
     pub shortages: Vec<String>,
     pub databases_max: u64,
+    /// A node of release 0.4.0 reports neither this field nor the following ones.
+    #[serde(default)]
+    pub digests: BTreeMap<String, u32>,
+    #[serde(default)]
+    pub data_in_memory: bool,
+    pub system_cpus: Option<f64>,
+    pub bucket_is_versioned: Option<bool>,
+    pub recent_epochs: Option<RecentEpochs>,
+    pub damage_found_ms: Option<i64>,
+}
+
+/// The epochs that began within the last day.
+#[derive(Deserialize)]
+pub(super) struct RecentEpochs {
+    pub count: u64,
+    pub last_ms: i64,
 }
 
 /// What a node has read from the archive of `default`.
@@ -129,6 +145,12 @@ impl Cluster {
     pub fn setups(&self) -> impl Iterator<Item = (&Report, &Setup)> {
         self.holders()
             .filter_map(|it| Some((it, it.setup.as_ref()?)))
+    }
+
+    /// Returns the same with the witnesses.
+    pub fn all_setups(&self) -> impl Iterator<Item = (&Report, &Setup)> {
+        let all = self.nodes.iter();
+        all.filter_map(|it| Some((it, it.setup.as_ref()?)))
     }
 }
 

@@ -14,6 +14,8 @@ pub(super) enum Level {
     Warning,
     /// A fact could not be learnt.
     Unknown,
+    /// Notes are listed apart from the findings, and do not change the exit code.
+    Note,
 }
 
 /// Findings of one level are shown in this order, which is also that of docs/production.md.
@@ -33,6 +35,7 @@ pub(super) enum Check {
     Scrub,
     Disk,
     Limits,
+    Settings,
     Versions,
     Shards,
 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::facts::{Cluster, Report};
 use super::findings::{Check, Finding, Findings, Level};
-use super::{access, availability, storage};
+use super::{access, availability, notes, settings, storage};
 use crate::figures::word;
 
 /// This is also the output of `--output json`. A check that does not apply is in none of the lists.
@@ -18,6 +18,7 @@ pub(super) struct Review {
     pub nodes: BTreeSet<String>,
     /// The worst finding comes first.
     pub findings: Vec<Finding>,
+    pub notes: Vec<Finding>,
     /// The checks that hold on every node, each with its evidence.
     pub passed: BTreeMap<Check, String>,
     /// The checks that found nothing, but cannot vouch for every node.
@@ -52,6 +53,7 @@ pub(super) fn of(cluster: &Cluster, skip: &[Check]) -> Review {
             review.skipped.push(check);
             continue;
         }
+        review.notes.extend(notes::of(cluster, check));
         let mut found = Findings {
             check,
             all: Vec::new(),
@@ -103,6 +105,7 @@ fn rule_of(check: Check) -> (Rule, Needs) {
         Check::Scrub => (storage::scrub, Needs::Soundness),
         Check::Disk => (storage::disk, Needs::Soundness),
         Check::Limits => (storage::limits, Needs::Setup),
+        Check::Settings => (settings::agreement, Needs::Setup),
         Check::Versions => (availability::versions, Needs::Status),
         Check::Shards => (availability::shards, Needs::Nothing),
     }

@@ -24,13 +24,14 @@ pub(super) fn text(review: &Review) -> String {
     );
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
-    table.add_rows(review.findings.iter().map(|it| row(it, review)));
+    let rows = review.findings.iter().chain(&review.notes);
+    table.add_rows(rows.map(|it| row(it, review)));
     table.set_constraints(
         [LEVEL_WIDTH, CHECK_WIDTH, TEXT_WIDTH]
             .map(|it| ColumnConstraint::Absolute(Width::Fixed(it))),
     );
     let mut text = note(&head).trim_start().to_owned();
-    if !review.findings.is_empty() {
+    if !review.findings.is_empty() || !review.notes.is_empty() {
         text += &format!("\n{}", table.trim_fmt());
     }
     for (check, evidence) in &review.passed {
@@ -52,6 +53,7 @@ fn row(finding: &Finding, review: &Review) -> [Cell; 3] {
         Level::Critical => Color::Red,
         Level::Warning => Color::Yellow,
         Level::Unknown => Color::Cyan,
+        Level::Note => Color::Blue,
     };
     let problem = match finding.nodes.is_empty() || finding.nodes == review.nodes {
         true => finding.problem.clone(),

@@ -137,6 +137,16 @@ pub(super) fn scrub(cluster: &Cluster, found: &mut Findings) -> Option<String> {
 }
 
 pub(super) fn disk(cluster: &Cluster, found: &mut Findings) -> Option<String> {
+    // A witness must remember its votes.
+    for (node, _) in cluster.all_setups().filter(|(_, it)| it.data_in_memory) {
+        let problem = "The data directory is in memory (tmpfs or ramfs), so a restart of the machine empties it.";
+        found.add(
+            Critical,
+            Some(&node.name),
+            problem,
+            "Move `node.data_dir` to a disk.",
+        );
+    }
     let mut rooms = Vec::new();
     for (node, setup) in cluster.setups() {
         let bytes = |of: &str, field: &str| node.status[of][field].as_u64().unwrap_or(0);

@@ -94,6 +94,21 @@ impl Archives {
         off_thread(move || Ok(Folder::new(&this.destination(&config)?, &cluster))).await
     }
 
+    /// Returns whether the store keeps old versions of one of these archives.
+    pub(crate) async fn is_any_versioned(
+        self: &Arc<Self>,
+        config: &BackupConfig,
+        ids: Vec<Id>,
+    ) -> Result<bool, Error> {
+        for id in ids {
+            let folder = self.folder(config, id).await?;
+            if off_thread(move || folder.is_versioned()).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Forgets where the archive of a database ends, because another shard may have continued it.
     pub(crate) fn forget_archive(&self, id: Id) {
         let mut book = self.progress.book();

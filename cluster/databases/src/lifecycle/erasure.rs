@@ -17,10 +17,24 @@ use crate::peers::messages::Question;
 use crate::peers::retry::WAIT_MAX;
 
 const POLL: Duration = Duration::from_millis(200);
+/// An erasure goes on without knowing of old versions after this time.
+const VERSIONING_MAX: Duration = Duration::from_secs(3);
 
 impl Lifecycle {
     pub(crate) async fn check_may_erase(&self) -> Result<()> {
         self.replication.check_reads_entries().await
+    }
+
+    /// Returns whether the bucket is known to keep old versions of these archives.
+    pub(crate) async fn keeps_versions(&self, mut ids: Vec<Id>) -> bool {
+        let Some(config) = &self.host.parts().config.backup else {
+            return false;
+        };
+        // The catalog's archive still tells after the others were removed.
+        ids.insert(0, Id::CATALOG);
+        let asked = self.archives.is_any_versioned(config, ids);
+        let answer = tokio::time::timeout(VERSIONING_MAX, asked).await;
+        matches!(answer, Ok(Ok(true)))
     }
 
     pub(crate) async fn record_erasure(&self, term: &Term, name: &Name, ids: &[Id]) -> Result<()> {

@@ -20,6 +20,8 @@ const UNREACHED: [&str; 3] = [
     "backups outside backup.to, and old object versions or snapshots that the storage keeps",
     "the disks of removed nodes and of other clusters",
 ];
+const VERSIONED: &str = "the old versions of its archive, because the bucket is versioned: delete them in the store, \
+                         or let noncurrent versions expire";
 
 impl Orders {
     pub(super) async fn erase(&self, term: &Term, name: &Name, request: Request) -> Result<Value> {
@@ -35,9 +37,10 @@ impl Orders {
             rows.extend(theirs);
         }
         let found = request.select(name, &rows)?;
+        let ids: Vec<Id> = found.ids.iter().copied().collect();
+        let keeps_versions = self.lifecycle.keeps_versions(ids.clone()).await;
         let mut pending = Vec::new();
         let message = if request.confirm.is_some() {
-            let ids: Vec<Id> = found.ids.iter().copied().collect();
             keepers.retain(|(_, id)| found.ids.contains(id));
             pending = self
                 .erase_everywhere(term, name, &others, &keepers, &ids)
@@ -62,6 +65,9 @@ impl Orders {
             format!("nothing was changed: confirm the ids to erase database `{name}`")
         };
         let mut unreached = Vec::from(UNREACHED.map(str::to_owned));
+        if keeps_versions {
+            unreached.push(VERSIONED.to_owned());
+        }
         if !found.inherited.is_empty() {
             unreached.push(format!("the archives {} of a former cluster or shard: add --inherited if that no longer runs", joined(&found.inherited)));
         }

@@ -70,7 +70,7 @@ warning, because Kubernetes sets some of its own. The file is UTF-8, or UTF-16 w
 `\"auto\"` is derived at startup from the CPU and memory limits of the cgroup (v1 and v2) or the
 machine. Each derived value is logged with its origin; a value that you set is always used.
 
-Nodes do not compare the settings marked *Must agree on all nodes*: keep them equal yourself.
+A node starts even if a setting marked *Must agree on all nodes* differs; `tidegate doctor` and an alert report it.
 
 `tidegate config check FILE` validates a file, and warns about certificate, key and token files
 that it cannot open. `tidegate config default` prints a complete file.

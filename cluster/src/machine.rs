@@ -1,0 +1,17 @@
+//! What the system gives this node, as `tidegate doctor` and the metrics report it.
+
+use std::path::Path;
+use std::sync::LazyLock;
+
+use crate::autosize::Limits;
+
+/// `statfs` gives these types for tmpfs and ramfs.
+const IN_MEMORY: [u32; 2] = [0x0102_1994, 0x8584_58f6];
+
+/// The limits are read once, because a node sizes itself only at startup.
+pub(crate) static LIMITS: LazyLock<Limits> = LazyLock::new(Limits::read);
+
+/// Returns whether a restart of the machine empties a directory.
+pub(crate) fn is_in_memory(dir: &Path) -> bool {
+    rustix::fs::statfs(dir).is_ok_and(|it| IN_MEMORY.contains(&(it.f_type as u32)))
+}
