@@ -40,15 +40,17 @@ impl Node {
         databases: &Arc<Databases>,
         metrics: &Metrics,
     ) -> axum::Router {
+        let scrubber = Arc::<Scrubber>::default();
         if !self.config.cluster.is_witness {
-            let scrubber = Arc::<Scrubber>::default();
             metrics.watch_scrubs(scrubber.clone());
-            let scrubbing = scrubber.run(databases.clone(), self.tasks.stopping());
+            let scrubbing = scrubber
+                .clone()
+                .run(databases.clone(), self.tasks.stopping());
             self.tasks.spawn("scrub", scrubbing);
             let logging = oldest_release::log(databases.clone(), self.tasks.stopping());
             self.tasks.spawn("oldest release", logging);
         }
-        scrub::router(databases.clone(), self.tasks.clone())
+        scrub::router(databases.clone(), scrubber, self.tasks.clone())
     }
 
     /// Before the node has a role, and before it answers its peers.

@@ -19,6 +19,7 @@ use tidegate_node::config::SCRUB_RATE_MIN;
 use tidegate_node::tasks::Tasks;
 
 use super::copies::LocalCopy;
+use super::schedule::Scrubber;
 
 /// A report lists at most so many copies that are not sound. It counts all.
 const FINDINGS_MAX: usize = 1000;
@@ -37,6 +38,7 @@ struct Request {
 
 struct Orders {
     node: Arc<Databases>,
+    scrubber: Arc<Scrubber>,
     tasks: Tasks,
     /// The running or last one. Its id is zero before the first.
     job: Mutex<Job>,
@@ -60,11 +62,16 @@ struct Job {
     edits: Vec<Value>,
 }
 
-pub(crate) fn router(node: Arc<Databases>, tasks: Tasks) -> Router {
+pub(crate) fn router(node: Arc<Databases>, scrubber: Arc<Scrubber>, tasks: Tasks) -> Router {
     let job = Mutex::default();
     Router::new()
         .mount("/admin/v1/scrub", get(follow).post(start))
-        .with_state(Arc::new(Orders { node, tasks, job }))
+        .with_state(Arc::new(Orders {
+            node,
+            scrubber,
+            tasks,
+            job,
+        }))
 }
 
 async fn start(State(orders): State<Arc<Orders>>, body: String) -> Result<Answer, Answer> {
@@ -166,6 +173,9 @@ impl Orders {
             true => Depth::Pages,
             false => Depth::Indexes,
         };
+        if depth == Depth::Indexes {
+            self.scrubber.give_way(copy).await;
+        }
         let scrub = Scrub::new(depth, request.bytes_per_second);
         self.lock().running = Some((copy.label(&self.node), scrub.clone()));
         copy.scrub(&self.node, scrub).await

@@ -9,6 +9,7 @@ use tidegate_databases::Databases;
 use tidegate_engine::damage::{self, Depth, Scrub};
 use tidegate_engine::{Role, clock};
 use tidegate_node::mounted::EngineSlot;
+use tokio::sync::watch;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -23,6 +24,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub(crate) struct Scrubber {
     copies: Mutex<BTreeMap<LocalCopy, Seen>>,
+    running: watch::Sender<Option<(LocalCopy, Arc<Scrub>)>>,
 }
 
 #[derive(Default)]
@@ -57,6 +59,16 @@ impl Scrubber {
             damaged: copies.values().filter(|it| it.is_damaged).count(),
             age_seconds: oldest.map_or(0, |ms| (clock::now_ms() - ms).max(0)) as f64 / 1e3,
             awaits_first: copies.values().any(|it| it.awaits_first),
+        }
+    }
+
+    /// Ends the scheduled scrub of a copy. It reads an earlier state, and could report an index that was repaired since.
+    pub(super) async fn give_way(&self, copy: LocalCopy) {
+        let mut running = self.running.subscribe();
+        let scheduled = running.borrow_and_update().clone();
+        if let Some((_, scrub)) = scheduled.filter(|(of, _)| *of == copy) {
+            scrub.stop();
+            running.changed().await.ok();
         }
     }
 
@@ -143,7 +155,10 @@ impl Scrubber {
             };
             let scrub = Scrub::new(depth, Some(node.parts().extra.scrub.bytes_per_second));
             let began = Instant::now();
-            let rest = match copy.scrub(node, scrub).await {
+            self.running.send_replace(Some((copy, scrub.clone())));
+            let outcome = copy.scrub(node, scrub).await;
+            self.running.send_replace(None);
+            let rest = match outcome {
                 Ok(_) => Duration::ZERO,
                 Err(why) => {
                     tracing::info!(
