@@ -28,8 +28,8 @@ use axum::{Extension, Router};
 use tidegate_databases::Databases;
 use tidegate_engine::{Lease, Seq};
 use tidegate_node::options::{engine_options, to_usize};
-use tidegate_node::scratch;
 use tidegate_node::unfinished::Unfinished;
+use tidegate_node::{scratch, stderr};
 use tidegate_replica::backoff::BackoffLimits;
 use tidegate_replica::follower::mount::Mount;
 use tidegate_replica::ids::{BootId, NodeId};
@@ -709,9 +709,9 @@ impl Node {
             "serving"
         );
         if std::io::IsTerminal::is_terminal(&std::io::stderr()) {
-            eprintln!("{}", greeting(&self.config));
+            stderr::say(&greeting(&self.config));
             if let Some(dashboard) = &self.dashboard {
-                eprintln!("Dashboard: {}\n", dashboard.url());
+                stderr::say(&format!("Dashboard: {}\n", dashboard.url()));
             }
         }
     }

@@ -317,7 +317,7 @@ async fn write_file(
 
 /// The live named databases of a node's own shard; `None` if the cluster cannot have any.
 async fn live(node: &Node) -> Result<Option<Vec<Row>>, Failure> {
-    let (status, text) = node.get("/admin/v1/databases?local").await?;
+    let (status, text) = node.of_node(node.get("/admin/v1/databases?local").await?)?;
     let list: Value = serde_json::from_str(&text).unwrap_or_default();
     if status == 404 {
         return Ok(None);

@@ -25,7 +25,7 @@ use tidegate_node::convergence::{BROKEN_OFF, Passes, ROLE_ENDED, TRIES_MAX};
 use tidegate_replica::proof::objects::names_missing_table;
 
 use self::report::report;
-use super::address::{CLIENT_DEFAULT, Node};
+use super::address::Node;
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output};
 
@@ -78,12 +78,12 @@ fn late(node: &str) -> Failure {
 }
 
 async fn run_until(args: ConvergeArgs, deadline: Instant, output: Output) -> Result<Exit, Failure> {
-    let node = args.address.node(CLIENT_DEFAULT)?;
+    let entry = args.address.entry()?;
+    let node = args.address.through(&entry)?;
     if let Some(table) = &args.table {
         must_exist(&node, table).await?;
     }
     let status = node.get_json("/status").await?;
-    let entry = args.address.entry()?;
     let chosen = shards::chosen(&entry, &status, &args).await?;
     let is_local = chosen.is_none();
     let may_miss = status["databases"]["shard"].is_object()
@@ -279,10 +279,7 @@ async fn must_exist(node: &Node, table: &str) -> Result<(), Failure> {
             node.base()
         ))),
         Some(_) => Ok(()),
-        None => Err(Failure::usage(format!(
-            "{} answered {status}: {text}",
-            node.base()
-        ))),
+        None => Err(Failure::usage(node.unexpected("", status, &text))),
     }
 }
 

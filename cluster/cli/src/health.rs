@@ -2,6 +2,7 @@
 
 use clap::Args;
 use serde_json::json;
+use tidegate_shell::proxy;
 
 use super::address::{Address, HEALTH_DEFAULT};
 use super::{Exit, Failure, Output};
@@ -20,6 +21,7 @@ pub struct HealthArgs {
 pub async fn run(args: HealthArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(HEALTH_DEFAULT)?;
     let (status, text) = node.get(&format!("/{}?verbose", args.probe)).await?;
+    let text = proxy::explain(status, &text).map_or(text, |why| why + "\n");
     let healthy = status == 200;
     match output {
         Output::Text => print!("{text}"),

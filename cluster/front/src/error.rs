@@ -138,7 +138,7 @@ pub const CODES: &[Code] = &[
         "STREAM_NOT_FOUND",
         404,
         false,
-        "No such stream: the baton was already used, or is another node's. The state of its transaction is unknown.",
+        "No such stream: the baton was already used, or its node cannot be reached. The state of its transaction is unknown.",
     ),
     code(
         "SQLITE_BUSY_SNAPSHOT",

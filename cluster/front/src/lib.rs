@@ -99,6 +99,10 @@ pub const KEY_HEADER: &str = "tidegate-idempotency-key";
 /// Name of the header that says that such a write had taken effect before.
 pub const REPLAY_HEADER: &str = "tidegate-idempotent-replay";
 
+/// Name of the header with the node that should answer a command, or that has answered it.
+#[doc(hidden)]
+pub const NODE_HEADER: &str = "tidegate-node";
+
 /// Marks a request of the cluster's own dashboard, with its origin. It is served whatever `http.origins` says.
 #[derive(Debug, Clone)]
 pub struct OwnPage(pub String);
@@ -207,6 +211,9 @@ impl Frontend {
             return Ok(*stream);
         }
         let mut stream = self.stream_soon(who).await?;
+        if self.streams.is_foreign(baton) {
+            Box::pin(stream.arrive()).await;
+        }
         match found {
             Found::State(state) => stream.restore(state),
             Found::Values(Some(values)) => stream.restore(SessionState {

@@ -10,9 +10,9 @@ use hyper::body::{Bytes, Incoming};
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde_json::{Value, json};
 
-use super::Failure;
 use super::http::{Certificates, Failed, Http};
 use super::payload::Payload;
+use super::{Failure, proxy};
 use tidegate_front::local::SOCKET;
 
 /// Client address of a node with default settings.
@@ -260,6 +260,7 @@ impl Node {
         let is_from_node = told["code"].is_string() && told["retryable"].is_boolean();
         let failure = match self.told(Ok((status, text))) {
             Ok((_, text)) => {
+                let text = proxy::explain(status, &text).unwrap_or(text);
                 let why = told["message"].as_str().unwrap_or(&text);
                 Failure::failed(format!("{}: {why}", self.base))
             }
@@ -278,13 +279,24 @@ impl Node {
         {
             return Err(Failure::usage(format!("{}: {why}", self.base)));
         }
-        answer.map_err(|_| {
-            let line = text.lines().next().unwrap_or_default();
-            Failure::usage(format!(
-                "{}{path} answered {status}: {line}{WRONG_PORT}",
-                self.base
-            ))
-        })
+        answer.map_err(|_| Failure::usage(self.unexpected(path, status, &text)))
+    }
+
+    /// Fails for the page of a proxy, whose status says nothing about the node.
+    pub fn of_node(&self, (status, text): (u16, String)) -> Result<(u16, String), Failure> {
+        match proxy::explain(status, &text) {
+            Some(why) => Err(Failure::failed(format!("{}: {why}", self.base))),
+            None => Ok((status, text)),
+        }
+    }
+
+    /// Describes an answer that is not the JSON of a node.
+    pub fn unexpected(&self, path: &str, status: u16, text: &str) -> String {
+        let (base, line) = (&self.base, text.lines().next().unwrap_or_default());
+        match proxy::explain(status, text) {
+            Some(why) => format!("{base}: {why}"),
+            None => format!("{base}{path} answered {status}: {line}{WRONG_PORT}"),
+        }
     }
 
     /// Posts JSON; status and text of the answer.
@@ -306,10 +318,8 @@ impl Node {
     pub async fn order(&self, what: &str, body: &Value) -> Result<(u16, Value), Failure> {
         let path = format!("/admin/v1/{what}");
         let (status, text) = self.post(&path, body.to_string()).await?;
-        let answer = serde_json::from_str(&text).map_err(|_| {
-            let message = format!("{} answered {status}: {text}{WRONG_PORT}", self.base);
-            Failure::usage(message)
-        })?;
+        let answer = serde_json::from_str(&text)
+            .map_err(|_| Failure::usage(self.unexpected("", status, &text)))?;
         Ok((status, answer))
     }
 
@@ -340,6 +350,9 @@ impl Node {
         let base = &self.base;
         let (status, text) = answer.map_err(|failed| self.failure(failed))?;
         if matches!(status, 401 | 403) {
+            if let Some(why) = proxy::explain(status, &text) {
+                return Err(Failure::usage(format!("{base}: {why}")));
+            }
             let told: Value = serde_json::from_str(&text).unwrap_or_default();
             let why = told["message"].as_str().unwrap_or(&text);
             return Err(Failure::usage(format!(

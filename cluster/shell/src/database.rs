@@ -44,6 +44,11 @@ impl DatabaseAddress {
         self.address.node(CLIENT_DEFAULT)
     }
 
+    /// A client of the selected database, which stays with the same node as `entry`.
+    pub fn through(&self, entry: &Node) -> Result<Node, Failure> {
+        self.selection.on(entry.clone())
+    }
+
     /// The name that was given.
     pub fn database(&self) -> Option<&str> {
         self.selection.database.as_deref()

@@ -27,6 +27,7 @@ use tidegate_access::tls::explain;
 use tidegate_access::tls::material::{
     certificates, private_key, provider, roots, sort_chain, wrong_key,
 };
+use tidegate_front::NODE_HEADER;
 use tidegate_replica::dial;
 use tidegate_replica::link::Link;
 use tokio::net::{TcpStream, UnixStream};
@@ -51,6 +52,8 @@ pub struct Http {
     /// It is sent at once where nobody can read it on the way, and otherwise when the node asks for it.
     is_wanted: AtomicBool,
     idle: Mutex<Vec<SendRequest<Payload>>>,
+    /// The node that answered last. Each request asks for it, because the address may be that of a load balancer.
+    answerer: Arc<Mutex<Option<HeaderValue>>>,
 }
 
 /// What is shown and trusted where an address begins with `https://`.
@@ -161,6 +164,7 @@ impl Http {
         Self {
             prefix: format!("{}{prefix}", self.prefix),
             authorization: self.authorization.clone(),
+            answerer: self.answerer.clone(),
             ..Self::new(self.to.clone(), self.host.clone())
         }
     }
@@ -175,6 +179,7 @@ impl Http {
             prefix: String::new(),
             authorization: None,
             idle: Mutex::default(),
+            answerer: Arc::default(),
         }
     }
 
@@ -254,7 +259,11 @@ impl Http {
             sender = self.connect().await?;
             answer = sender.send_request(request()).await;
         }
-        Ok((answer.map_err(broke_off)?, sender))
+        let answer = answer.map_err(broke_off)?;
+        if let Some(node) = answer.headers().get(NODE_HEADER) {
+            *self.answerer() = Some(node.clone());
+        }
+        Ok((answer, sender))
     }
 
     fn request(&self, path: &Uri, body: &Option<Payload>) -> Request<Payload> {
@@ -262,6 +271,9 @@ impl Http {
         *request.uri_mut() = path.clone();
         let headers = request.headers_mut();
         headers.insert(HOST, self.host.clone());
+        if let Some(node) = self.answerer().clone() {
+            headers.insert(NODE_HEADER, node);
+        }
         let is_wanted = self.is_wanted.load(Ordering::Relaxed);
         if let Some(value) = self.authorization.as_ref().filter(|_| is_wanted) {
             headers.insert(AUTHORIZATION, value.clone());
@@ -295,6 +307,10 @@ impl Http {
             .map_err(broke_off)?;
         tokio::spawn(async move { connection.await.ok() });
         Ok(sender)
+    }
+
+    fn answerer(&self) -> std::sync::MutexGuard<'_, Option<HeaderValue>> {
+        self.answerer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn idle(&self) -> std::sync::MutexGuard<'_, Vec<SendRequest<Payload>>> {

@@ -9,6 +9,7 @@ pub mod database;
 pub mod http;
 pub mod meter;
 pub mod payload;
+pub mod proxy;
 pub mod scale;
 pub mod signals;
 pub mod sql;

@@ -1,4 +1,4 @@
-//! Leads each request to its database, ahead of the fast path and of every router.
+//! Leads each request to its node and its database, ahead of the fast path and of every router.
 //!
 //! A name is looked up only for a client that has shown its right to it. Routes that need no token therefore answer
 //! alike for every name, and a WebSocket finds its database after `hello`.
@@ -13,7 +13,7 @@ use axum::{Extension, Router};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::routes::{Need, Reach, route_of};
 use tidegate_databases::{Databases, Name};
-use tidegate_tunnel::Gateway;
+use tidegate_tunnel::{Addressee, Gateway, Wish, sign};
 use tower::ServiceExt;
 
 use super::routing::{self, Shared};
@@ -42,8 +42,20 @@ pub(crate) struct Resolver {
     gateway: Arc<Gateway>,
     /// For those routes of `default` that another shard may have to answer.
     forwarding: Router,
+    /// For the requests that name another node.
+    relaying: Router,
     /// Answers with the error in the request's extensions, so that a browser may read it.
     refusing: Router,
+}
+
+/// The database that a request has named.
+struct Selection {
+    /// `None` stands for `default`.
+    name: Option<Name>,
+    /// Named databases were enabled when the name was read.
+    is_enabled: bool,
+    /// The path began with `/db/`.
+    has_prefix: bool,
 }
 
 impl Resolver {
@@ -63,6 +75,7 @@ impl Resolver {
             admin,
             gateway: shared.gateway.clone(),
             forwarding: guarded(shared.gateway.clone().router(default.clone())),
+            relaying: guarded(Router::new().fallback(relay)),
             named: guarded(routing::router(shared)),
             refusing: front::guarded(frontend, None, Router::new().fallback(refuse)),
             databases,
@@ -80,48 +93,99 @@ impl Resolver {
 
     /// For callers without a fast path, such as the local socket.
     pub(crate) fn router(self: Arc<Self>) -> Router {
-        Router::new().fallback(move |mut request: Request| async move {
-            match self.divert(&mut request, None) {
-                Some(answer) => answer.await,
-                None => self.default.clone().oneshot(request).await,
-            }
-        })
+        Router::new().fallback(move |request: Request| self.answer(request))
+    }
+
+    fn answer(self: &Arc<Self>, mut request: Request) -> Answer {
+        let diverted = self.divert(&mut request, None);
+        diverted.unwrap_or_else(|| Box::pin(self.default.clone().oneshot(request)))
     }
 
     /// `None` leaves the request to the routes of `default`.
     fn divert(self: &Arc<Self>, request: &mut Request, place: Option<&Place>) -> Option<Answer> {
+        let diverted = self.try_divert(request, place);
+        diverted.unwrap_or_else(|error| Some(self.refuse(take(request, place), error)))
+    }
+
+    fn try_divert(
+        self: &Arc<Self>,
+        request: &mut Request,
+        place: Option<&Place>,
+    ) -> Result<Option<Answer>, WireError> {
+        let wish = Wish::take(request)?;
         let is_enabled = self.databases.is_enabled();
-        let is_witness = self.databases.parts().config.cluster.is_witness;
         let has_prefix = is_enabled && request.uri().path().starts_with("/db/");
         // The local socket and other nodes have no place on the client listener.
         let lacks_name = is_enabled
             && place.is_some()
             && selection::lacks_required_name(request, &self.databases);
-        let selected = selection::select(request, &self.databases, is_enabled)
-            .and_then(|name| tidegate_front::freshness::take_from_path(request).map(|()| name));
+        let name = selection::select(request, &self.databases, is_enabled)?;
+        tidegate_front::freshness::take_from_path(request)?;
         tidegate_sync::trim_slashes(request);
         if lacks_name && selection::is_for_rows(request) {
             let why = "the request names no database (databases.require_name): end the URL with /db/NAME/ or /db/default/";
-            let error = WireError::new("TIDEGATE_MALFORMED", why);
-            return Some(self.refuse(take(request, place), error));
+            return Err(WireError::new("TIDEGATE_MALFORMED", why));
         }
-        if let (Ok(name), "/") = (&selected, request.uri().path()) {
+        if name.is_none() && is_enabled && self.auth.is_some() {
+            request.extensions_mut().insert(Selected::DEFAULT);
+        }
+        let selection = Selection {
+            name,
+            is_enabled,
+            has_prefix,
+        };
+        Ok(match self.gateway.addressee(request, wish)? {
+            Addressee::Any => self.to_database(selection, request, place),
+            Addressee::Here => {
+                let answer = (self.to_database(selection, request, place)).unwrap_or_else(|| {
+                    Box::pin(self.default.clone().oneshot(take(request, place)))
+                });
+                let node = self.databases.parts().node.clone();
+                Some(Box::pin(async move {
+                    answer.await.map(|it| sign(it, node.as_str()))
+                }))
+            }
+            Addressee::Member(wish) => {
+                if let Some(name) = selection.name {
+                    request
+                        .extensions_mut()
+                        .insert(Selected(name.to_string().into()));
+                }
+                request.extensions_mut().insert((self.clone(), wish));
+                let answer = Box::pin(self.relaying.clone().oneshot(take(request, place)));
+                Some(Box::pin(fairly(answer, place.map(Place::seat))))
+            }
+        })
+    }
+
+    fn to_database(
+        self: &Arc<Self>,
+        selection: Selection,
+        request: &mut Request,
+        place: Option<&Place>,
+    ) -> Option<Answer> {
+        let Selection {
+            name,
+            is_enabled,
+            has_prefix,
+        } = selection;
+        let is_witness = self.databases.parts().config.cluster.is_witness;
+        if request.uri().path() == "/" {
             self.gateway
                 .accompany(name.clone(), request, place.map(Place::seat));
         }
-        match selected {
-            Ok(Some(name)) if is_enabled => {
+        match name {
+            Some(name) if is_enabled => {
                 let answer = self.to_named(name, request, place)?;
                 Some(Box::pin(fairly(answer, place.map(Place::seat))))
             }
-            Ok(Some(_)) if is_witness => Some(self.refuse(take(request, place), front::closed())),
-            Ok(Some(name)) => Some(Box::pin(
+            Some(_) if is_witness => Some(self.refuse(take(request, place), front::closed())),
+            Some(name) => Some(Box::pin(
                 self.clone().refuse_name(name, take(request, place)),
             )),
-            Ok(None)
-                if has_prefix
-                    && request.uri().path().starts_with("/admin/")
-                    && self.databases.is_later_shard() =>
+            None if has_prefix
+                && request.uri().path().starts_with("/admin/")
+                && self.databases.is_later_shard() =>
             {
                 let why = "`default` is on shard s1: ask one of its nodes, or begin the path with /shard/s1/";
                 Some(self.refuse(
@@ -129,20 +193,14 @@ impl Resolver {
                     WireError::new("TIDEGATE_REFUSED", why),
                 ))
             }
-            Ok(None) if is_enabled => {
-                if self.auth.is_some() {
-                    request.extensions_mut().insert(Selected::DEFAULT);
-                }
-                self.gateway.takes_unnamed(request).then(|| {
-                    self.pipeline_anywhere(None, request, place)
-                        .unwrap_or_else(|| self.forward(request, place))
-                })
-            }
-            Ok(None) if !is_witness && selection::names_another(request, &self.databases) => {
+            None if is_enabled => self.gateway.takes_unnamed(request).then(|| {
+                self.pipeline_anywhere(None, request, place)
+                    .unwrap_or_else(|| self.forward(request, place))
+            }),
+            None if !is_witness && selection::names_another(request, &self.databases) => {
                 Some(Box::pin(self.clone().ignore_name(take(request, place))))
             }
-            Ok(None) => None,
-            Err(error) => Some(self.refuse(take(request, place), error)),
+            None => None,
         }
     }
 
@@ -272,6 +330,22 @@ impl Resolver {
         request.extensions_mut().insert(error);
         Box::pin(self.refusing.clone().oneshot(request))
     }
+}
+
+/// Has another node answer an authenticated request, or this one in its place.
+async fn relay(
+    Extension((resolver, wish)): Extension<(Arc<Resolver>, Wish)>,
+    mut request: Request,
+) -> Result<Response, WireError> {
+    // The other node gets neither the header nor the host, and would take the request for `default`.
+    if !resolver.databases.is_enabled() && selection::names_another(&request, &resolver.databases) {
+        resolver.check_informed().await?;
+    }
+    if let Some(response) = resolver.gateway.ask_member(wish, &mut request).await? {
+        return Ok(response);
+    }
+    let Ok(response) = resolver.answer(request).await;
+    Ok(response)
 }
 
 /// Answers for a named database, and closes a connection for which that had no seat.

@@ -44,7 +44,9 @@ impl Service {
     fn check_serves(&self, opening: &TunnelOpening) -> Result<(), Status> {
         let parts = self.databases.parts();
         let is_own = parts.frontend.status.borrow().cluster_id == opening.cluster_id;
-        let is_http = opening.protocol == Protocol::Http.as_str();
+        let is_http = [Protocol::Http, Protocol::Member]
+            .iter()
+            .any(|it| opening.protocol == it.as_str());
         let why = match self.databases.shard() {
             None if !is_http => "belongs to a cluster without shards",
             _ if !is_own => "belongs to another cluster",
@@ -66,7 +68,7 @@ impl tunnel_server::Tunnel for Service {
         let caller = Caller::of(&request);
         let place = self.places.clone().try_acquire_owned();
         let place = place.map_err(|_| {
-            Status::resource_exhausted(format!("its primary serves {SERVED_MAX} tunnels already"))
+            Status::resource_exhausted(format!("the node serves {SERVED_MAX} tunnels already"))
         })?;
         let mut incoming = request.into_inner();
         let Ok(Ok(Some(TunnelFrame {
@@ -84,9 +86,7 @@ impl tunnel_server::Tunnel for Service {
             .get(opening.protocol.as_str())
             .cloned();
         let handler = handler.ok_or_else(|| {
-            Status::unavailable(
-                "its primary is starting or stopping, or does not serve this protocol",
-            )
+            Status::unavailable("the node is starting or stopping, or does not serve this protocol")
         })?;
         let (outgoing, queued) = mpsc::channel(QUEUED_MAX);
         self.tunnels.tasks.spawn_short(handler(

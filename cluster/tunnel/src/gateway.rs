@@ -12,7 +12,7 @@ use axum::response::Response;
 use tidegate_access::auth::Principal;
 use tidegate_access::routes::{self, Reach, route_of};
 use tidegate_databases::shards::{Location, Pass, Route};
-use tidegate_databases::{Databases, Name};
+use tidegate_databases::{DEFAULT, Databases, Name};
 use tidegate_front::authentication::{Caller, Selected, principal};
 use tidegate_front::body::{BodyBudget, Held, held_until_read};
 use tidegate_front::error::WireError;
@@ -24,7 +24,7 @@ use tokio::time::sleep;
 use crate::lock;
 use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict};
 use crate::pieces::Pieces;
-use crate::pool::{KEPT_FOR, Pool};
+use crate::pool::{KEPT_FOR, Pool, Way};
 use crate::stream::Tunnel;
 use crate::tunnels::{Protocol, Tunnels};
 
@@ -33,7 +33,7 @@ const SEARCH_MAX: Duration = Duration::from_secs(5);
 /// A database's share of the connections is limit enough for bodies up to this size.
 const SMALL_BYTES: u64 = 4 << 10;
 
-/// A node's way to the databases of other shards, for HTTP and WebSockets.
+/// A node's way to other members and to the databases of other shards, for HTTP and WebSockets.
 pub struct Gateway {
     pub(crate) databases: Arc<Databases>,
     pub(crate) tunnels: Arc<Tunnels>,
@@ -90,12 +90,15 @@ impl Gateway {
                 idle.expire();
             }
         });
-        Arc::new(Self {
+        let this = Arc::new(Self {
             databases,
             tunnels,
             pool,
             budgets: Mutex::default(),
-        })
+        });
+        let relay = Arc::downgrade(&this);
+        this.databases.parts().frontend.streams.relay_through(relay);
+        this
     }
 
     /// False if this node answers the request whatever it names.
@@ -234,6 +237,10 @@ impl Gateway {
             method: request.method().as_str().to_owned(),
             uri: match request.extensions().get() {
                 Some(Selected(name)) => ["/db/", name, uri].concat(),
+                // The other node may require a name.
+                None if self.databases.is_enabled() && is_for_rows(request) => {
+                    ["/db/", DEFAULT, uri].concat()
+                }
                 None => uri.to_owned(),
             },
             headers: Headers::of(request.headers(), travels),
@@ -261,24 +268,26 @@ impl Gateway {
     }
 
     pub(crate) async fn send(&self, route: &Route, parcel: &mut Parcel) -> Verdict<Response> {
-        let tunnel = match self.pool.take(route) {
+        let protocol = match parcel.question.target {
+            Target::Node(_) => Protocol::Member,
+            _ => Protocol::Http,
+        };
+        let way = (route.clone(), protocol);
+        let tunnel = match self.pool.take(&way) {
             Some(tunnel) => tunnel,
-            None if matches!(parcel.question.target, Target::Mirror)
-                && self.databases.shard().is_none() =>
-            {
-                let subject = "the primary cannot be reached";
+            None => {
+                let subject = format!("{} cannot be reached", self.subject(route, parcel));
                 self.tunnels
-                    .open_as(subject, route, Protocol::Http, Vec::new())
+                    .open_as(&subject, route, protocol, Vec::new())
                     .await?
             }
-            None => self.tunnels.open(route, Protocol::Http, Vec::new()).await?,
         };
-        self.exchange(route, tunnel, parcel)
+        self.exchange(way, tunnel, parcel)
             .await
             .unwrap_or_else(|_| {
                 self.databases.distrust(route);
                 self.pool.forget(route);
-                let lost = format!("the connection to shard {} was lost", route.shard);
+                let lost = format!("the connection to {} was lost", self.subject(route, parcel));
                 Err(match parcel.question.method.as_str() {
                     _ if matches!(parcel.question.target, Target::Mirror) => Refusal::Unavailable(
                         "the connection to the primary was lost; try again".to_owned(),
@@ -295,9 +304,19 @@ impl Gateway {
             })
     }
 
+    /// Names the other end of a tunnel in a message.
+    fn subject(&self, route: &Route, parcel: &Parcel) -> String {
+        match &parcel.question.target {
+            Target::Node(name) => format!("node {name}"),
+            _ if self.databases.shard().is_some() => format!("shard {}", route.shard),
+            Target::Stream(_) => "the stream's node".to_owned(),
+            _ => "the primary".to_owned(),
+        }
+    }
+
     async fn exchange(
         &self,
-        route: &Route,
+        way: Way,
         mut tunnel: Tunnel,
         parcel: &mut Parcel,
     ) -> std::io::Result<Verdict<Response>> {
@@ -317,18 +336,34 @@ impl Gateway {
         let mut response = match (shape, parcel.subscriber.take()) {
             (Shape::Whole, _) => {
                 let body = tunnel.message().await?;
-                self.pool.put(route.clone(), tunnel);
+                self.pool.put(way, tunnel);
                 Response::new(body.into())
             }
             (Shape::Events, Some(subscriber)) => {
                 Pieces::new(tunnel).events(subscriber, self.tunnels.tasks.stopping())
             }
-            _ => Pieces::new(tunnel).response(self.pool.clone(), route.clone()),
+            _ => Pieces::new(tunnel).response(self.pool.clone(), way),
         };
         *response.status_mut() = status.try_into().map_err(std::io::Error::other)?;
         *response.headers_mut() = headers.decode()?;
         Ok(Ok(response))
     }
+}
+
+/// Returns the named database of a request, or `None` for `default`.
+pub(crate) fn selected(request: &Request) -> Result<Option<Name>, WireError> {
+    let selected = request
+        .extensions()
+        .get::<Selected>()
+        .filter(|it| it.0 != DEFAULT);
+    selected.map(|it| Name::parse(&it.0)).transpose()
+}
+
+pub(crate) fn is_for_rows(request: &Request) -> bool {
+    matches!(
+        route_of(request.uri().path()).reach,
+        Reach::Sql(_) | Reach::Feed | Reach::Primary
+    )
 }
 
 fn is_feed(request: &Request) -> bool {

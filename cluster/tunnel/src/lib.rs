@@ -1,5 +1,5 @@
 //! Tunnels: byte streams from the node that a client talks to, the **entry node**, to the primary of another shard,
-//! or for embedded replicas also to its own.
+//! or to a member of its own.
 //!
 //! | module | contents |
 //! |---|---|
@@ -7,6 +7,7 @@
 //! | `tunnels`, `accepting` | opening tunnels over shared connections; the peer listener's service |
 //! | `routes`, `gateway`, `pool`, `pieces` | HTTP at the entry node: which requests travel, and how |
 //! | `syncing` | the requests of embedded replicas, which only a primary answers |
+//! | `members` | the requests that name a node |
 //! | `sockets` | WebSockets at the entry node |
 //! | `messages`, `owner` | what is said for both, and the node that answers |
 //!
@@ -16,6 +17,7 @@
 
 mod accepting;
 mod gateway;
+mod members;
 mod messages;
 mod owner;
 mod pieces;
@@ -29,6 +31,7 @@ mod tunnels;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use gateway::{Dispatched, Gateway};
+pub use members::{Addressee, Wish, sign};
 pub use stream::Tunnel;
 pub use syncing::is_sync_route;
 pub use tunnels::{HEAD_BYTES_MAX, Protocol, Tunnels};

@@ -32,6 +32,8 @@ pub(crate) enum Target {
     Mirror,
     /// The primary of a shard.
     Shard,
+    /// The member of this name, in whatever role.
+    Node(String),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -142,6 +144,10 @@ impl Headers {
         }
         Ok(all)
     }
+}
+
+pub(crate) fn malformed(why: impl ToString) -> WireError {
+    WireError::new("TIDEGATE_MALFORMED", why.to_string())
 }
 
 fn length_of(bytes: &[u8]) -> io::Result<[u8; 4]> {

@@ -19,7 +19,7 @@ use tidegate_front::listener::{Endless, Place, Places, Routes};
 use tokio::time::{sleep, timeout};
 
 use crate::gateway::{Gateway, Located};
-use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict};
+use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict, malformed};
 use crate::sockets::{Hello, Search};
 use crate::stream::{FRAME_BYTES_MAX, Tunnel};
 use crate::syncing::Again;
@@ -46,10 +46,11 @@ impl Gateway {
             auth,
             places: Places::new(max, self.tunnels.tasks.clone()),
         });
-        let same = owner.clone();
-        self.tunnels.serve(Protocol::Http, move |_, tunnel| {
-            same.clone().converse(tunnel)
-        });
+        for protocol in [Protocol::Http, Protocol::Member] {
+            let owner = owner.clone();
+            self.tunnels
+                .serve(protocol, move |_, tunnel| owner.clone().converse(tunnel));
+        }
         self.tunnels
             .serve(Protocol::WebSocket, move |head, tunnel| {
                 owner.clone().attend(head, tunnel)
@@ -133,17 +134,21 @@ impl Owner {
         let extensions = request.extensions_mut();
         extensions.insert(Relayed(caller.who()));
         extensions.insert(caller.scope);
-        if !matches!(target, Target::Shard) {
+        if !matches!(target, Target::Shard | Target::Node(_)) {
             extensions.insert(Located);
         }
         Ok((request, place, pass))
     }
 
-    /// Without shards, the peer listener leads to no other route than those of embedded replicas.
+    /// Refuses a request that is meant for another node, or for a kind of cluster that this is not.
     fn check_serves(&self, target: &Target, reach: Reach) -> Verdict<()> {
         match target {
             Target::Mirror if reach == Reach::Primary => Ok(()),
             Target::Mirror => Err(malformed("not a request of an embedded replica").into()),
+            Target::Node(name) if name != self.gateway.databases.parts().node.as_str() => {
+                Err(self.unavailable(&format!("has the address of {name}")))
+            }
+            Target::Node(_) | Target::Stream(_) => Ok(()),
             _ if self.gateway.databases.shard().is_some() => Ok(()),
             _ => Err(self.unavailable("belongs to a cluster without shards")),
         }
@@ -181,7 +186,7 @@ impl Owner {
     }
 
     fn place(&self, caller: &Principal) -> Result<Place, WireError> {
-        let why = "the database's shard serves too many clients of other nodes (http.connections_max). Nothing was run";
+        let why = "the node that must answer serves too many clients of other nodes (http.connections_max). Nothing was run";
         self.places
             .try_take_for(caller.address)
             .ok_or_else(|| WireError::new("TIDEGATE_OVERLOADED", why))
@@ -189,7 +194,7 @@ impl Owner {
 
     async fn pass(&self, target: &Target) -> Verdict<Pass> {
         let (databases, continues) = (&self.gateway.databases, matches!(target, Target::Stream(_)));
-        if !continues && !databases.leads() {
+        if !continues && !matches!(target, Target::Node(_)) && !databases.leads() {
             return Err(self.unavailable("is not the primary"));
         }
         match target {
@@ -197,7 +202,7 @@ impl Owner {
                 .pass(name.as_ref(), continues)
                 .await?
                 .ok_or(Refusal::NotOwner),
-            Target::Shard | Target::Mirror => Ok(Pass::default()),
+            Target::Shard | Target::Mirror | Target::Node(_) => Ok(Pass::default()),
         }
     }
 
@@ -239,10 +244,6 @@ async fn reply(tunnel: &mut Tunnel, response: Response, is_feed: bool) -> io::Re
             None => return tunnel.send_piece(&[]).await,
         }
     }
-}
-
-fn malformed(why: impl ToString) -> WireError {
-    WireError::new("TIDEGATE_MALFORMED", why.to_string())
 }
 
 /// The entry node has put `/db/NAME` before the route, if the request selects a database.

@@ -7,14 +7,13 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::response::Response;
 use futures_util::stream::try_unfold;
-use tidegate_databases::shards::Route;
 use tidegate_front::authentication::Caller;
 use tidegate_front::error::WireError;
 use tidegate_front::listener::Endless;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::pool::Pool;
+use crate::pool::{Pool, Way};
 use crate::stream::Tunnel;
 
 /// A subscriber's token is checked this often.
@@ -32,13 +31,13 @@ impl Pieces {
     }
 
     /// The tunnel returns to the pool after the last piece.
-    pub(crate) fn response(self, pool: Arc<Pool>, route: Route) -> Response {
-        let pieces = try_unfold((self, pool, route), |(mut this, pool, route)| async move {
+    pub(crate) fn response(self, pool: Arc<Pool>, way: Way) -> Response {
+        let pieces = try_unfold((self, pool, way), |(mut this, pool, way)| async move {
             let Some(bytes) = this.next().await? else {
-                pool.put(route, this.tunnel);
+                pool.put(way, this.tunnel);
                 return io::Result::Ok(None);
             };
-            Ok(Some((bytes, (this, pool, route))))
+            Ok(Some((bytes, (this, pool, way))))
         });
         Response::new(Body::from_stream(pieces))
     }
@@ -66,7 +65,7 @@ impl Pieces {
             let next = tokio::select! {
                 biased;
                 error = &mut ending => Err(error),
-                next = this.next() => next.map_err(|_| not_ready("the connection to the database's shard was lost")),
+                next = this.next() => next.map_err(|_| not_ready("the connection to the feed's node was lost")),
             };
             match next {
                 Ok(bytes) => Ok(bytes.map(|bytes| (bytes, Some((this, ending))))),

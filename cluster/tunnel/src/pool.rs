@@ -9,28 +9,32 @@ use tidegate_databases::shards::Route;
 
 use crate::lock;
 use crate::stream::Tunnel;
+use crate::tunnels::Protocol;
 
 /// Idle tunnels to one node, and how long each is kept.
 const IDLE_MAX: usize = 256;
 pub(crate) const KEPT_FOR: Duration = Duration::from_secs(30);
 
+/// Tunnels are interchangeable if they were opened alike.
+pub(crate) type Way = (Route, Protocol);
+
 #[derive(Default)]
-pub(crate) struct Pool(Mutex<HashMap<Route, VecDeque<(Instant, Tunnel)>>>);
+pub(crate) struct Pool(Mutex<HashMap<Way, VecDeque<(Instant, Tunnel)>>>);
 
 impl Pool {
     /// One that is not known to be closed.
-    pub(crate) fn take(&self, route: &Route) -> Option<Tunnel> {
+    pub(crate) fn take(&self, way: &Way) -> Option<Tunnel> {
         loop {
-            let (_, mut tunnel) = lock(&self.0).get_mut(route)?.pop_back()?;
+            let (_, mut tunnel) = lock(&self.0).get_mut(way)?.pop_back()?;
             if tunnel.up_to(1).now_or_never().is_none() {
                 return Some(tunnel);
             }
         }
     }
 
-    pub(crate) fn put(&self, route: Route, tunnel: Tunnel) {
+    pub(crate) fn put(&self, way: Way, tunnel: Tunnel) {
         let mut all = lock(&self.0);
-        let idle = all.entry(route).or_default();
+        let idle = all.entry(way).or_default();
         if idle.len() < IDLE_MAX {
             idle.push_back((Instant::now(), tunnel));
         }
@@ -38,7 +42,7 @@ impl Pool {
 
     /// Closes those to a node that has failed.
     pub(crate) fn forget(&self, route: &Route) {
-        lock(&self.0).remove(route);
+        lock(&self.0).retain(|(to, _), _| to != route);
     }
 
     pub(crate) fn expire(&self) {

@@ -7,15 +7,16 @@ use axum::extract::Request;
 use axum::http::header;
 use axum::response::Response;
 use tidegate_access::routes::{Reach, route_of};
-use tidegate_databases::{DEFAULT, Name};
+use tidegate_databases::Name;
 use tidegate_front::Frontend;
-use tidegate_front::authentication::{Relayed, Selected, denied};
+use tidegate_front::authentication::{Relayed, denied};
 use tidegate_front::direct::Pipeline;
 use tidegate_front::error::WireError;
 use tidegate_front::seats::Seat;
 use tower::ServiceExt;
 
-use crate::gateway::{Dispatched, Gateway};
+use crate::gateway::{Dispatched, Gateway, selected};
+use crate::messages::malformed;
 
 impl Gateway {
     /// True if a request that names no database is for [`Self::pipeline`] or [`Self::router`].
@@ -66,11 +67,7 @@ impl Gateway {
             if route_of(request.uri().path()).reach == Reach::Shard {
                 return self.answer_for_shard(request).await;
             }
-            let selected = request
-                .extensions()
-                .get::<Selected>()
-                .filter(|it| it.0 != DEFAULT);
-            let name = selected.map(|it| Name::parse(&it.0)).transpose()?;
+            let name = selected(&request)?;
             if let Dispatched::Answered(response) =
                 self.dispatch(name.as_ref(), &mut request).await?
             {
@@ -83,7 +80,6 @@ impl Gateway {
     }
 
     async fn answer_for_shard(&self, mut request: Request) -> Result<Response, WireError> {
-        let malformed = |why| WireError::new("TIDEGATE_MALFORMED", why);
         if request.extensions().get::<Relayed>().is_some() {
             return Err(malformed("a path names at most one shard"));
         }

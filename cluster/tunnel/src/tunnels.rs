@@ -43,10 +43,12 @@ const EARLIER_VERSION: &str =
     "the primary runs an earlier version of Tidegate, which cannot answer this request: upgrade it";
 
 /// What is spoken in a tunnel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Protocol {
     /// HTTP requests, one after the other. A replica accepts it too, for the streams that it has.
     Http,
+    /// The same for requests that name their node. Earlier releases refuse the tunnel, and so have certainly run nothing.
+    Member,
     /// The messages of one WebSocket.
     WebSocket,
     /// One MySQL connection.
@@ -57,6 +59,7 @@ impl Protocol {
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Http => "http",
+            Self::Member => "member",
             Self::WebSocket => "websocket",
             Self::Mysql => "mysql",
         }
@@ -149,7 +152,7 @@ impl Tunnels {
         };
         let opened = timeout(OPENING_MAX, Box::pin(self.call(&route.url, first))).await;
         opened
-            .unwrap_or_else(|_| Err(Status::unavailable("its primary does not answer")))
+            .unwrap_or_else(|_| Err(Status::unavailable("the node does not answer")))
             .map_err(|status| {
                 let why = format!(
                     "{subject}: {}. Nothing was run; try again",

@@ -16,7 +16,7 @@ use crate::answers::{self, read};
 
 /// A node of each shard, by name: the given one for its own. Empty without shards.
 pub(super) async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
-    let (status, body) = node.get("/admin/v1/shards").await?;
+    let (status, body) = node.of_node(node.get("/admin/v1/shards").await?)?;
     // Earlier releases lack the route, and a witness refuses the backup too.
     if matches!(status, 400 | 404) {
         return Ok(BTreeMap::new());

@@ -33,9 +33,10 @@ pub(super) async fn run(node: &Node, output: Output) -> Result<Value, Failure> {
 }
 
 async fn ask(node: &Node, output: Output) -> Result<Value, Failure> {
-    let (status, text) = node
+    let answer = node
         .post("/admin/v1/take-back-archive", "{}".to_owned())
         .await?;
+    let (status, text) = node.of_node(answer)?;
     let report: Value = serde_json::from_str(&text).unwrap_or_default();
     let message = match status {
         404 => "it runs a version without this command, or this is not its client port",

@@ -48,7 +48,7 @@ pub(super) async fn import(node: &Node, name: &Name, file: &Path) -> Result<(u16
         .await
         .map_err(|failure| source.check().err().map_or(failure, unusable))?;
     let answer = serde_json::from_str(&text)
-        .map_err(|_| Failure::failed(format!("{} answered {status}: {text}", node.base())))?;
+        .map_err(|_| Failure::failed(node.unexpected("", status, &text)))?;
     Ok((status, answer))
 }
 

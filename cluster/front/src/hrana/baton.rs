@@ -4,7 +4,7 @@
 //! base64url( kind | node 4 bytes | process 8 bytes | epoch 8 bytes | ticket 16 bytes | values ) [ . settings ]
 //! ```
 //!
-//! The ticket is random and good for one use; the other fields only let a node say *why* it
+//! The ticket is random and good for one use. The other fields lead a request to its node, and let that say *why* it
 //! knows no such stream. A baton of an earlier process or epoch of this node is *lost*, unless its stream has reached
 //! the present epoch: its transaction has ended, and [`super::lost`] decides what can be said of it. A baton of another node
 //! says nothing about its transaction. The kind tells whether there was anything to lose: a stream that
@@ -81,7 +81,10 @@ impl Holder {
         struct Body {
             baton: Option<String>,
         }
-        let baton = serde_json::from_slice::<Body>(body).ok()?.baton?;
+        Self::of(&serde_json::from_slice::<Body>(body).ok()?.baton?)
+    }
+
+    pub(super) fn of(baton: &str) -> Option<Self> {
         let mut bytes = [0u8; LENGTH + 2];
         let length = URL_SAFE_NO_PAD.decode_slice(baton, &mut bytes).ok()?;
         let node = *bytes[1..].first_chunk()?;
@@ -131,6 +134,13 @@ impl Issuer {
             }
         }
         URL_SAFE_NO_PAD.encode(bytes)
+    }
+
+    /// Tells whether a baton names another node. Its first eight characters hold the kind and the node.
+    pub(super) fn is_foreign(&self, baton: &str) -> bool {
+        let mut bytes = [0u8; 6];
+        let head = baton.get(..8).unwrap_or_default();
+        URL_SAFE_NO_PAD.decode_slice(head, &mut bytes) == Ok(6) && bytes[1..5] != self.node
     }
 
     /// Reads a baton that a client sent.
@@ -207,7 +217,7 @@ fn random<const N: usize>() -> [u8; N] {
     bytes
 }
 
-/// FNV-1a; only to tell nodes apart in messages.
+/// The mark is the FNV-1a hash of the name.
 fn node_mark(node: &str) -> [u8; 4] {
     node.bytes()
         .fold(0x811c_9dc5_u32, |hash, byte| {

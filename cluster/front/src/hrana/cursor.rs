@@ -21,7 +21,7 @@ use super::response::{write_columns, write_row};
 use super::stream::{Reply, Stream};
 use super::streams::Reserved;
 use super::value::write_integer;
-use super::{Dialect, lost};
+use super::{Dialect, lost, relay};
 use crate::authentication::{address_of, sender};
 use crate::body::Held;
 use crate::error::WireError;
@@ -163,16 +163,16 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
     let who = sender(&parts.extensions)?;
     let body = frontend.bodies.read(&parts.headers, body).await?;
     let CursorRequest { baton, batch } = CursorRequest::parse(&body)?;
+    let address = address_of(&parts.extensions);
+    if let Some((way, holder)) = frontend.streams.elsewhere(baton.as_deref()) {
+        drop(batch);
+        return relay::send(&*way, holder, (&who, address), (parts, body)).await;
+    }
     let held = body.decoded();
     key_of(&parts.headers, false)?;
     let in_use = frontend.engine.acquire().await?;
     let stream = frontend
-        .stream_for(
-            &parts.headers,
-            baton.as_deref(),
-            &who,
-            address_of(&parts.extensions),
-        )
+        .stream_for(&parts.headers, baton.as_deref(), &who, address)
         .await
         .map_err(|error| lost::for_cursor(error, baton.as_deref(), &batch))?;
     let mut reserved = frontend.streams.reserve(frontend.epoch())?;

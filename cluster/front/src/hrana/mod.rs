@@ -30,6 +30,8 @@ pub mod error;
 pub mod lost;
 pub mod pipeline;
 mod push;
+#[doc(hidden)]
+pub mod relay;
 pub mod request;
 pub mod response;
 pub mod stream;

@@ -13,7 +13,7 @@ use super::request::{Pipeline, Request, Sql};
 use super::response::{write_failed, write_quoted_number};
 use super::stream::{Reply, Stream};
 use super::value::{write_integer, write_string};
-use super::{Dialect, lost};
+use super::{Dialect, lost, relay};
 use crate::authentication::{address_of, sender};
 use crate::error::WireError;
 use crate::reply::{error_reply, json_bytes_reply};
@@ -60,6 +60,10 @@ async fn run(
     let (parts, body) = request.into_parts();
     let body = frontend.bodies.read(&parts.headers, body).await?;
     let pipeline = Pipeline::parse(&body)?;
+    if let Some((way, holder)) = frontend.streams.elsewhere(pipeline.baton.as_deref()) {
+        drop(pipeline);
+        return relay::send(&*way, holder, (who, address), (parts, body)).await;
+    }
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
     let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend

@@ -203,6 +203,11 @@ impl Stream {
         self.session.set_freshness(level);
     }
 
+    /// See [`Session::arrive`].
+    pub(crate) async fn arrive(&mut self) {
+        self.session.arrive().await;
+    }
+
     /// What of the session outlives the stream.
     pub fn state(&self) -> SessionState {
         self.session.state()

@@ -7,11 +7,14 @@
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-use super::baton::{Holds, IN_TRANSACTION, Issuer, NO_EPOCH, Reading, Ticket, with_settings};
+use super::baton::{
+    Holder, Holds, IN_TRANSACTION, Issuer, NO_EPOCH, Reading, Ticket, with_settings,
+};
 use super::lost;
+use super::relay::Relay;
 use super::stream::Stream;
 use crate::error::WireError;
 use crate::session::Settings;
@@ -27,6 +30,8 @@ pub struct Streams {
     max: usize,
     idle: Duration,
     shelf: Mutex<Shelf>,
+    /// All databases of a node share it.
+    relay: Arc<OnceLock<Weak<dyn Relay>>>,
 }
 
 /// What a baton leads to.
@@ -86,7 +91,34 @@ impl Streams {
             max,
             idle,
             shelf: Mutex::default(),
+            relay: Arc::default(),
         }
+    }
+
+    /// Returns an empty table for another database of the same node.
+    #[doc(hidden)]
+    pub fn beside(&self, node: &str) -> Self {
+        Self {
+            relay: self.relay.clone(),
+            ..Self::new(node, self.max, self.idle)
+        }
+    }
+
+    /// From now on, the batons of other nodes are relayed.
+    #[doc(hidden)]
+    pub fn relay_through(&self, relay: Weak<dyn Relay>) {
+        self.relay.set(relay).ok();
+    }
+
+    /// Tells whether another node has issued a baton.
+    pub(crate) fn is_foreign(&self, baton: &str) -> bool {
+        self.issuer.is_foreign(baton)
+    }
+
+    /// Returns the way to the other node that alone can continue a baton's stream, and that node.
+    pub(super) fn elsewhere(&self, baton: Option<&str>) -> Option<(Arc<dyn Relay>, Holder)> {
+        let holder = Holder::of(baton.filter(|it| self.is_foreign(it))?)?;
+        Some((self.relay.get()?.upgrade()?, holder))
     }
 
     /// How long a stream may be idle.

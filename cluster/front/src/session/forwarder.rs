@@ -143,6 +143,16 @@ impl Forwarder {
         engine.is_none_or(|engine| engine.role() == Role::Replica)
     }
 
+    /// Tells whether this node has already found that its primary does not answer.
+    pub(super) fn is_cut_off(&self) -> bool {
+        let (primary, status) = (self.primary.borrow().clone(), self.status.borrow());
+        let peer = status
+            .peers
+            .iter()
+            .find(|it| Some(&it.url) == primary.as_ref());
+        peer.is_some_and(|it| !it.reachable && it.problem.is_some())
+    }
+
     /// Where this node's copy ends, while it is open.
     pub(super) fn head(&self) -> Option<Position> {
         self.engine.get().map(|engine| Position::head_of(&engine))

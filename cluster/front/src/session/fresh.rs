@@ -61,6 +61,25 @@ impl Session {
         self.wish.given = level;
     }
 
+    /// A session that comes from another node must read what it wrote there. Its reads therefore run on the primary until
+    /// this node has applied what the primary holds now. Without a primary, it reads what this node has.
+    pub(crate) async fn arrive(&mut self) {
+        let Some(way) = self
+            .forwarder
+            .clone()
+            .filter(|way| way.is_needed() && !way.is_cut_off())
+        else {
+            return;
+        };
+        tokio::time::timeout(way.limits.open_deadline, self.probe())
+            .await
+            .ok();
+        if let Some(position) = self.answered_at {
+            let applied = tokio::time::timeout(CATCH_UP_MAX, way.wait_applied(position)).await;
+            self.awaited = (applied != Ok(true)).then_some(position.seq);
+        }
+    }
+
     /// Before a statement is placed. `None` stands for a script, whose reads all run on the primary.
     pub(super) async fn settle_freshness(&mut self, sql: Option<&str>) -> Result<(), WireError> {
         let (level, is_outside) = (self.wish.level(), self.is_autocommit());

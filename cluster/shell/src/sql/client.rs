@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use super::literals;
 use crate::Failure;
-use crate::address::{Node, WRONG_PORT};
+use crate::address::Node;
 use tidegate_front::hrana::Dialect;
 use tidegate_front::hrana::value::{WireValue, write_integer, write_string, write_value};
 
@@ -221,11 +221,7 @@ impl Client {
                 }
                 error.into()
             }
-            Err(_) => Refusal::Node(Failure::usage(format!(
-                "{} answered {status}, which is not Hrana: {}{WRONG_PORT}",
-                self.base(),
-                text.lines().next().unwrap_or_default()
-            ))),
+            Err(_) => Refusal::Node(Failure::usage(self.node.unexpected("", status, text))),
         }
     }
 

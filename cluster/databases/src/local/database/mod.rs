@@ -20,7 +20,6 @@ use std::time::Instant;
 use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Options, Seq};
 use tidegate_front::Frontend;
-use tidegate_front::hrana::streams::Streams;
 use tidegate_front::session::{ForwardLimits, Forwarder};
 use tidegate_node::config::HttpConfig;
 use tidegate_node::mounted::{EngineSlot, InUse, OnDemand, Unavailable};
@@ -142,11 +141,7 @@ impl Database {
             let frontend = Frontend {
                 engine,
                 forwarder: Some(Arc::new(forwarder.with_transactions(node.transactions()))),
-                streams: Streams::new(
-                    parts.node.as_str(),
-                    node.config.streams_max,
-                    node.config.stream_idle,
-                ),
+                streams: node.streams.beside(parts.node.as_str()),
                 status: status.subscribe(),
                 config: HttpConfig {
                     base_url,
