@@ -97,21 +97,29 @@ def cases() -> Iterator[Case]:
             yield f"cast: {source} to {target}", ["SET sql_mode = ''", f"SELECT {cast} FROM s ORDER BY id"]
 
 
+def setup() -> list[str]:
+    columns = ", ".join(f"{column} {name}" for name, column in COLUMNS.items())
+    rows = ", ".join(f"({row + 1}, {', '.join(values[row] for values in TYPES.values())})" for row in range(3))
+    return [
+        "SET sql_mode = '', time_zone = '+00:00'",
+        f"CREATE TABLE s (id INT PRIMARY KEY, {columns})",
+        "CREATE TABLE d LIKE s",
+        f"INSERT INTO s VALUES {rows}",
+        "INSERT INTO s (id) VALUES (4)",
+    ]
+
+
+def sample(seed: int, count: int | None) -> list[Case]:
+    return random.Random(seed).sample(list(cases()), count) if count else list(cases())
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--count", type=int, help="only so many cases, chosen by the seed")
     parser.add_argument("--seed", type=int, default=1)
     arguments = parser.parse_args()
-    chosen = list(cases())
-    if arguments.count:
-        chosen = random.Random(arguments.seed).sample(chosen, arguments.count)
-    columns = ", ".join(f"{column} {name}" for name, column in COLUMNS.items())
-    rows = ", ".join(f"({row + 1}, {', '.join(values[row] for values in TYPES.values())})" for row in range(3))
-    print("-- Written by conversions.py.")
-    print("SET sql_mode = '', time_zone = '+00:00'")
-    print(f"CREATE TABLE s (id INT PRIMARY KEY, {columns})\nCREATE TABLE d LIKE s")
-    print(f"INSERT INTO s VALUES {rows}\nINSERT INTO s (id) VALUES (4)")
-    for name, lines in chosen:
+    print("-- Written by conversions.py.", *setup(), sep="\n")
+    for name, lines in sample(arguments.seed, arguments.count):
         print("", f"-- {name}", *lines, sep="\n")
 
 

@@ -1,0 +1,73 @@
+"""Requires each case of conversions.py to give all the answers of MariaDB, or all those of MySQL 8. See README.md."""
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Callable
+
+from conversions import Case, sample, setup
+from harness.cases import require_compared
+from harness.copies import checked_pair
+from harness.mysql import MYSQL8, MySql, MySql8, mariadb
+from harness.sizes import first_seed, repeat, sized
+from oracle import COLLATION
+from scripts import CHECKS_MAX, Clients
+
+# docs/mysql-reference.md promises error 1235 for these comparisons.
+REFUSED = [{"BIT", "TIME"}, *({"YEAR", other} for other in ("DATE", "DATETIME", "TIMESTAMP", "TIME"))]
+
+
+def is_refused(name: str) -> bool:
+    types = re.match(r"(?:compare|in): (\w+).* to (\w+)", name)
+    return types is not None and set(types.groups()) in REFUSED
+
+
+def answers(port: int, cases: list[Case], check: Callable[[], object] = lambda: None) -> dict[str, str]:
+    """Calls `check` in some of the cases that write, before their last statement removes the rows."""
+    clients, found = Clients(port), {}
+    for statement in setup():
+        clients.answer(statement)
+        assert not clients.last_error, clients.last_error
+    drops = [name for name, lines in cases if lines[-1].startswith("DROP TABLE")]
+    checked = drops[:: len(drops) // CHECKS_MAX + 1]
+    for name, (*lines, last) in cases:
+        results = [clients.answer(line) for line in lines]
+        if name in checked:
+            check()
+        found[name] = "; ".join(" ".join(rows) for rows in [*results, clients.answer(last)])
+    clients.close()
+    return found
+
+
+def main() -> int:
+    if not MYSQL8.exists():
+        print("MySQL 8.4 is not installed: run .ci/install")
+        return 77
+    # The file in `cases` has seed 1.
+    seed = first_seed(2)
+    print(repeat(seed))
+    cases = sample(seed, sized(100, 1000, None))
+    with mariadb("--character-set-server=utf8mb4", f"--collation-server={COLLATION}") as first, MySql8() as second:
+        second.wait_ready()
+        root = MySql(second.mysql_port, user="root", password="")
+        root.run("CREATE USER app IDENTIFIED BY 'secret'")
+        root.run("GRANT ALL ON tidegate.* TO app")
+        root.close()
+        maria, mysql = answers(first.mysql_port, cases), answers(second.mysql_port, cases)
+    counts: Counter[str] = Counter()
+    for at in 0, 1:
+        with checked_pair() as copies:
+            for name, ours in answers(copies[at].mysql_port, cases, copies.check_nodes).items():
+                if ours in (["error 1235"] if is_refused(name) else [maria[name], mysql[name]]):
+                    counts["compared" if ours == maria[name] else "excused"] += 1
+                else:
+                    counts.update(["compared", "wrong"])
+                    # The runner matches each such line with the known faults of the manifest.
+                    print(f"AssertionError: [{name}] gives [{ours}] on the {('primary', 'replica')[at]}")
+                    print(f"  MariaDB [{maria[name]}]\n  MySQL   [{mysql[name]}]", flush=True)
+    require_compared(counts, skipped_percent_max=0, excused_percent_max=4)
+    return 1 if counts["wrong"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
