@@ -75,10 +75,10 @@ class PausedSender(OnPair):
                     self.assertEqual(self.ours.run("SELECT count(*) FROM t"), [(1 if opening else 601,)])
                     self.ours.run("DELETE FROM t")
 
-    def test_a_kill_or_a_dropped_table_fails_the_load_and_keeps_its_connection(self) -> None:
+    def test_a_kill_or_a_changed_table_fails_the_load_and_keeps_its_connection(self) -> None:
         session = self.enterContext(connect(self.primary.mysql_port))
         [(number,)] = session.run("SELECT CONNECTION_ID()")
-        for sql, code in ((f"KILL QUERY {number}", 1317), ("DROP TABLE t", 1146)):
+        for sql, code in ((f"KILL QUERY {number}", 1317), ("ALTER TABLE t MODIFY a TEXT FIRST", 1412), ("DROP TABLE t", 1146)):
             self.assertEqual(session.run("SELECT count(*) FROM t"), [(0,)])
             link = begin_load(session)
             self.ours.run(sql)

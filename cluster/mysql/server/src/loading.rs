@@ -1,5 +1,6 @@
 //! Writes the rows of a LOAD DATA, as INSERTs in one transaction or savepoint (ADR 391).
 
+use tidegate_engine::Value;
 use tidegate_mysql_dialect::{MysqlError, Plan};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::{Level, Warnings};
@@ -23,6 +24,8 @@ use super::written::Info;
 /// A load in progress.
 pub(super) struct Loading<'a> {
     pub(super) lines: Lines<'a>,
+    /// The names of the columns that take the fields in order, unless the statement lists them.
+    columns: Vec<Value>,
     inserts: Inserts<'a>,
     replaces: bool,
     read: u64,
@@ -43,7 +46,8 @@ impl Session {
     }
 
     /// Checks the table, its columns and the client's rights in a frame that it rolls back. Needs [`Self::may_spool`].
-    pub(super) async fn rehearse_load(&mut self, load: &Load) -> Result<(), MysqlError> {
+    /// The result is for [`Loading::check_columns`].
+    pub(super) async fn rehearse_load(&mut self, load: &Load) -> Result<Vec<Value>, MysqlError> {
         self.admit_load().await?;
         // The client's transaction has at most a snapshot, which its first write would give up anyway.
         let of_client = std::mem::take(&mut self.transaction);
@@ -52,14 +56,14 @@ impl Session {
             true => Frame::Concurrent,
             false => Frame::Transaction,
         };
-        let mut checked = self.open_frame(frame).await;
-        if checked.is_ok() {
-            checked = Loading::new(self, load).await.map(drop);
-        }
+        let checked = match self.open_frame(frame).await {
+            Ok(()) => Loading::new(self, load).await.map(|it| it.columns),
+            Err(error) => Err(error),
+        };
         let closed = self.close_frame(frame, false).await;
         self.transaction = of_client;
         self.note_new_snapshot();
-        checked.and(closed)
+        checked.and_then(|columns| closed.map(|()| columns))
     }
 
     async fn admit_load(&mut self) -> Result<(), MysqlError> {
@@ -123,7 +127,9 @@ impl<'a> Loading<'a> {
                     .0
             }
         };
+        let implied = rows.iter().filter(|_| load.targets.is_empty());
         Ok(Self {
+            columns: implied.map(|row| row[0].clone()).collect(),
             lines: load.lines(),
             inserts: Inserts::new(load, &rows, &charset)?,
             replaces: load.replaces,
@@ -133,6 +139,15 @@ impl<'a> Loading<'a> {
             first_id: None,
             warnings: Warnings::default(),
         })
+    }
+
+    /// Fails if the fields would go to other columns than when the statement began. No lock keeps an ALTER TABLE out.
+    pub(super) fn check_columns(&self, rehearsed: &[Value]) -> Result<(), MysqlError> {
+        let message = "Table definition has changed while the file arrived, and nothing was loaded: check its columns, and load it again";
+        match self.columns == rehearsed {
+            true => Ok(()),
+            false => Err(MysqlError::of(errors::TABLE_DEF_CHANGED, message)),
+        }
     }
 
     /// Takes a packet of the file. An empty one is the last.

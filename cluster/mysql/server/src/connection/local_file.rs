@@ -2,6 +2,7 @@
 //!
 //! The file goes to a spool before the load takes any lock. What is not spooled is loaded as it arrives (ADR 448).
 
+use tidegate_engine::Value;
 use tidegate_engine::activity::Scope;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
@@ -84,9 +85,9 @@ impl Connection {
     }
 
     async fn load_file(&mut self, load: &Load, sender: &mut Sender) -> Result<Answer, Broken> {
-        let mut spooled = (Spool::default(), Vec::new());
+        let (mut spooled, mut columns) = ((Spool::default(), Vec::new()), None);
         if self.session.may_spool() {
-            Box::pin(self.session.rehearse_load(load)).await?;
+            columns = Some(Box::pin(self.session.rehearse_load(load)).await?);
             spooled = Box::pin(self.spool(load, sender)).await?;
             if self.session.is_in_foreign() {
                 let why = "the database has moved to another shard during this load: connect again";
@@ -94,7 +95,7 @@ impl Connection {
             }
         }
         Box::pin(self.session.begin_load(load)).await?;
-        let loaded = Box::pin(self.write_file(load, spooled, sender)).await;
+        let loaded = Box::pin(self.write_file(load, columns, spooled, sender)).await;
         self.session.programs.load = None;
         let loaded = Box::pin(self.session.close_span(loaded)).await;
         Ok(loaded?.answer(&mut self.session))
@@ -129,10 +130,14 @@ impl Connection {
     async fn write_file<'a>(
         &mut self,
         load: &'a Load,
+        columns: Option<Vec<Value>>,
         (mut spool, held): (Spool, Vec<Held>),
         sender: &mut Sender,
     ) -> Result<Loading<'a>, Broken> {
         let mut loading = Loading::new(&mut self.session, load).await?;
+        if let Some(rehearsed) = columns {
+            loading.check_columns(&rehearsed)?;
+        }
         if *sender == Sender::Unasked {
             self.ask_for_file(load, sender).await?;
         }
