@@ -43,7 +43,10 @@ impl Tunnels {
 impl Service {
     fn check_serves(&self, opening: &TunnelOpening) -> Result<(), Status> {
         let parts = self.databases.parts();
-        let is_own = parts.frontend.status.borrow().cluster_id == opening.cluster_id;
+        // A witness does not know its cluster's id. Each request names it, though.
+        let is_own = parts.config.cluster.is_witness
+            && opening.protocol == Protocol::Member.as_str()
+            || parts.frontend.status.borrow().cluster_id == opening.cluster_id;
         let is_http = [Protocol::Http, Protocol::Member]
             .iter()
             .any(|it| opening.protocol == it.as_str());

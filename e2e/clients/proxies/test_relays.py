@@ -131,6 +131,16 @@ class Clusters(unittest.TestCase):
             primary.kill()
             self.assertEqual(step(replica, baton, COUNT)[1], [(10_000,)])
 
+    def test_a_witness_can_be_named(self):
+        flags = "--mode=managed", "--lease=10s"
+        nodes = [Node("n1", *flags), Node("n2", *flags), Node("n3", *flags, "--role=witness")]
+        for node in nodes:
+            node.command += [f"--peer={it.name}={it.peer_url}" for it in nodes]
+            self.enterContext(node)
+        for node in nodes:
+            node.wait_ready()
+        self.assertEqual(nodes[0].call("/node/n3/status").body["role"], "witness")
+
     def test_a_node_of_another_shard_can_be_named(self):
         with shards() as started:
             for entry, name in (started.primary("s1"), "s2a"), (started.primary("s2"), "s1a"):
