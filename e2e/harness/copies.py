@@ -15,6 +15,7 @@ from .sizes import count
 from .waiting import wait_for
 
 OBJECTS = "SELECT type, name FROM sqlite_schema ORDER BY 1, 2"
+UNPROVEN = re.compile(r"database `(.+)` is complete, but has no digests")
 
 
 class Copies(NamedTuple):
@@ -53,6 +54,9 @@ class Copies(NamedTuple):
                 run_command(restored, "scrub", "--url", restored.url)
                 if differing := contents(restored) ^ contents(self.primary):
                     raise AssertionError(f"the restored database differs in {sorted(differing)[:5]}")
+                for name in UNPROVEN.findall(said):
+                    if dump(restored, f"--database={name}") != dump(self.primary, f"--database={name}"):
+                        raise AssertionError(f"the restored database {name} differs")
         count("restores", 1)
 
 
@@ -60,17 +64,21 @@ def run_command(node: Node, *words: str) -> str:
     """Runs a command of the node's program, which must succeed."""
     ran = subprocess.run([node.command[0], *words], capture_output=True, errors="replace", check=False)
     # The archive has digests only of some states, so `check` compares the restored rows itself.
-    is_unproven = ran.returncode == 2 and "complete, but unproven" in ran.stdout
+    is_unproven = ran.returncode == 2 and ("complete, but unproven" in ran.stdout or UNPROVEN.search(ran.stderr))
     if ran.returncode != 0 and not is_unproven:
         raise AssertionError(f"{words[0]} for {node.name} exited with {ran.returncode}: {ran.stdout}{ran.stderr}")
     return ran.stdout + ran.stderr
+
+
+def dump(node: Node, *flags: str) -> list[str]:
+    return sorted(run_command(node, "sql", "--url", node.url, *flags, "-c", ".dump").splitlines())
 
 
 def contents(node: Node) -> set[str]:
     """Describes each object and each row of the database `default`."""
     with Client(node.client_port) as client:
         objects = client.run(OBJECTS)
-    lines = run_command(node, "sql", "--url", node.url, "-c", ".dump").splitlines()
+    lines = dump(node)
     return {*map(repr, objects), *lines, f"a dump of {len(lines)} lines"}
 
 
