@@ -2,6 +2,7 @@
 
 from balancer import Balancer
 from embedding import TURSO, ClientError
+from harness.proxies import PROXIES, Proxy
 from harness.servers import Node, managed_cluster
 from harness.waiting import wait_for
 from syncing import SyncCase, new_note, order
@@ -37,6 +38,12 @@ class Primaries(SyncCase):
         for replica in replicas:
             replica.pull().write(new_note()).push()
         self.assert_written_once(13)
+        self.assert_equal_after_pull(replicas)
+
+    def test_replicas_sync_through_each_proxy(self):
+        urls = [self.enterContext(Proxy(name, self.nodes)).url for name in PROXIES]
+        replicas = [it.write(new_note(), new_note()).push() for url in urls for it in self.synced(url=url)]
+        self.assert_written_once(17)
         self.assert_equal_after_pull(replicas)
 
     def test_no_push_is_lost_or_applied_twice_in_a_failover(self):
