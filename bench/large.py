@@ -178,6 +178,8 @@ def main(program: str, megabytes: str = "500") -> None:
                 node.stop()
                 node.start()
         operate(site, primary, rows)
+        # The primary comes first, so that each step waits until its replica follows.
+        site.nodes.reverse()
         archive_and_restore(site, replica)
         site.ended.set()
         assert site.acknowledged <= beats(replica), "an acknowledged row is lost"
