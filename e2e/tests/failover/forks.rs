@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::Node;
-use tidegate_e2e::listed::{order, run, status, wait_count};
+use tidegate_e2e::listed::{count, order, run, status, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::waiting::Wait;
 
@@ -107,7 +107,22 @@ async fn a_member_that_returns_to_a_rolled_back_majority_adopts_its_state() -> R
         };
         Wait::new("the adoption").until(has_adopted).await?;
         lead_in_turn(&cluster).await?;
+        // The last data member leads, so its rows are current.
+        if count(&cluster.nodes[cluster.with_rows - 1]).await? == 1 {
+            all_hold(&mut cluster, 1).await?;
+            let kept = quarantined(&cluster.nodes[1])?;
+            let has_row = |a| kept.contains(&format!("VALUES ({a}, {a})"));
+            ensure!((2..=4).all(has_row), "the majority's rows are lost");
+            bail!("the majority's rows were quarantined");
+        }
         all_hold(&mut cluster, 3).await?;
     }
     Ok(())
+}
+
+fn quarantined(node: &Node) -> Result<String> {
+    let files = std::fs::read_dir(node.options().data_dir.join("quarantine"))?;
+    files
+        .map(|file| Ok(std::fs::read_to_string(file?.path())?))
+        .collect()
 }
