@@ -11,6 +11,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any, Self
 
+from .cgroups import Cgroup
 from .evidence import scratch_directory
 from .hrana import Client, Reply
 from .ports import HOST, reserve_port
@@ -37,6 +38,7 @@ class Server:
         self.directory = Path(self.resources.enter_context(scratch_directory(name)))
         self.mysql_port = reserve_port(self.resources)
         self.command: list[str] = []
+        self.cgroup: Cgroup | None = None
 
     def __enter__(self) -> Self:
         self.start()
@@ -49,10 +51,16 @@ class Server:
             (self.directory / "data/tidegate.db.reserve").unlink()
         self.resources.close()
 
+    def contain(self, memory_mib: int, cpus: float | None = None) -> Cgroup:
+        """Every later start has these limits. It raises SkipTest where no cgroup can be made."""
+        self.cgroup = self.resources.enter_context(Cgroup(memory_mib, cpus))
+        return self.cgroup
+
     def start(self) -> None:
+        command = self.cgroup.around(self.command) if self.cgroup else self.command
         with (self.directory / "log").open("ab") as log:
             self.process = subprocess.Popen(
-                self.command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=self.environment()
+                command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=self.environment()
             )
 
     def environment(self) -> dict[str, str]:
