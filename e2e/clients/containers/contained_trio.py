@@ -51,7 +51,7 @@ class Trio:
 
     def proxy_edits(self) -> dict[str, dict[str, str]]:
         """The proxies reach the nodes with TLS, and HAProxy also balances MySQL's connections."""
-        mysql = ["listen mysql", f"bind {HOST}:{self.mysql_port}", "mode tcp", "balance roundrobin"]
+        mysql = ["defaults", "listen mysql", f"bind {HOST}:{self.mysql_port}", "mode tcp", "balance roundrobin"]
         mysql += [f"timeout {it} 1h" for it in ("connect", "client", "server")]
         mysql += [f"server {it.name} {HOST}:{it.mysql_port}" for it in self.nodes]
         verified = f"proxy_ssl_verify on; proxy_ssl_trusted_certificate {self.ca};"

@@ -15,6 +15,7 @@ from unittest import SkipTest
 
 from contained_trio import CPUS, Trio
 from harness.servers import Node
+from harness.sessions import SqlError
 from harness.sizes import count, first_seed, repeat, sized
 from harness.usage import cpu_seconds, memory_mib
 from harness.waiting import DEADLINE_SECONDS
@@ -154,7 +155,7 @@ def main() -> int:
         run = Run(trio, seed)
         try:
             run.play(options.databases, options.seconds, options.throttled)
-        except Exception as error:
+        except (AssertionError, SqlError, OSError, HTTPException) as error:
             run.load.faults.append(repr(error))
         run.load.stopped.set()
         run.report()
