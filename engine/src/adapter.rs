@@ -16,6 +16,7 @@
 
 mod added_columns;
 mod altered;
+mod buffers;
 pub(crate) mod cache_loan;
 pub(crate) mod colliding;
 pub(crate) mod commit_sync;
@@ -94,6 +95,9 @@ use crate::opaque::Opaque;
 use crate::statement_gate::{Parameters, Tracing};
 use crate::sums::guard::Guard;
 use crate::value::{Value, ValueRef};
+pub(crate) use buffers::Unpooled;
+#[doc(hidden)]
+pub use buffers::keep_no_buffers;
 pub(crate) use cursor::{RowCursor, RowFunction};
 pub use interrupt::InterruptHandle;
 pub use listing::{Inside, Listing};
@@ -108,7 +112,8 @@ pub(crate) use statements::Counted;
 #[cfg(test)]
 pub(crate) use statements::ROWS_READ;
 use statements::{
-    StatementCache, bind_all, describe_parameters, drop_journal, first_word, step_to_end,
+    StatementCache, bind_all, describe_parameters, drop_journal, first_word, rows_visited,
+    step_to_end,
 };
 pub(crate) use supervised::Interval;
 pub(crate) use translate::real_as_text;
@@ -143,6 +148,8 @@ pub struct Connection {
     counted: Option<Counted>,
     /// The rows that its statements have visited, with their triggers.
     pub(crate) rows_scanned: u64,
+    /// The rows with which the running schema statement has filled a new table.
+    pub(crate) rows_copied: u64,
     /// See [`Self::take_half_written`].
     is_half_written: bool,
     ignores_violations: bool,
@@ -266,6 +273,7 @@ impl Database {
             kept_rows: false,
             counted: None,
             rows_scanned: 0,
+            rows_copied: 0,
             is_half_written: false,
             ignores_violations: false,
             skips_journal: false,
@@ -449,6 +457,7 @@ impl Connection {
         let columns = self.describe_columns(&statement)?;
         let parameters = describe_parameters(&statement);
         self.cache.put(sql, statement);
+        self.forget_large_statements();
         Ok(Description {
             columns,
             parameters,
@@ -606,6 +615,11 @@ impl Connection {
         .map_err(|e| self.note(e))
     }
 
+    /// Frees the texts and programs of large statements.
+    pub(crate) fn forget_large_statements(&mut self) {
+        self.cache.forget_large();
+    }
+
     /// Forgets prepared statements.
     pub fn clear_statements(&mut self) {
         self.cache.clear();
@@ -629,11 +643,7 @@ impl Connection {
             self.cache.clear();
         }
         match self.take_current(sql) {
-            Some(mut statement) => {
-                // What an earlier user of the connection bound is none of the next one's.
-                statement.clear_bindings();
-                Ok(statement)
-            }
+            Some(statement) => Ok(statement),
             None => contain(|| Ok(self.prepare_anew(sql).map(Box::new)))
                 .and_then(|prepared| prepared)
                 .map_err(|error| {
@@ -649,9 +659,11 @@ impl Connection {
         params: impl Iterator<Item = ValueRef<'p>>,
         each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<i64> {
-        self.journaled(statement, |it, statement| {
+        let outcome = self.journaled(statement, |it, statement| {
             it.drive_to_end(statement, params, each)
-        })
+        });
+        self.shrink_cache_under_pressure();
+        outcome
     }
 
     fn drive_to_end<'p>(
@@ -670,9 +682,9 @@ impl Connection {
                 statement.bind_at(at, to_core(value)?)?;
             }
             undo::prepare(statement);
-            let before = statement.metrics().rows_read;
+            let before = rows_visited(statement);
             let outcome = step_to_end(statement, &mut each);
-            self.rows_scanned += statement.metrics().rows_read.saturating_sub(before);
+            self.rows_scanned += rows_visited(statement).saturating_sub(before);
             let outcome = journal::settle(statement, outcome.as_ref().err()).and(outcome);
             counted = Some(Counted::of(statement));
             self.is_half_written |=

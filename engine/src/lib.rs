@@ -72,8 +72,11 @@ pub mod mysql_report;
 pub mod oldest_release;
 mod opaque;
 pub mod options;
+mod overdraft;
 #[doc(hidden)]
 pub mod overlap;
+#[doc(hidden)]
+pub mod parsing;
 #[doc(hidden)]
 pub mod pool;
 pub mod preflight;

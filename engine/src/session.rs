@@ -9,14 +9,15 @@
 //! future of a statement that is still running stops it.
 
 mod fresh;
+mod large;
 mod locks;
 mod metered;
 mod pieces;
 mod steps;
 mod whole;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
@@ -35,6 +36,7 @@ use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::freshness::Freshness;
 use crate::locking::{CONFLICT, DEADLOCK, Isolation, is_lock_command};
 use crate::memory::Reservation;
+use crate::parsing;
 use crate::quotes;
 use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
@@ -56,6 +58,8 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
 use crate::threads::transaction_link::OpenTransaction;
+#[doc(hidden)]
+pub use large::Inspection;
 #[doc(hidden)]
 pub use locks::ParkedLocks;
 use locks::SessionLocks;
@@ -91,6 +95,7 @@ pub struct Session {
     rows_scanned: u64,
     /// The open transaction has changed something.
     has_written: bool,
+    inspection: Weak<Inspection>,
 }
 
 /// What belongs to a client, whichever node runs its statements. A session that goes on
@@ -148,6 +153,7 @@ impl Session {
             scanned: Arc::default(),
             rows_scanned: 0,
             has_written: false,
+            inspection: Weak::new(),
             locks: SessionLocks::new(),
         }
     }
@@ -200,6 +206,10 @@ impl Session {
         if sql != streaming::NEXT {
             self.abandon_rows();
         }
+        let _inspection = match parsing::is_large(sql.len()) {
+            true => Box::pin(self.inspect_ahead(sql)).await,
+            false => None,
+        };
         let (asked, outcome) = match self.freshness {
             Freshness::Any => self.dispatch(sql, params, want_rows).await,
             _ => Box::pin(self.dispatch_fresh(sql, params, want_rows)).await,
@@ -232,10 +242,12 @@ impl Session {
     /// Runs several statements in order, ignoring rows, and stops at the first error. What
     /// ran before it stays, as in SQLite's shell.
     pub async fn execute_script(&mut self, sql: &str) -> Result<()> {
-        let statements = statement_gate::split(sql, &self.shared().options.limits)?;
-        self.check_rights_of_all(&statements)?;
+        let statements = self.split(sql)?;
+        parsing::aside(sql.len(), || self.check_rights_of_all(&statements))?;
         for statement in statements {
             self.execute(&statement, Params::default(), false).await?;
+            // A statement may be answered without any wait.
+            consume_budget().await;
         }
         Ok(())
     }
@@ -312,14 +324,14 @@ impl Session {
         if is_lock_command(sql) {
             return Ok(Kind::Read);
         }
-        let shared = self.shared();
-        let inspected = shared.facts.get().inspect(sql, &shared.options.limits)?;
+        let inspected = self.known(&self.shared().facts.get(), sql)?;
         Ok(inspected.kind.clone())
     }
 
     /// The statements of a script, one by one.
     pub fn split(&self, sql: &str) -> Result<Vec<String>> {
-        statement_gate::split(sql, &self.shared().options.limits)
+        let limits = &self.shared().options.limits;
+        parsing::aside(sql.len(), || statement_gate::split(sql, limits))
     }
 
     /// The session's last inserted row id.
@@ -524,6 +536,10 @@ impl Session {
         let facts = self.shared().facts.get();
         let error = match std::mem::take(&mut self.is_error_final) {
             true => facts.of_gate().explain(error),
+            // Only a violation has its statement parsed again.
+            false if error.code().starts_with("SQLITE_CONSTRAINT") => {
+                parsing::aside(sql.len(), || facts.explain(sql, error))
+            }
             false => facts.explain(sql, error),
         };
         match &self.activity {
@@ -536,6 +552,10 @@ impl Session {
         let cancel: Arc<Cancel> =
             (self.activity.as_ref()).map_or_else(Arc::default, Activity::new_cancel);
         cancel.scanned.get_or_init(|| self.scanned.clone());
+        let has_size_limit = self.shared().size_limit().is_some();
+        cancel
+            .has_size_limit
+            .store(has_size_limit, Ordering::Relaxed);
         if !cancel.is_translated && !self.is_internal {
             let own = self.shared().tenant.as_ref().map(|it| it.quotes());
             cancel.strict_quotes.get_or_init(|| quotes::is_strict(own));
@@ -545,13 +565,11 @@ impl Session {
 
     fn inspect(&self, facts: &Facts, sql: &str) -> Result<Arc<Known>> {
         let shared = self.shared();
-        facts
-            .inspect(sql, &shared.options.limits)
-            .inspect_err(|error| {
-                if let Error::Refused { reason, .. } = error {
-                    shared.counters.count(Family::Refused, reason);
-                }
-            })
+        self.known(facts, sql).inspect_err(|error| {
+            if let Error::Refused { reason, .. } = error {
+                shared.counters.count(Family::Refused, reason);
+            }
+        })
     }
 
     fn statement(
@@ -566,9 +584,10 @@ impl Session {
             defer_foreign_keys: false,
             data_version: self.shared().head.borrow().seq.to_sql(),
         };
+        let bind = || statement_gate::bind_session(&inspected.sql, &self.values, &settings());
         let rewritten = inspected
             .uses_session_values
-            .then(|| statement_gate::bind_session(&inspected.sql, &self.values, &settings()))
+            .then(|| parsing::aside(inspected.sql.len(), bind))
             .transpose()?;
         Ok(Statement {
             inspected,
@@ -785,7 +804,9 @@ impl Session {
 
     async fn describe_outside(&self, sql: &str) -> Result<(Description, Arc<Known>)> {
         let sql = match self.transaction {
-            Some(_) => Wish::sql_for(sql, &self.shared().options.limits),
+            Some(_) => parsing::aside(sql.len(), || {
+                Wish::sql_for(sql, &self.shared().options.limits)
+            }),
             None => sql.into(),
         };
         let inspected = self.inspect(&self.shared().facts.get(), &sql)?;

@@ -54,9 +54,10 @@ use tidegate_engine::activity::{Activity, Outcome};
 use tidegate_engine::ending::Ending;
 use tidegate_engine::locking::{LockCommand, UNTIMED, is_lock_command};
 use tidegate_engine::memory::Reservation;
+use tidegate_engine::parsing;
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
-use tidegate_engine::session::SessionState;
+use tidegate_engine::session::{Inspection, SessionState};
 use tidegate_engine::statement_gate::{BeginKind, Kind};
 use tidegate_engine::{Cause, Rights, Seq, Session as EngineSession};
 use tidegate_node::config::Transactions;
@@ -247,6 +248,10 @@ impl Session {
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql);
         }
+        let _inspection = match parsing::is_large(sql.len()) {
+            true => Box::pin(self.inspect_ahead(sql)).await,
+            false => None,
+        };
         self.settle_freshness(Some(sql)).await?;
         let stake = match self.place(sql) {
             Place::Here => {
@@ -290,6 +295,12 @@ impl Session {
         }
     }
 
+    /// While the result is held, questions about this large statement need no parsing.
+    async fn inspect_ahead(&mut self, sql: &str) -> Option<Arc<Inspection>> {
+        let local = self.local.open().ok()?;
+        local.inspect_ahead(sql).await
+    }
+
     /// Runs the first of these statements at once, where the session [runs ahead](Self::runs_ahead): each when the
     /// one before succeeded, and all with one question. Gives what became of them; of none if they have to be run
     /// one by one.
@@ -327,12 +338,12 @@ impl Session {
         }
         self.settle_freshness(None).await?;
 
-        if !self.is_script_for_primary(sql)? {
+        if !parsing::aside(sql.len(), || self.is_script_for_primary(sql))? {
             let outcome = self.local.open()?.execute_script(sql).await;
             return outcome.map_err(|error| self.failed_here(error));
         }
         let stake = match self.forwarded {
-            Forwarded::Open(_) => self.stake_of_script(sql)?,
+            Forwarded::Open(_) => parsing::aside(sql.len(), || self.stake_of_script(sql))?,
             _ => Stake::Commit,
         };
         let statements = self.local.split(sql)?;
@@ -501,6 +512,11 @@ impl Session {
 
     /// These statements go to the primary, in this order. If their transaction is lost, it is known what ends it.
     fn note(&mut self, statements: &[&str]) {
+        let bytes = statements.iter().map(|sql| sql.len()).sum();
+        parsing::aside(bytes, || self.note_each(statements));
+    }
+
+    fn note_each(&mut self, statements: &[&str]) {
         let mut inside = matches!(self.forwarded, Forwarded::Open(_));
         if inside && !self.ending.may_change() {
             return;

@@ -48,6 +48,26 @@ class Usage(unittest.TestCase):
             self.assertEqual(c.call("/v1/namespaces/shop/stats").body["rows_read_count"], scanned + 200)
             self.assertIn("shop", c.command("db", "usage"))
 
+    def test_reads_by_key_and_copied_tables_count(self) -> None:
+        with node() as c:
+            fill(c)
+            c.sql("shop", "CREATE TABLE k (name TEXT UNIQUE, v)")
+            c.sql("shop", "INSERT INTO k VALUES ('a', 1)")
+            for sql, scanned, written in (
+                ("SELECT v FROM t WHERE rowid = 4", 1, 0),
+                ("SELECT v FROM t WHERE rowid = 4", 1, 0),
+                ("SELECT v FROM k WHERE name = 'a'", 1, 0),
+                ("SELECT v FROM t WHERE rowid > 100", 100, 0),
+                ("SELECT b.v FROM t a JOIN t b ON b.rowid = a.rowid + 1", 400, 0),
+                ("CREATE TABLE IF NOT EXISTS u AS SELECT * FROM t", 200, 200),
+                ("CREATE TABLE IF NOT EXISTS u AS SELECT * FROM t", 0, 0),
+            ):
+                with self.subTest(sql):
+                    before = totals(c)
+                    c.sql("shop", sql)
+                    after = totals(c)
+                    self.assertEqual((after[1] - before[1], after[2] - before[2]), (scanned, written))
+
     def test_every_result_has_its_scanned_rows_and_probes_are_free(self) -> None:
         with trio() as c:
             fill(c)

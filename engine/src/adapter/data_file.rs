@@ -243,7 +243,7 @@ impl Replacement {
         let text = path.to_str();
         let text = text.ok_or_else(|| Error::Io(format!("{} is not UTF-8", path.display())))?;
         let open = || tc::IO::open_file(&tc::UnixIO::new()?, text, tc::OpenFlags::None, false);
-        Ok(Self(WatchedFile::around(contain(open)?)))
+        Ok(Self(WatchedFile::around(contain(open)?, text)))
     }
 }
 
@@ -417,8 +417,14 @@ impl tc::File for DataFile {
     }
 }
 
+/// Names the errno, because the kind of EIO prints as "uncategorized error". The error of a full disk must name the sync
+/// instead, or it would pass for that of a write which has left nothing.
 pub(super) fn sync_error(error: io::Error) -> tc::LimboError {
-    tc::io_error(error, "sync")
+    use rustix::io::Errno;
+    match Errno::from_io_error(&error) {
+        None | Some(Errno::NOSPC | Errno::DQUOT) => tc::io_error(error, "sync"),
+        Some(errno) => tc::LimboError::CompletionError(tc::CompletionError::RustixIOError(errno)),
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -43,6 +43,10 @@ pub(super) struct Journal {
     page_bytes: u64,
     bytes_max: u64,
     first_frame: u64,
+    /// What the transaction spills beyond this is an [overdraft](crate::overdraft).
+    log_bytes: Option<u64>,
+    /// The place in the log of its first spill.
+    spilled_from: Option<u64>,
     cache_pages: usize,
     /// The cache holds so many pages more since an undo.
     extra_pages: usize,
@@ -71,6 +75,8 @@ struct Run {
     old_pages: Option<u32>,
     undo: Undo,
     is_cache_enlarged: bool,
+    /// One of its spills was refused.
+    is_overdrawn: bool,
 }
 
 /// How the running statement would be undone.
@@ -90,6 +96,7 @@ impl Connection {
         &mut self,
         begun: Watermark,
         bytes_max: u64,
+        log_bytes: Option<u64>,
         savepoints: &[String],
     ) {
         self.has_lacked_undo = false;
@@ -98,6 +105,8 @@ impl Connection {
             page_bytes: self.page_bytes(),
             bytes_max,
             first_frame: begun.max_frame,
+            log_bytes,
+            spilled_from: None,
             cache_pages: (self.cache_bytes() / self.page_bytes()) as usize,
             extra_pages: 0,
             fresh: Vec::new(),
@@ -151,13 +160,19 @@ impl Connection {
         if undo == Undo::Refused {
             outcome = Err(too_large(journal.bytes_max));
         }
-        if outcome.is_err() && matches!(undo, Undo::Lost | Undo::Refused) {
+        if journal.run.is_overdrawn {
+            outcome = Err(overdrawn());
+            self.give_up_transaction();
+        } else if outcome.is_err() && matches!(undo, Undo::Lost | Undo::Refused) {
             self.give_up_transaction();
         }
         if !self.is_autocommit() && !self.broken {
             journal.end(&statement.get_program().sql, outcome.is_ok());
             *self.journal = Some(journal);
-        } else if journal.extra_pages > 0 || journal.run.is_cache_enlarged {
+            return outcome;
+        }
+        self.forget_large_statements();
+        if journal.extra_pages > 0 || journal.run.is_cache_enlarged {
             self.spoiled |= self.broken || !resize(&journal.pager, journal.cache_pages);
         }
         outcome
@@ -187,6 +202,30 @@ pub(crate) fn lacks_undo() -> Error {
         "the transaction overwrites too much to undo a part of it, as ROLLBACK TO and some checks of foreign keys must \
          (node.memory); nothing was changed. {IN_RANGES}"
     ))
+}
+
+fn overdrawn() -> Error {
+    Error::Sql {
+        code: "SQLITE_FULL",
+        message: format!(
+            "the transaction writes more than the size limit of its database, and the disk cannot spare the \
+             excess; nothing was changed. {IN_RANGES}"
+        ),
+    }
+}
+
+/// Returns whether this thread may write so many bytes at this place of the log. `may_overdraw` is told by how much a
+/// client's transaction would exceed its size limit. Neither a COMMIT nor a replica's batch is ever refused.
+pub(super) fn may_spill(at: u64, bytes: u64, may_overdraw: impl FnOnce(u64) -> bool) -> bool {
+    let is_refused = |journal: &mut Journal| {
+        let Some(allowed) = journal.log_bytes.filter(|_| journal.run.writes) else {
+            return false;
+        };
+        let spilled = (at + bytes).saturating_sub(*journal.spilled_from.get_or_insert(at));
+        journal.run.is_overdrawn |= !may_overdraw(spilled.saturating_sub(allowed));
+        journal.run.is_overdrawn
+    };
+    !with_lent(is_refused).unwrap_or(false)
 }
 
 /// This thread writes these frames to the log.

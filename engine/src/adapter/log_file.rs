@@ -34,6 +34,7 @@ use super::verified::{self, Part};
 use super::watched_file::WatchedFile;
 use super::{Connection, Database, cache_loan, commit_sync, covering, journal, recording, spared};
 use crate::error::{Error, Result};
+use crate::overdraft::Overdraft;
 use crate::reserve::Reserve;
 use crate::sqlite_file::log::{FRAME_HEADER_BYTES, HEADER_BYTES, new_header};
 use crate::sums::guard::Guard;
@@ -59,6 +60,8 @@ pub(super) struct Log {
     /// The times of the last two syncs.
     sync_times: parking_lot::Mutex<[Duration; 2]>,
     held: HeldFrames,
+    /// It outlasts a rollback, as the length of the file does.
+    overdraft: Overdraft,
     hooks: Arc<Hooks>,
     pub(super) reserve: Arc<Reserve>,
 }
@@ -192,7 +195,7 @@ impl tc::IO for Disk {
         flags: tc::OpenFlags,
         direct: bool,
     ) -> tc::Result<Arc<dyn tc::File>> {
-        let watched = WatchedFile::around(self.0.open_file(path, flags, direct)?);
+        let watched = WatchedFile::around(self.0.open_file(path, flags, direct)?, path);
         let mut file: Arc<dyn tc::File> = watched.clone();
         if path == self.1 {
             let log = Log::of(path);
@@ -388,11 +391,19 @@ impl tc::File for LogFile {
         buffers: Vec<Arc<tc::Buffer>>,
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
+        let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
+        let may_overdraw = |bytes| {
+            self.log
+                .overdraft
+                .try_raise(Path::new(&self.log.path), bytes)
+        };
+        if !journal::may_spill(pos, length as u64, may_overdraw) {
+            return Err(tc::io_error(io::ErrorKind::StorageFull.into(), "pwritev"));
+        }
         self.log.hooks.note_frames(pos, &buffers);
         self.note_change();
         cache_loan::note_frames();
         journal::note_frames(&buffers);
-        let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
         let written = match self.log.held.hold(&self.file, pos, &buffers) {
             true => {
                 c.complete(i32::try_from(length).unwrap_or(i32::MAX));
@@ -443,6 +454,7 @@ impl tc::File for LogFile {
             false => self.file.truncate(len, c)?,
         };
         self.log.bytes.store(len, Ordering::Release);
+        self.log.overdraft.repay();
         Ok(cut)
     }
 }

@@ -19,6 +19,8 @@ const STATEMENT_CACHE_MAX: usize = 256;
 /// Most bytes of their texts, unless one alone has more. The program of a long INSERT takes some fifty times its text,
 /// and each INSERT of a dump is another one.
 const STATEMENT_CACHE_BYTES_MAX: usize = 1 << 20;
+/// A client's statement with a longer text is kept only until it has run.
+const LARGE_BYTES: usize = 64 << 10;
 /// The estimated memory of a program: for each byte of its text, and beside that.
 const PROGRAM_BYTES_PER_BYTE: usize = 50;
 const PROGRAM_BYTES: usize = 4 << 10;
@@ -31,6 +33,7 @@ pub(super) struct StatementCache {
     entries: FxHashMap<String, (u64, Option<Box<tc::Statement>>)>,
     clock: u64,
     text_bytes: usize,
+    may_have_large: bool,
     pub(super) share: PlanShare,
     /// Those that its statements run inside themselves.
     pub(super) nested: Queries,
@@ -41,7 +44,10 @@ impl StatementCache {
         self.entries.get_mut(sql)?.1.take()
     }
 
-    pub(super) fn put(&mut self, sql: &str, statement: Box<tc::Statement>) {
+    pub(super) fn put(&mut self, sql: &str, mut statement: Box<tc::Statement>) {
+        // The values may be large, and the next user of the connection must not see them.
+        statement.clear_bindings();
+        self.may_have_large |= sql.len() > LARGE_BYTES;
         self.clock += 1;
         let entry = (self.clock, Some(statement));
         if let Some(place) = self.entries.get_mut(sql) {
@@ -56,6 +62,14 @@ impl StatementCache {
         self.share.set(self.memory_with(sql));
         self.text_bytes += sql.len();
         self.entries.insert(sql.to_owned(), entry);
+    }
+
+    pub(super) fn forget_large(&mut self) {
+        if std::mem::take(&mut self.may_have_large) {
+            self.entries.retain(|sql, _| sql.len() <= LARGE_BYTES);
+            self.text_bytes = self.entries.keys().map(String::len).sum();
+            self.share.set(self.memory_with("") - PROGRAM_BYTES);
+        }
     }
 
     fn is_full_for(&self, sql: &str) -> bool {
@@ -92,6 +106,16 @@ impl Counted {
         let logged = statement.n_total_change() - changes;
         Self { changes, logged }
     }
+}
+
+/// Returns the rows that all runs of a statement have visited. The engine's `rows_read` leaves out those that a seek
+/// finds. A deferred seek fetches the row of an index entry that is counted already.
+pub(super) fn rows_visited(statement: &tc::Statement) -> u64 {
+    let metrics = statement.metrics();
+    metrics.rows_read
+        + metrics
+            .btree_seeks
+            .saturating_sub(metrics.btree_deferred_seeks)
 }
 
 /// The first word of a statement, whatever blanks and comments stand before it.
@@ -235,6 +259,9 @@ mod tests {
         for sql in [text(0, STATEMENT_CACHE_BYTES_MAX), text(1, 1)] {
             assert!(prepare(&sql) == [sql]);
         }
+        connection.describe(&text(2, LARGE_BYTES)).unwrap();
+        assert!(connection.cache.entries.contains_key(&text(1, 1)));
+        assert!(connection.cache.text_bytes < LARGE_BYTES);
     }
 
     #[test]

@@ -196,9 +196,14 @@ mod tests {
     }
 
     #[test]
-    fn an_fsync_on_a_full_disk_is_no_clean_failure() {
-        let full = std::io::Error::from_raw_os_error(28);
-        let error = from_core_error(tc::io_error(full, "sync"));
-        assert!(matches!(error, Error::Io(_)), "{error:?}");
+    fn a_failed_sync_names_its_cause_and_is_no_clean_failure() {
+        for (errno, words) in [(5, "os error 5"), (28, "no storage space"), (122, "quota")] {
+            let failure = std::io::Error::from_raw_os_error(errno);
+            let error = from_core_error(super::super::data_file::sync_error(failure));
+            assert!(
+                matches!(&error, Error::Io(why) if why.contains(words)),
+                "{error:?}"
+            );
+        }
     }
 }

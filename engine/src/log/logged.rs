@@ -114,10 +114,16 @@ impl Ledger {
     pub(crate) fn begin_limited(
         connection: &mut Connection,
         bytes_max: u64,
+        size_limit: Option<u64>,
         savepoints: &[String],
     ) -> Result<Self> {
         let ledger = Self::begin(connection)?;
-        connection.limit_transaction(ledger.begun, bytes_max, savepoints);
+        // A database that is above its limit must still be able to rewrite or delete all that it has.
+        let log_bytes = match size_limit {
+            Some(limit) => Some(limit.max(connection.database_bytes()?)),
+            None => None,
+        };
+        connection.limit_transaction(ledger.begun, bytes_max, log_bytes, savepoints);
         Ok(ledger)
     }
 

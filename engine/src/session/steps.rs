@@ -211,12 +211,7 @@ impl Session {
         let transaction = self.transaction.as_ref()?;
         let (isolation, has_written, is_unchecked) =
             transaction.when_suspended(|j| (j.isolation, j.has_written, j.is_unchecked))?;
-        let shared = self.shared();
-        let known = shared
-            .facts
-            .get()
-            .inspect(sql, &shared.options.limits)
-            .ok()?;
+        let known = self.known(&self.shared().facts.get(), sql).ok()?;
         match known.kind {
             Kind::Rollback => Some(Shortcut::Rollback),
             Kind::Commit if !has_written && !is_unchecked => Some(Shortcut::Commit),

@@ -8,6 +8,7 @@ use crate::activity::Activity;
 use crate::error::{Error, Result};
 use crate::foreign_key_switch::foreign_keys_of;
 use crate::locking::{LOCK_TIMEOUT, is_lock_command, locks_of_read};
+use crate::parsing;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind, Verb, search};
 use crate::stats::Asked;
@@ -68,6 +69,11 @@ impl Session {
 
     /// Returns what is known of the statements behind the BEGIN.
     fn inspect_whole(&self, facts: &Facts, steps: &[Step<'_>]) -> Option<Vec<Arc<Known>>> {
+        let bytes = steps.iter().map(|(sql, ..)| sql.len()).sum();
+        parsing::aside(bytes, || self.inspect_steps(facts, steps))
+    }
+
+    fn inspect_steps(&self, facts: &Facts, steps: &[Step<'_>]) -> Option<Vec<Arc<Known>>> {
         let [(begin, ..), body @ .., (commit, ..)] = steps else {
             return None;
         };
@@ -80,10 +86,8 @@ impl Session {
         {
             return None;
         }
-        let limits = &self.shared().options.limits;
         let inspect = |sql: &str| {
-            facts
-                .inspect(sql, limits)
+            self.known(facts, sql)
                 .ok()
                 .filter(|it| self.check_rights(&it.kind).is_ok())
         };

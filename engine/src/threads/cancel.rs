@@ -10,7 +10,7 @@
 
 use std::ops::Deref;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Poll, Waker};
 use std::time::Instant;
@@ -42,6 +42,8 @@ pub(crate) enum Reason {
 /// See the module's head.
 #[derive(Default)]
 pub(crate) struct Cancel {
+    /// The database of the statement has a size limit.
+    pub(crate) has_size_limit: AtomicBool,
     state: Mutex<State>,
     /// Of its session.
     pub(super) activity: Option<Activity>,
@@ -85,6 +87,7 @@ impl Cancel {
     /// For a statement of a session that operators can see.
     pub(crate) fn of(activity: Activity, deadline: Option<Instant>, is_translated: bool) -> Self {
         Self {
+            has_size_limit: AtomicBool::new(false),
             state: Mutex::default(),
             activity: Some(activity),
             deadline,
@@ -287,6 +290,10 @@ impl Cancel {
 }
 
 impl Cancellation for Cancel {
+    fn has_size_limit(&self) -> bool {
+        self.has_size_limit.load(Ordering::Relaxed)
+    }
+
     fn is_cancelled(&self) -> bool {
         self.is_cancelled()
     }

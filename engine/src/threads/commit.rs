@@ -109,7 +109,7 @@ pub(crate) fn commit(
 /// Fails when the size limit or the disk has no room for the transaction.
 fn admit(connection: &mut Connection, sealed: Sealed, shared: &Shared) -> Result<Sealed> {
     if sealed.moved() {
-        if let Some(limit) = shared.tenant.as_ref().and_then(|it| it.size_limit()) {
+        if let Some(limit) = shared.size_limit() {
             size_limit::check(connection, sealed, &shared.store, limit)?;
         }
         let is_deletion = |connection: &mut Connection| sealed.is_deletion(connection);

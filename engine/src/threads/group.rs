@@ -277,6 +277,7 @@ impl Attempt<'_> {
         Ledger::begin_limited(
             self.connection,
             self.shared.options.transaction_bytes_max,
+            self.shared.size_limit(),
             &[],
         )
     }

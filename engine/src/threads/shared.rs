@@ -303,6 +303,11 @@ true => Ok(()),
             .map_or_else(own, |fence| fence.admit(own)?)
     }
 
+    /// Returns the size limit of a named database that has one.
+    pub(crate) fn size_limit(&self) -> Option<u64> {
+        self.tenant.as_ref()?.size_limit()
+    }
+
     /// Hands a job to the writer, or says at once why not.
     pub(crate) fn push_write(&self, job: WriterJob, bytes: usize) -> Result<()> {
         self.check_writable()?;

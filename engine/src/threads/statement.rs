@@ -133,6 +133,7 @@ pub(super) fn supervised(
         })
     });
     statement.cancel.note_scanned(connection.rows_scanned);
+    connection.forget_large_statements();
     connection.set_query_timeout(Duration::ZERO);
     let stopped = statement.cancel.finish();
     outcome.map_err(|error| {

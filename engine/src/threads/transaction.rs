@@ -475,8 +475,12 @@ impl<'a> Transaction<'a> {
     fn note_writing(&mut self, permit: Option<WriteLock>, cancel: &Cancel) -> Result<()> {
         cancel.note(Phase::Running);
         let bytes_max = self.shared.options.transaction_bytes_max;
-        let ledger =
-            Ledger::begin_limited(&mut self.connection, bytes_max, &self.state.savepoints)?;
+        let ledger = Ledger::begin_limited(
+            &mut self.connection,
+            bytes_max,
+            self.shared.size_limit(),
+            &self.state.savepoints,
+        )?;
         self.shared.transactions.set_holds_snapshot(self.id, false);
         self.state.reading = None;
         self.state.writing = Some(Writing {

@@ -67,6 +67,7 @@ fn run_and_note(
     statement: &Statement,
     limits: RunLimits,
 ) -> Result<Reply> {
+    connection.rows_copied = 0;
     let (mut result, values) = match statement.inspected.kind {
         Kind::Ddl(_) => {
             Mark::before(connection, statement)?;
@@ -83,7 +84,7 @@ fn run_and_note(
         }
         _ => write_rows(connection, ledger, gate.facts, statement, limits)?,
     };
-    result.rows_written = result.changes;
+    result.rows_written = result.changes + connection.rows_copied;
     result.last_insert_rowid = Some(values.last_insert_rowid);
     Ok(Reply { result, values })
 }
@@ -421,8 +422,14 @@ fn run_logged(connection: &mut Connection, statement: &Statement, parsed: &Stmt)
     };
     let written = statement.inspected.parameters.as_ref();
     connection.supervise_parameters(&insert, bindings);
-    let filled = connection.run_rewritten(&insert, bindings, written, None, None, |_| Ok(()));
-    filled.map(drop)
+    connection.rows_scanned = 0;
+    connection.run_rewritten(&insert, bindings, written, None, None, |_| Ok(()))?;
+    statement.cancel.note_scanned(connection.rows_scanned);
+    // The engine's count of changes includes the rows that the query has buffered.
+    connection.rows_copied = connection
+        .take_counted()
+        .map_or(0, |it| it.logged.unsigned_abs());
+    Ok(())
 }
 
 /// True for errors after which nothing must be undone by us: for a constraint the engine has

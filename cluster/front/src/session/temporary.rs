@@ -15,7 +15,7 @@ use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::Kind;
 use tidegate_engine::statement_gate::temporary::{Temporary, creates_table};
-use tidegate_engine::{Engine, Value, clock, names};
+use tidegate_engine::{Engine, Value, clock, names, parsing};
 use tidegate_node::mounted::EngineSlot;
 
 use super::{Forwarder, Session};
@@ -124,7 +124,8 @@ impl Session {
             .temporary
             .as_ref()
             .map_or(&unclaimed, |tables| &tables.own);
-        Some(own.resolve(sql).ok()??.sql)
+        let resolved = parsing::aside(sql.len(), || own.resolve(sql));
+        Some(resolved.ok()??.sql)
     }
 
     async fn execute_resolved(
@@ -158,7 +159,8 @@ impl Session {
             );
             return Err(WireError::new("TIDEGATE_TOO_LARGE", message));
         }
-        let (mut resolved, prefix) = (tables.own.resolve(sql)?, tables.own.prefix.clone());
+        let mut resolved = parsing::aside(sql.len(), || tables.own.resolve(sql))?;
+        let prefix = tables.own.prefix.clone();
         // The switch is a comment, which the resolved text has lost.
         if let Some(resolved) = &mut resolved
             && let Some(on) = [true, false]

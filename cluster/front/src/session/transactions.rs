@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use tidegate_engine::Rights;
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
+use tidegate_engine::parsing;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::temporary::creates_table;
 use tidegate_engine::statement_gate::{BeginKind, Kind, without_byte_order_mark};
@@ -109,6 +110,19 @@ impl Session {
     /// Runs a script statement by statement if the stream's state matters to it or is changed by it, or if it leaves a concurrent transaction open. False for
     /// any other: one that ends its own transaction never waits for its client, and cannot conflict when it is serial.
     pub(super) async fn run_script_in_steps(&mut self, sql: &str) -> Result<bool, WireError> {
+        let Some(statements) = parsing::aside(sql.len(), || self.steps_of_script(sql))? else {
+            return Ok(false);
+        };
+        for sql in &statements {
+            let sql = self.text_for(sql)?;
+            self.execute_of_stream(&sql, Params::default(), false)
+                .await?;
+        }
+        Ok(true)
+    }
+
+    /// Returns the statements of a script that has to run in steps.
+    fn steps_of_script(&self, sql: &str) -> Result<Option<Vec<String>>, WireError> {
         let has = |word: &str| {
             sql.as_bytes()
                 .windows(word.len())
@@ -123,7 +137,7 @@ impl Session {
             .map(|switch| switch.name)
             .chain([PRAGMA, FRESHNESS, "temp"]);
         if is_serial && !has_state && !words.any(has) {
-            return Ok(false);
+            return Ok(None);
         }
         let statements = self.local.split(sql)?;
         let is_boundary = |sql: &&String| {
@@ -138,14 +152,9 @@ impl Session {
         if !(is_left_open || has_state || changes_state)
             || !statements.iter().all(|sql| self.may_run(sql))
         {
-            return Ok(false);
+            return Ok(None);
         }
-        for sql in &statements {
-            let sql = self.text_for(sql)?;
-            self.execute_of_stream(&sql, Params::default(), false)
-                .await?;
-        }
-        Ok(true)
+        Ok(Some(statements))
     }
 
     /// True when `first` begins a transaction that could end in a conflict, and that one of the statements `behind` it
