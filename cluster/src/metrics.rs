@@ -4,6 +4,7 @@
 mod changes;
 mod databases;
 mod locks;
+mod memory;
 mod out;
 mod process;
 mod replication;
@@ -238,6 +239,7 @@ impl Collector for Scrape {
         if let Some(setup) = &self.setup {
             setup.write(&mut out)?;
         }
+        memory::write(&mut out)?;
         if let Some(figures) = &self.scrubs {
             scrub::write(&mut out, figures)?;
         }

@@ -114,6 +114,9 @@ def in_crate(package: dict[str, Any]) -> Iterator[Component]:
         if own_terms == "blessing":
             texts = [f"{project} is in the public domain."]
         yield Component(project, own_version, own_terms or terms, source, texts)
+    if name == "tikv-jemalloc-sys":
+        own_version = re.split("[+-]", version)[1]
+        yield Component("jemalloc", own_version, "BSD-2-Clause", source, [directory / "jemalloc/COPYING"])
     if name == "turso_core" and (directory / "skiplist").exists():
         yield Component("crossbeam-skiplist", "", "MIT", source, [mit("The Crossbeam Project Developers")])
 

@@ -13,8 +13,10 @@ pub(crate) static READS: Pool = Pool::new();
 pub(crate) static CACHES: Pool = Pool::new();
 /// Their prepared, inspected and translated statements.
 static PLANS: Pool = Pool::new();
+/// The prepared statements of `default`.
+static DEFAULT_PLANS: Pool = Pool::new();
 
-/// Those share this part of the memory.
+/// Each of the two has this part of the memory.
 const PLANS_DIVISOR: usize = 10;
 /// Each cache of statements may hold so much, whatever the others do.
 const PLAN_BYTES_ASSURED: usize = 128 << 10;
@@ -40,7 +42,7 @@ pub(crate) struct CacheShare {
     bytes: usize,
 }
 
-/// A cache of statements, counted until this is dropped. The default, for `default`, counts and limits nothing.
+/// A cache of statements, counted until this is dropped. The default value counts and limits nothing.
 #[derive(Default)]
 pub struct PlanShare {
     /// With the budget.
@@ -152,7 +154,15 @@ impl Drop for CacheShare {
 impl PlanShare {
     /// The first of a named database.
     pub fn named() -> Self {
-        let account = |limit| (Arc::new(PLANS.account(true)), limit / PLANS_DIVISOR);
+        Self::first(PLANS.account(true))
+    }
+
+    pub(crate) fn of_default() -> Self {
+        Self::first(DEFAULT_PLANS.account(false))
+    }
+
+    fn first(account: Account) -> Self {
+        let account = |limit| (Arc::new(account), limit / PLANS_DIVISOR);
         Self {
             account: crate::memory::limit().map(account),
             bytes: 0,

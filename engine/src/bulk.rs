@@ -12,6 +12,10 @@ use crate::{memory, names};
 
 /// A logged row counts with so many bytes against the pages that a transaction may hold in memory.
 const ROW_BYTES: u64 = 32;
+/// A COMMIT reads back no more than this part of the memory.
+const READ_BACK_DIVISOR: u64 = 256;
+/// Leaving pages out takes a lookup for each page of the database. So many of those may replace one read.
+const LOOKUPS_PER_READ: u64 = 256;
 
 /// Why a transaction cannot be committed.
 pub(crate) enum Excess {
@@ -33,13 +37,14 @@ pub(crate) fn fit_commit(
         held_max.saturating_sub(cached),
         bytes_max.saturating_sub(cached),
     );
-    if connection.spilled_bytes(begun)? <= held_left {
-        return Ok(None);
+    let spilled = connection.spilled_bytes(begun)?;
+    if spilled <= held_left {
+        return spare_reading_back(connection, spilled).map(|()| None);
     }
     let rows_max = held_max / ROW_BYTES;
     let has_few_rows = read_head(connection)?.get().saturating_sub(before.get()) <= rows_max;
     if !has_few_rows && connection.spilled_over(begun, held_left)?.is_none() {
-        return Ok(None);
+        return spare_reading_back(connection, spilled).map(|()| None);
     }
     // An index cannot be built in parts.
     let is_exempt = has_few_rows && changes_schema(connection, before)?;
@@ -48,6 +53,17 @@ pub(crate) fn fit_commit(
     }
     connection.commit_only_cached_pages()?;
     Ok((!has_few_rows).then_some(Excess::Rows(rows_max)))
+}
+
+/// Pages that would fit are left out too, because many databases may commit at once.
+fn spare_reading_back(connection: &mut Connection, spilled: u64) -> Result<()> {
+    if memory::limit().is_some_and(|limit| spilled > limit as u64 / READ_BACK_DIVISOR)
+        && (memory::pressure::is_tight()
+            || connection.database_bytes()? / LOOKUPS_PER_READ <= spilled)
+    {
+        connection.commit_only_cached_pages()?;
+    }
+    Ok(())
 }
 
 fn changes_schema(connection: &mut Connection, before: Seq) -> Result<bool> {

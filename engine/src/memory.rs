@@ -5,8 +5,14 @@
 //! not to an engine: a result may outlive the engine that made it.
 //!
 //! What a statement needs while it runs cannot be reserved, because the engine does not tell. That
-//! is measured instead: see `supervision`.
+//! is measured instead: see `supervision`. `pressure` measures the whole process, and `claims` admits requests by that.
 
+#[doc(hidden)]
+pub mod claims;
+#[doc(hidden)]
+pub mod duties;
+#[doc(hidden)]
+pub mod pressure;
 pub(crate) mod usage;
 
 use std::cell::RefCell;
@@ -67,6 +73,29 @@ pub fn shortages() -> u64 {
     RESULTS.shortages.load(Ordering::Relaxed)
 }
 
+fn note_shortage() {
+    RESULTS.shortages.fetch_add(1, Ordering::Relaxed);
+}
+
+/// Estimates what results will still take: about half of a reservation is for the encoded copy.
+fn unwritten_bytes() -> usize {
+    reserved_bytes() / 2
+}
+
+/// Returns whether the process has room for results to grow by so much, beside all else that it holds.
+fn has_room(more: usize) -> bool {
+    let fits = |limit| {
+        let coming = unwritten_bytes() + more;
+        pressure::held_bytes() + 2 * coming <= limit / 2
+            || pressure::measure(coming) + coming <= pressure::ceiling(limit)
+    };
+    let has_room = pressure::limit().is_none_or(fits);
+    if !has_room {
+        note_shortage();
+    }
+    has_room
+}
+
 /// Memory of results, counted until this is dropped.
 #[derive(Debug, Default)]
 pub struct Reservation {
@@ -96,7 +125,10 @@ impl Reservation {
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         if bytes <= self.bytes {
             self.resize(bytes);
-        } else if self.is_fair(bytes) && RESULTS.try_grow(self.bytes, bytes) {
+        } else if self.is_fair(bytes)
+            && has_room(bytes - self.bytes)
+            && RESULTS.try_grow(self.bytes, bytes)
+        {
             self.note(bytes);
         }
         self.bytes == bytes

@@ -35,7 +35,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use crate::adapter::{CaptureSetting, Connection, Database};
+use crate::adapter::{CaptureSetting, Connection, Database, Unpooled};
 use crate::budget::{Account, CACHES, CacheShare, PlanShare};
 use crate::checks::live_check;
 use crate::corrections::recheck::{Recheck, last_opening};
@@ -97,7 +97,9 @@ pub struct Store {
     cache_kib: u32,
     /// Of a named database.
     caches: Option<Arc<Account>>,
-    /// The same for their statements.
+    /// A named database leaves the engine's arenas unused.
+    unpooled: Opaque<Option<Unpooled>>,
+    /// This counts its prepared statements.
     plans: PlanShare,
     gate: Arc<ReadGate>,
     turn: Arc<Mutex<()>>,
@@ -135,7 +137,11 @@ impl Store {
                 .and_then(|dir| Some(dir.parent()?.to_owned()));
             parent.map_or(Ok(()), |parent| sync_dir(&parent))?;
         }
-        let store = store.with_right_indexes(connection, &previous)?;
+        let mut store = store.with_right_indexes(connection, &previous)?;
+        if store.caches.is_some() {
+            let unpooled = store.kept_reader()?.unpool();
+            *store.unpooled = Some(unpooled);
+        }
         store.guard().is_starting.store(false, Ordering::Relaxed);
         Ok(store)
     }
@@ -172,7 +178,8 @@ impl Store {
             synchronous: Some(synchronous),
             cache_kib,
             caches: node_of(dir).map(|_| Arc::new(CACHES.account(true))),
-            plans: node_of(dir).map(|_| PlanShare::named()).unwrap_or_default(),
+            plans: node_of(dir).map_or_else(PlanShare::of_default, |_| PlanShare::named()),
+            unpooled: Opaque::new(None),
             gate: Arc::new(ReadGate::new()),
             turn: Arc::default(),
             capture: OnceLock::new(),

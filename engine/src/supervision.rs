@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::error::{Error, Result};
+use crate::memory::pressure::{ceiling, measure};
 use crate::memory::usage::{ThreadUsage, resident_bytes};
 use crate::memory::{self, Reservation};
 
@@ -32,6 +33,8 @@ pub(crate) trait Cancellation {
     fn is_cancelled(&self) -> bool;
     /// True once it was killed.
     fn is_killed(&self) -> bool;
+    /// True if its database has a size limit.
+    fn has_size_limit(&self) -> bool;
 }
 
 thread_local! {
@@ -139,7 +142,7 @@ pub(crate) fn note_parameter(bytes: usize) {
 }
 
 /// The statement reads through a page cache of this size. A large row that is found there is not read from a file, and
-/// so not recognized. Gives the number of instructions whose copies of such a row fit into the memory above [`high`].
+/// so not recognized. Gives the number of instructions whose copies of such a row fit into the memory above the [`ceiling`].
 pub(crate) fn note_cache(bytes: usize) -> usize {
     let Some(limit) = memory::limit().filter(|_| is_large(bytes)) else {
         return usize::MAX;
@@ -148,12 +151,12 @@ pub(crate) fn note_cache(bytes: usize) -> usize {
         run.cache_bytes = bytes;
         run.start.get_or_insert_with(Start::now);
     });
-    ((limit - high(limit)) / bytes).max(1)
+    ((limit - ceiling(limit)) / bytes).max(1)
 }
 
-/// True for a value whose copies between two usual checks would not fit into the memory above [`high`].
+/// True for a value whose copies between two usual checks would not fit into the memory above the [`ceiling`].
 pub(crate) fn is_large(bytes: usize) -> bool {
-    memory::limit().is_some_and(|limit| bytes > (limit - high(limit)) / 32)
+    memory::limit().is_some_and(|limit| bytes > (limit - ceiling(limit)) / 32)
 }
 
 /// The statement's result has grown to this size.
@@ -176,11 +179,22 @@ pub(crate) fn may_allocate(bytes: usize) -> bool {
     }
     let fits = |run: &mut Run| {
         let is_over =
-            |limit| bytes > allowance(limit) && resident_bytes() + 4 * bytes > high(limit);
+            |limit| bytes > allowance(limit) && measure(4 * bytes) + 4 * bytes > ceiling(limit);
         run.is_out_of_memory |= memory::limit().is_some_and(is_over);
         !run.is_out_of_memory
     };
     with_run(fits).unwrap_or(true)
+}
+
+/// True while this thread runs a client's statement in a database that has a size limit.
+pub(crate) fn has_size_limit() -> bool {
+    let has = |run: &mut Run| {
+        run.cancel
+            .iter()
+            .chain(&run.kill)
+            .any(|it| it.has_size_limit())
+    };
+    with_run(has).unwrap_or(false)
 }
 
 /// True while this thread runs a client's statement.
@@ -250,7 +264,9 @@ impl Run {
                 // One instruction copies the value once more, or puts all copies so far into a record.
                 large => large.max(own.saturating_sub(large)),
             });
-            self.is_out_of_memory |= own > allowance(limit) && resident + next > high(limit);
+            self.is_out_of_memory |= own > allowance(limit)
+                && resident + next > ceiling(limit)
+                && measure(next) + next > ceiling(limit);
         }
         let is_over = |slice: &mut Option<TimeSlice>| {
             slice.as_mut().is_some_and(|goes_on| !goes_on(cpu, elapsed))
@@ -271,11 +287,6 @@ impl Start {
             resident,
         }
     }
-}
-
-/// Statements do not take the process beyond this.
-fn high(limit: usize) -> usize {
-    limit / 8 * 7
 }
 
 /// A statement that has taken no more than this is never stopped.

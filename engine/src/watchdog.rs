@@ -2,15 +2,22 @@
 //!
 //! Each thread counts the beginnings and ends of its calls in a slot of its own, without a lock or a clock. The observer
 //! reads the clock, and notes since when it has seen each count. The watchdog covers all databases of the process, and
-//! touches no file.
+//! touches no disk.
 
 use std::marker::PhantomData;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 /// A call that takes longer hangs.
-const CALL_MAX: Duration = Duration::from_secs(10);
+#[doc(hidden)]
+pub const CALL_MAX: Duration = Duration::from_secs(10);
+/// A thread that runs or waits for a processor gets so many times as long.
+#[doc(hidden)]
+pub const RUNNABLE_FACTOR: u32 = 6;
+/// The state of a thread whose call lasts is read this often.
+const SAMPLE_PERIOD: Duration = Duration::from_secs(1);
 /// A call gets one more second for so many bytes that it must bring to the disk.
 const BYTES_PER_SECOND_MIN: u64 = 8 << 20;
 
@@ -35,6 +42,9 @@ struct Observed {
     since: Instant,
     /// The most bytes that have been under way since then.
     bytes: u64,
+    /// The thread's directory in `/proc`, and when its state was last read there.
+    task: Option<PathBuf>,
+    sampled: Instant,
 }
 
 /// The thread is watched until this is dropped. A call inside another one counts as its progress.
@@ -69,6 +79,18 @@ pub fn advances() -> bool {
     overdue(&mut threads(), Instant::now()) < Duration::from_secs(1)
 }
 
+/// Returns the name of the thread with this directory in `/proc`, if it runs or waits for a processor.
+#[doc(hidden)]
+pub fn runnable_name(task: &Path) -> Option<String> {
+    let stat = std::fs::read_to_string(task.join("stat")).ok()?;
+    let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
+    fields.starts_with('R').then(|| name.to_owned())
+}
+
+fn own_task() -> Option<PathBuf> {
+    Some(Path::new("/proc").join(std::fs::read_link("/proc/thread-self").ok()?))
+}
+
 /// The age of the oldest call, less the time for the bytes that are under way.
 fn overdue(threads: &mut [Observed], now: Instant) -> Duration {
     // A small sync may have to wait for a large one.
@@ -83,6 +105,7 @@ fn overdue(threads: &mut [Observed], now: Instant) -> Duration {
         if events != thread.events || slot.depth.load(Relaxed) == 0 {
             (thread.events, thread.since, thread.bytes) = (events, now, 0);
         }
+        thread.excuse_starvation(now);
         thread.bytes = thread.bytes.max(bytes);
         let due = thread.since + Duration::from_secs(thread.bytes / BYTES_PER_SECOND_MIN);
         longest = longest.max(now.saturating_duration_since(due));
@@ -102,9 +125,12 @@ fn note(deeper: i64, bytes: u64) {
 }
 
 fn register() -> Arc<Slot> {
-    let (slot, mut threads) = (Arc::default(), threads());
+    let (slot, task, mut threads) = (Arc::default(), own_task(), threads());
     threads.retain(|it| it.slot.strong_count() > 0);
-    threads.push(Observed::new(&slot));
+    threads.push(Observed {
+        task,
+        ..Observed::new(&slot)
+    });
     slot
 }
 
@@ -115,6 +141,19 @@ impl Observed {
             events: 0,
             bytes: 0,
             since: Instant::now(),
+            task: None,
+            sampled: Instant::now(),
+        }
+    }
+
+    fn excuse_starvation(&mut self, now: Instant) {
+        let passed = now.saturating_duration_since(self.sampled.max(self.since));
+        if passed < SAMPLE_PERIOD {
+            return;
+        }
+        self.sampled = now;
+        if self.task.as_deref().and_then(runnable_name).is_some() {
+            self.since += passed - passed / RUNNABLE_FACTOR;
         }
     }
 }
@@ -150,6 +189,16 @@ mod tests {
         assert!(hangs_after(2));
         drop(job);
         assert!(!hangs_after(100));
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_runnable_thread_hangs_only_after_a_minute() {
+        let (mut own, start) = ([SLOT.with(Observed::new)], Instant::now());
+        own[0].task = own_task();
+        let _job = Call::begin(0);
+        let hangs = |at: &u64| overdue(&mut own, start + Duration::from_secs(*at)) > CALL_MAX;
+        assert_eq!((0..100).find(hangs), Some(61));
     }
 
     #[test]

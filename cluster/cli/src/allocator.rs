@@ -1,9 +1,14 @@
-//! Settings of glibc's allocator. It takes them only before the process begins, so the process begins again with them.
+//! Settings of the allocators: jemalloc serves Rust, and glibc the C libraries. Both take their settings only before the
+//! process begins, so the process begins again with them.
 
 use std::env;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::sync::Once;
 
+use tikv_jemalloc_ctl::{Access, AsName, arenas};
+
+const JEMALLOC_OPTIONS: &str = "_RJEM_MALLOC_CONF";
 const TUNABLES: &str = "GLIBC_TUNABLES";
 /// glibc hides its own variable from a program that has capabilities.
 const BEGUN_AGAIN: &str = "_TIDEGATE_BEGUN_AGAIN";
@@ -11,11 +16,39 @@ const BEGUN_AGAIN: &str = "_TIDEGATE_BEGUN_AGAIN";
 /// Large values get mappings of their own, which are returned when they are freed.
 const MMAP_THRESHOLD: u64 = 4 << 20;
 const TRIM_THRESHOLD: u64 = 8 << 20;
+/// Nobody else can empty the cache of an idle thread, and a node may have hundreds of them.
+const THREAD_CACHES: &str = "tcache_max:4096,tcache_nslots_small_max:64";
+
+static HAS_JEMALLOC: Once = Once::new();
+
+/// Notes that jemalloc is the global allocator. A program that embeds the daemon may have another one.
+pub fn note_jemalloc() {
+    HAS_JEMALLOC.call_once(|| ());
+}
+
+/// Has the node's memory governed by measurement, if its allocator can return what is free.
+pub fn govern_memory() -> std::io::Result<()> {
+    match HAS_JEMALLOC.is_completed() {
+        true => tidegate_engine::memory::pressure::govern(return_free_pages),
+        false => Ok(()),
+    }
+}
+
+/// An arena returns its free pages when their delay becomes zero. One that was never used has no such setting.
+fn return_free_pages() {
+    for arena in 0..arenas::narenas::read().unwrap_or(0) {
+        let key = format!("arena.{arena}.dirty_decay_ms\0");
+        if let Ok(usual) = Access::<isize>::read(key.name()) {
+            key.name().write(0_isize).ok();
+            key.name().write(usual).ok();
+        }
+    }
+}
 
 /// A restore changes hundreds of megabytes of pages at random, which is a fifth faster in huge pages. The thresholds
 /// keep each reading thread from retaining the pieces of the backup that it has freed.
 pub fn fit_restore() {
-    tune("glibc.malloc.hugetlb=1");
+    tune("glibc.malloc.hugetlb=1", "thp:always,narenas:2");
 }
 
 /// Bounds what stays resident after it was freed. Each arena keeps about the largest result that one of its threads has
@@ -26,28 +59,36 @@ pub fn fit_into(memory: u64, cpus: u64, result_bytes_max: u64) {
     let arenas = (memory / 3 / result_bytes_max.max(1))
         .min(cpus.saturating_mul(ARENAS_PER_CPU))
         .clamp(2, 256);
-    tune(&format!("glibc.malloc.arena_max={arenas}"));
+    tune(
+        &format!("glibc.malloc.arena_max={arenas}"),
+        &format!("narenas:{arenas},thp:never"),
+    );
 }
 
-fn tune(setting: &str) {
-    let mut tunables = format!(
-        "{setting}:glibc.malloc.mmap_threshold={MMAP_THRESHOLD}:glibc.malloc.trim_threshold={TRIM_THRESHOLD}"
-    );
+fn tune(glibc: &str, jemalloc: &str) {
     // Of two values the later one counts.
-    if let Ok(users) = env::var(TUNABLES) {
-        tunables = format!("{tunables}:{users}");
-    }
-    begin_again_with(&tunables);
+    let before_users = |variable, own: String, separator| match env::var(variable) {
+        Ok(users) if !users.is_empty() => (variable, format!("{own}{separator}{users}")),
+        _ => (variable, own),
+    };
+    let glibc = format!(
+        "{glibc}:glibc.malloc.mmap_threshold={MMAP_THRESHOLD}:glibc.malloc.trim_threshold={TRIM_THRESHOLD}"
+    );
+    let jemalloc = format!("{jemalloc},oversize_threshold:{MMAP_THRESHOLD},{THREAD_CACHES}");
+    begin_again_with([
+        before_users(TUNABLES, glibc, ':'),
+        before_users(JEMALLOC_OPTIONS, jemalloc, ','),
+    ]);
 }
 
 /// Returns in the process that was begun again, or where that cannot be done.
-fn begin_again_with(tunables: &str) {
+fn begin_again_with(settings: [(&str, String); 2]) {
     let mut words = env::args_os();
     if let (None, Some(name), Ok(program)) =
         (env::var_os(BEGUN_AGAIN), words.next(), env::current_exe())
     {
         let mut again = Command::new(program);
         again.arg0(name).args(words).env(BEGUN_AGAIN, "1");
-        drop(again.env(TUNABLES, tunables).exec());
+        drop(again.envs(settings).exec());
     }
 }

@@ -114,6 +114,7 @@ pub(super) fn note_read(bytes: &[u8]) {
         // An overflow page begins with the number of the next.
         _ => (bytes.len(), !bytes.starts_with(&[0; 4])),
     };
+    crate::memory::duties::note_page(overflow_bytes, chain_goes_on);
     if supervision::note_page(overflow_bytes, chain_goes_on)
         && let Some(connection) = SUPERVISED.with_borrow(Weak::upgrade)
     {

@@ -104,7 +104,7 @@ impl CacheBudget {
 
     /// True when so much may be made.
     pub fn fits(&self, need: Need) -> bool {
-        need.bytes() <= self.bytes_max
+        need.bytes() <= self.bytes_max && !crate::memory::pressure::is_tight()
     }
 
     /// Memory is taken only as pages come.

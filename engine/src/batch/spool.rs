@@ -86,14 +86,15 @@ impl Spool {
     /// Appends bytes.
     pub fn append(&mut self, bytes: &[u8]) -> Result<()> {
         self.hasher.update(bytes);
-        self.tail.extend_from_slice(bytes);
         let limit = match self.file {
             Some(_) => WRITE_BUFFER,
+            None if crate::memory::pressure::is_tight() => self.memory_max.min(WRITE_BUFFER),
             None => self.memory_max,
         };
-        if self.tail.len() > limit {
-            self.write_tail()?;
+        if self.tail.len() + bytes.len() > limit {
+            return self.write_tail_and(bytes);
         }
+        self.tail.extend_from_slice(bytes);
         Ok(())
     }
 
@@ -145,13 +146,14 @@ impl Spool {
         Ok(())
     }
 
-    fn write_tail(&mut self) -> Result<()> {
+    fn write_tail_and(&mut self, bytes: &[u8]) -> Result<()> {
         let file = match &self.file {
             Some(file) => file,
             None => self.file.insert(disk::unnamed_file("spool", &self.dir)?),
         };
         file.write_all_at(&self.tail, self.filed)?;
-        self.filed += self.tail.len() as u64;
+        file.write_all_at(bytes, self.filed + self.tail.len() as u64)?;
+        self.filed += (self.tail.len() + bytes.len()) as u64;
         self.tail.clear();
         self.tail.shrink_to(2 * WRITE_BUFFER);
         Ok(())

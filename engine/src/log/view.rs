@@ -79,9 +79,7 @@ impl<'c> ReadView<'c> {
         params: &[Value],
         each: impl FnMut(&Row<'_>) -> Result<()>,
     ) -> Result<()> {
-        self.check_open()?;
-        self.connection.query(sql, params, each)?;
-        self.check_open()
+        self.with(|connection| connection.query(sql, params, each).map(drop))
     }
 
     /// Runs a query inside the view until `each` breaks.
@@ -91,10 +89,8 @@ impl<'c> ReadView<'c> {
         params: &[Value],
         each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<()> {
-        self.check_open()?;
         let params = params.iter().map(Value::as_ref);
-        self.connection.run_until(sql, params, each)?;
-        self.check_open()
+        self.with(|connection| connection.run_until(sql, params, each).map(drop))
     }
 
     /// All rows of a query, owned.
@@ -110,7 +106,7 @@ impl<'c> ReadView<'c> {
     /// Runs several queries inside the view, for readers that also work outside one.
     pub(crate) fn with<T>(&mut self, work: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
         self.check_open()?;
-        let outcome = work(self.connection)?;
+        let outcome = crate::memory::duties::reading(|| work(self.connection))?;
         self.check_open()?;
         Ok(outcome)
     }

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::batch::spool::Spool;
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_engine::memory::duties::Duty;
 use tidegate_engine::pool::Running;
 use tidegate_engine::{Applier, Engine, Error as EngineError, Head, STACK_BYTES, Seq};
 use tokio::sync::{mpsc, oneshot};
@@ -255,6 +256,7 @@ impl Worker {
         }
         // A node that waits for this node's word would be told of rows that no restart finds.
         self.engine.check_files()?;
+        let _memory = (run.first()).and_then(|first| Duty::for_rows(first.spool.len()));
         let begun = Instant::now();
         let spools = Vec::from_iter(run.iter().map(|received| &received.spool));
         let all = match run.last().and_then(|last| self.offered.take(last.to)) {

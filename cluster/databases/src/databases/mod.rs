@@ -200,6 +200,8 @@ impl Databases {
             .spawn_until_stop("shard", self.moves.clone().keep_shard());
         self.host
             .spawn_until_stop("database usage", self.reports.clone().keep_usage());
+        self.host
+            .spawn_until_stop("database memory", self.local.clone().keep_shedding());
         self.replication.start_chores();
         if let Some(config) = self.host.parts().config.backup.clone() {
             self.host.spawn_until_stop(

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use tidegate_engine::memory::claims::Claim;
 use tidegate_node::mounted::{EngineSlot, Unavailable};
 use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
 
@@ -25,12 +26,20 @@ pub(crate) enum Purpose {
     Open,
     /// The same, with replication streams.
     Stream,
+    /// The same on a replica, because the primary writes to it. A lack of memory may pause that.
+    Following,
     /// Beside a `Client`: it is a change feed, which does not end by itself.
     Subscriber,
 }
 
 pub(crate) struct Wants {
-    holds: [usize; 4],
+    holds: [usize; 5],
+    /// The memory for the requests that it is serving, and when they began.
+    pub work: Option<(Claim, Instant)>,
+    /// On a replica: when the primary last reported a change.
+    pub fed: Instant,
+    /// `Following` does not keep it open until the primary reports the next one.
+    pub is_paused: bool,
     /// Its place among those that are open for clients.
     pub place: Option<OwnedSemaphorePermit>,
     /// The place that it gives up by closing, and since when.
@@ -58,7 +67,10 @@ pub struct Hold {
 impl Demand {
     pub fn new(engine: EngineSlot) -> Self {
         let wants = Wants {
-            holds: [0; 4],
+            holds: [0; 5],
+            work: None,
+            fed: Instant::now(),
+            is_paused: false,
             place: None,
             parting: None,
             used: Instant::now(),
@@ -107,6 +119,17 @@ impl Demand {
             .is_some_and(|engine| engine.must_stay_open())
     }
 
+    /// Lets a replica close it although the primary has it open. Returns false if nothing has changed.
+    pub fn pause_following(&self) -> bool {
+        let mut wants = self.lock();
+        let pauses = wants.has(Purpose::Following) && !wants.is_paused && wants.place.is_none();
+        if pauses {
+            wants.is_paused = true;
+            self.wake.notify_one();
+        }
+        pauses
+    }
+
     /// Has it give up its place, unless a client would notice.
     pub fn evict(&self) -> bool {
         let mut wants = self.lock();
@@ -129,7 +152,11 @@ impl Wants {
     }
 
     pub fn is_wanted(&self) -> bool {
-        self.place.is_some() || self.has(Purpose::Open) || self.has(Purpose::Stream)
+        self.place.is_some() || self.has(Purpose::Open) || self.streams()
+    }
+
+    pub fn streams(&self) -> bool {
+        self.has(Purpose::Stream) || self.has(Purpose::Following) && !self.is_paused
     }
 }
 
@@ -138,8 +165,13 @@ impl Drop for Hold {
         let mut wants = self.demand.lock();
         wants.holds[self.purpose as usize] -= 1;
         match self.purpose {
-            Purpose::Client => wants.used = Instant::now(),
-            Purpose::Open | Purpose::Stream => self.demand.wake.notify_one(),
+            Purpose::Client => {
+                wants.used = Instant::now();
+                if !wants.has_requests() {
+                    wants.work = None;
+                }
+            }
+            Purpose::Open | Purpose::Stream | Purpose::Following => self.demand.wake.notify_one(),
             Purpose::Subscriber => {}
         }
     }

@@ -9,6 +9,7 @@ mod leftovers;
 mod pace;
 mod places;
 mod scheduler;
+mod shedding;
 mod threads;
 
 use std::collections::HashMap;

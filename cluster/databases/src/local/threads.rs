@@ -53,14 +53,14 @@ fn start(workers: usize) -> Option<Runtime> {
     // The embedded engine asks for huge pages for its buffers, so each opening would clear and hold 2 MiB or more.
     nix::sys::prctl::set_thp_disable(true).ok();
     let mut builder = Builder::new_multi_thread();
-    if may_set_priority()
-        && let Ok(usual) = getpriority_process(Some(getpid()))
-    {
-        // On Linux it concerns only the calling thread.
-        builder.on_thread_start(move || {
+    let usual = may_set_priority().then(|| getpriority_process(Some(getpid())));
+    builder.on_thread_start(move || {
+        tidegate_engine::adapter::keep_no_buffers();
+        if let Some(Ok(usual)) = usual {
+            // On Linux it concerns only the calling thread.
             setpriority_process(None, usual + NICER_BY).ok();
-        });
-    }
+        }
+    });
     builder
         .worker_threads(workers)
         .max_blocking_threads(BLOCKING_MAX)

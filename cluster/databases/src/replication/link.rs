@@ -138,9 +138,11 @@ impl Replication {
             active.remove(&id);
         }
         for id in begun {
+            let database = self.local.get(id);
+            database.note_fed();
             active
                 .entry(id)
-                .or_insert_with(|| self.local.get(id).hold(Purpose::Stream));
+                .or_insert_with(|| database.hold(Purpose::Following));
         }
         if !ids.is_empty() {
             self.local.wake(&ids);

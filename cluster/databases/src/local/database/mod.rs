@@ -188,7 +188,7 @@ impl Database {
 
     /// Opens it for one request of a client. A change of role closes it all the same.
     pub async fn acquire(self: &Arc<Self>) -> Result<Hold, Unavailable> {
-        let (hold, began) = (self.demand.hold(Purpose::Client), Instant::now());
+        let (hold, began) = (self.admit_request().await?, Instant::now());
         let deadline = (began + WAIT_MAX).into();
         let mut changed = self.demand.changed.subscribe();
         loop {

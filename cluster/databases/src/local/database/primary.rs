@@ -334,9 +334,11 @@ impl Database {
             seq: open.engine.head().borrow().seq.get(),
             ..open.opened
         };
+        let mut ends_pause = false;
         let is_active = {
             let mut wants = self.demand.lock();
             if std::mem::replace(&mut open.seq, head.seq) != head.seq {
+                ends_pause = wants.written.is_some_and(|at| now - at > TICK / 2);
                 (wants.written, wants.used) = (Some(now), now);
             }
             let is_recent = |at: Instant| {
@@ -394,7 +396,8 @@ impl Database {
         }
         drop(guard);
         open.engine.note_replicas(positions);
-        if is_news {
+        // A replica that is short of memory may have closed its copy meanwhile.
+        if is_news || ends_pause && register.borrow().values().any(|it| !it.is_attached()) {
             self.host.news().raise();
         }
         self.host.progress().raise();

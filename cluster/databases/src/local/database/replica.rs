@@ -250,7 +250,7 @@ impl Database {
             .engine
             .get()
             .is_some_and(|it| it.is_in_doubt());
-        let is_asked = is_in_doubt || self.demand.lock().has(Purpose::Stream);
+        let is_asked = is_in_doubt || self.demand.lock().streams();
         let url = {
             let ledger = self.host.ledger();
             let is_unverified = ledger.checks.verified(self.id).is_none()

@@ -3,14 +3,18 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use tidegate_engine::memory::claims::claim;
 use tidegate_engine::tenant::Tenant;
-use tidegate_node::mounted::EngineSlot;
+use tidegate_node::mounted::{EngineSlot, Unavailable};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::Database;
 use crate::local::demand::{Hold, Purpose};
 use crate::model::term::Term;
+
+/// An opening, its page caches and the frames of a commit take about so much.
+const WORK_BYTES: usize = 3 << 20;
 
 impl Database {
     /// Returns its engine's slot, which opens nothing.
@@ -44,7 +48,7 @@ impl Database {
     /// Returns whether clients or replication streams keep it open.
     pub(crate) fn is_in_use(&self) -> bool {
         let wants = self.demand.lock();
-        wants.place.is_some() || wants.has(Purpose::Stream)
+        wants.place.is_some() || wants.streams()
     }
 
     /// Returns whether it is open for clients.
@@ -65,6 +69,46 @@ impl Database {
     /// Counts a client's request, and opens nothing.
     pub(crate) fn hold_request(&self) -> Hold {
         self.demand.hold(Purpose::Client)
+    }
+
+    /// Counts a client's request once there is memory for it. The first of concurrent requests claims that for all, and
+    /// an open transaction never waits.
+    pub(super) async fn admit_request(&self) -> Result<Hold, Unavailable> {
+        if self.has_requests() || self.demand.is_busy() {
+            return Ok(self.hold_request());
+        }
+        let claim = claim(WORK_BYTES).await.map_err(|error| Unavailable {
+            code: error.code(),
+            message: error.to_string(),
+        })?;
+        let hold = self.hold_request();
+        self.demand.lock().work = Some((claim, Instant::now()));
+        Ok(hold)
+    }
+
+    /// On a replica: the primary has reported a change. A copy whose following was paused opens again if it lacks that.
+    pub(crate) fn note_fed(self: &Arc<Self>) {
+        let is_behind = self.lacks_changes();
+        let mut wants = self.demand.lock();
+        wants.fed = Instant::now();
+        wants.is_paused &= !is_behind && wants.has(Purpose::Following);
+        drop(wants);
+        self.wake();
+    }
+
+    /// Has it close to free its memory, unless a client would notice or it has changes to apply.
+    pub(crate) fn shed(self: &Arc<Self>) -> bool {
+        let is_evicted = self.demand.evict();
+        let is_paused = !self.lacks_changes() && self.demand.pause_following();
+        if is_paused && self.lacks_changes() {
+            // The report came between the first look and the pause.
+            self.note_fed();
+        }
+        is_evicted || is_paused
+    }
+
+    fn lacks_changes(&self) -> bool {
+        self.host.ledger().upstream.behind.since(self.id).is_some()
     }
 
     pub(crate) fn has_requests(&self) -> bool {

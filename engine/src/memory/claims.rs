@@ -1,0 +1,225 @@
+//! A client's work claims the memory that it will take, and waits while the process has no room for it (ADR 452).
+//!
+//! What the work has already taken counts twice, as measured and as claimed. That lowers how much runs at once, but not
+//! what can run alone. Small claims have a queue of their own, so that large ones cannot starve them.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::pressure::{self, Expected, ceiling};
+use crate::error::{Error, Result};
+
+/// A claim of at most this size is not counted, and so never waits.
+pub const UNCLAIMED_BYTES: usize = 64 << 10;
+/// A node holds at least so much after it has shed all that it can.
+const IDLE_BYTES: usize = 8 << 20;
+const WAIT_MAX: Duration = Duration::from_secs(10);
+/// The first of a queue makes way when nothing else runs, and the process has not shrunk for this long.
+const STUCK_MAX: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(5);
+
+static CLAIMED: Mutex<Amounts> = Mutex::new(Amounts { small: 0, large: 0 });
+static SMALL_QUEUE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+static LARGE_QUEUE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+static REFUSALS: AtomicU64 = AtomicU64::new(0);
+
+/// Memory that is counted until this is dropped.
+#[derive(Debug, Default)]
+pub struct Claim {
+    amounts: Amounts,
+    expected: Vec<Expected>,
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+struct Amounts {
+    small: usize,
+    large: usize,
+}
+
+impl Claim {
+    /// Returns its size.
+    pub fn bytes(&self) -> usize {
+        self.amounts.small + self.amounts.large
+    }
+
+    /// Takes another one over.
+    pub fn merge(&mut self, mut other: Self) {
+        self.amounts.add(std::mem::take(&mut other.amounts));
+        self.expected.append(&mut other.expected);
+    }
+
+    /// Counts memory that will be taken whether or not it fits.
+    pub(super) fn force(bytes: usize, limit: usize) -> Self {
+        Self::enter(&mut claimed(), bytes, limit)
+    }
+
+    fn enter(all: &mut Amounts, bytes: usize, limit: usize) -> Self {
+        let mut claim = Self::default();
+        if is_small(bytes, limit) {
+            claim.amounts.small = bytes;
+        } else {
+            claim.amounts.large = bytes;
+            claim.expected.push(Expected::new(bytes));
+        }
+        all.add(claim.amounts);
+        claim
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        if self.bytes() > 0 {
+            let mut all = claimed();
+            all.small -= self.amounts.small;
+            all.large -= self.amounts.large;
+        }
+    }
+}
+
+impl Amounts {
+    fn add(&mut self, other: Self) {
+        self.small += other.small;
+        self.large += other.large;
+    }
+
+    /// Decides on one more claim in a process that has these, and holds so much.
+    fn admits(self, bytes: usize, held: usize, limit: usize) -> bool {
+        let has_turn = match is_small(bytes, limit) {
+            true => self.small + bytes <= small_max(limit) * 4,
+            false => self.large == 0,
+        };
+        held + self.small + self.large + bytes <= limit / 4 * 3
+            || has_turn && held + bytes <= ceiling(limit)
+    }
+}
+
+/// Claims what some work will take beyond what the process holds now. The caller must hold no large claim meanwhile.
+pub async fn claim(bytes: usize) -> Result<Claim> {
+    let Some(limit) = limit_for(bytes)? else {
+        return Ok(Claim::default());
+    };
+    let queue = match is_small(bytes, limit) {
+        true => &SMALL_QUEUE,
+        false => &LARGE_QUEUE,
+    };
+    if queue.try_lock().is_ok()
+        && let Some(claim) = grant(bytes, limit)
+    {
+        return Ok(claim);
+    }
+    let waited = Box::pin(tokio::time::timeout(WAIT_MAX, async {
+        let _first = queue.lock().await;
+        wait_as_first(bytes, limit).await
+    }));
+    waited.await.ok().flatten().ok_or_else(|| refusal(bytes))
+}
+
+/// Does the same without waiting.
+pub fn try_claim(bytes: usize) -> Result<Claim> {
+    match limit_for(bytes)? {
+        Some(limit) => grant(bytes, limit).ok_or_else(|| refusal(bytes)),
+        None => Ok(Claim::default()),
+    }
+}
+
+/// Waits until so many more bytes may be buffered. Nothing stays claimed, so a slow sender holds up nobody.
+pub async fn room_for(bytes: usize) -> Result<()> {
+    claim(bytes).await.map(drop)
+}
+
+/// Returns how many claims were refused.
+pub fn refusals() -> u64 {
+    REFUSALS.load(Relaxed)
+}
+
+async fn wait_as_first(bytes: usize, limit: usize) -> Option<Claim> {
+    let _expected = Expected::new(bytes);
+    let (mut least, mut progress) = (usize::MAX, Instant::now());
+    loop {
+        if let Some(claim) = grant(bytes, limit) {
+            return Some(claim);
+        }
+        super::note_shortage();
+        let mib = pressure::held_bytes() >> 20;
+        let may_be_freed = claimed().large + super::reserved_bytes() > 0;
+        if mib < least || may_be_freed || is_small(bytes, limit) {
+            (least, progress) = (mib, Instant::now());
+        } else if progress.elapsed() > STUCK_MAX {
+            return None;
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+fn grant(bytes: usize, limit: usize) -> Option<Claim> {
+    // A measurement takes as long as a short statement.
+    let held = match is_small(bytes, limit) && !pressure::is_tight() {
+        true => pressure::held_bytes(),
+        false => pressure::measure(bytes),
+    };
+    let held = held + super::unwritten_bytes();
+    let mut all = claimed();
+    all.admits(bytes, held, limit)
+        .then(|| Claim::enter(&mut all, bytes, limit))
+}
+
+/// Returns `None` if the claim is not counted, and an error if it can never be granted.
+fn limit_for(bytes: usize) -> Result<Option<usize>> {
+    let limit = pressure::limit().filter(|_| bytes > UNCLAIMED_BYTES);
+    match limit.map(|limit| ceiling(limit).saturating_sub(IDLE_BYTES)) {
+        Some(max) if bytes > max => {
+            REFUSALS.fetch_add(1, Relaxed);
+            Err(Error::TooLarge(format!(
+                "the request needs about {} MiB of memory, and this node has {} MiB for one. Nothing was run: send \
+                 fewer rows or smaller values at once, or raise the node's memory (node.memory)",
+                bytes.div_ceil(1 << 20),
+                max >> 20
+            )))
+        }
+        _ => Ok(limit),
+    }
+}
+
+fn refusal(bytes: usize) -> Error {
+    REFUSALS.fetch_add(1, Relaxed);
+    Error::Overloaded(format!(
+        "the request needs about {} MiB of memory, which this node does not have free now. Nothing was run: try \
+         again, send less at once, or raise the node's memory (node.memory)",
+        bytes.div_ceil(1 << 20)
+    ))
+}
+
+fn small_max(limit: usize) -> usize {
+    (limit / 64).max(4 << 20)
+}
+
+fn is_small(bytes: usize, limit: usize) -> bool {
+    bytes <= small_max(limit)
+}
+
+fn claimed() -> MutexGuard<'static, Amounts> {
+    CLAIMED.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn admits([small, large]: [usize; 2], mib: usize, held: usize) -> bool {
+        let (small, large) = (small << 20, large << 20);
+        Amounts { small, large }.admits(mib << 20, held << 20, 256 << 20)
+    }
+
+    #[test]
+    fn large_claims_share_three_quarters_and_a_lone_one_gets_more() {
+        assert!(admits([0, 80], 80, 32) && !admits([0, 80], 81, 32));
+        assert!(admits([8, 0], 192, 32) && !admits([0, 0], 193, 32));
+    }
+
+    #[test]
+    fn a_few_small_claims_pass_a_large_one_until_the_process_is_full() {
+        assert!(admits([12, 190], 4, 200) && !admits([13, 190], 4, 200));
+        assert!(!admits([0, 0], 4, 221));
+    }
+}
