@@ -6,7 +6,7 @@ use std::time::Duration;
 pub use tidegate_cli::{Exit, Failure, Output};
 use tidegate_cli::{ServeArgs, fit_into};
 use tidegate_node::options::to_usize;
-use tidegate_node::{capacity, stderr};
+use tidegate_node::{capacity, deadlines, stderr};
 
 use crate::autosize::{Limits, Sizes};
 use crate::daemon::{self, Error};
@@ -33,7 +33,9 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
         let cpus = config.node.cpus.unwrap_or(limits.cpus.ceil() as u64);
         fit_into(memory, cpus, sizes.result_bytes_max.value);
     }
-    capacity::require_threads(to_usize(sizes.workers.value)).map_err(Failure::usage)?;
+    let threads = to_usize(sizes.workers.value).saturating_add(deadlines::THREADS_MIN);
+    capacity::require_threads(threads).map_err(Failure::usage)?;
+    tidegate_cli::govern_memory().map_err(Failure::usage)?;
     stderr::start().map_err(Failure::usage)?;
     telemetry::init(&config.log).map_err(Failure::usage)?;
     for warning in warnings {
@@ -41,17 +43,21 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
     }
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(to_usize(sizes.workers.value))
-        .thread_name("tidegate-async")
+        .thread_name(deadlines::WORKER_NAME)
         // The blocking ones open the database and promote it, which parses its schema.
         .thread_stack_size(tidegate_engine::STACK_BYTES)
         .enable_all()
         .build()
         .map_err(Failure::failed)?;
+    let others = deadlines::start(runtime.handle().clone()).map_err(Failure::failed)?;
     let outcome = runtime.block_on(daemon::run_with(config, extra, args.until_stdin_closes));
     // What is left was given its time; threads that still block end with the process. Those that are just
     // ending must be waited for: `pthread_detach` of glibc 2.36 may read a thread's stack after the thread has
     // freed it, and the process would end with a fault.
     runtime.shutdown_timeout(THREADS_TIME);
+    for other in others {
+        other.shutdown_timeout(THREADS_TIME);
+    }
     match outcome {
         Ok(()) => Ok(Exit::Success),
         Err(error) => Err(Failure {

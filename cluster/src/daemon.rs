@@ -16,6 +16,7 @@ mod databases;
 mod empty;
 mod feed;
 mod mysql;
+mod placing;
 mod recovery;
 mod stopping;
 
@@ -24,6 +25,7 @@ pub use tidegate_node::error::Error;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use axum::middleware::from_fn_with_state;
 use axum::{Extension, Router};
 use tidegate_databases::Databases;
 use tidegate_engine::{Lease, Seq};
@@ -43,6 +45,7 @@ use tidegate_replica::source::service::{self, Met, NodeFacts, Peer};
 use tidegate_replica::source::trimmer::Trimmer;
 use tidegate_tunnel::{Gateway, Tunnels};
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::sync::{Notify, mpsc, watch};
 use tonic::service::Routes;
 
@@ -131,8 +134,8 @@ async fn serve(
     signals: &mut Signals,
 ) -> Result<Ended, Error> {
     let client = bind(config.listen.client)?;
-    let peer = bind(config.listen.peer)?;
-    let health = bind(config.listen.health)?;
+    let peer = placing::bind(config.listen.peer)?;
+    let health = placing::bind(config.listen.health)?;
     let mysql = mysql::Sockets::bind(&config.mysql, extra.mysql_socket_mode)?;
     let node = Node::new(config, extra, sizes)?;
     node.serve_health(health);
@@ -362,8 +365,12 @@ impl Node {
         };
         let router = health::router(health.clone()).layer(self.peer_versions());
         let router = router.layer(Extension(self.members.clone()));
+        let router = router.layer(from_fn_with_state(
+            Handle::current(),
+            placing::health_request,
+        ));
         let serve = listener::serve(socket, router, limits, self.probes.clone());
-        self.probes.spawn("health listener", serve);
+        placing::on_probe_thread(|| self.probes.spawn("health listener", serve));
         let monitor = monitor::run(
             health,
             self.status.clone(),
@@ -488,16 +495,19 @@ impl Node {
             settings: self.settings,
         };
         let stop = self.feeding.stopping();
-        match self.guards.peers {
-            None => self
-                .feeding
-                .spawn("peer listener", service::serve(socket, peer, others, stop)),
-            Some(tls) => {
-                let incoming = tls::incoming(socket, tls, stop.clone());
-                let serve = service::serve_incoming(incoming, peer, others, stop);
+        let place = placing::peer_calls(Handle::current());
+        placing::on_probe_thread(|| match self.guards.peers {
+            None => {
+                let incoming = service::plain_incoming(socket);
+                let serve = service::serve_placed(incoming, peer, others, place, stop);
                 self.feeding.spawn("peer listener", serve);
             }
-        }
+            Some(tls) => {
+                let incoming = tls::incoming(socket, tls, stop.clone());
+                let serve = service::serve_placed(incoming, peer, others, place, stop);
+                self.feeding.spawn("peer listener", serve);
+            }
+        });
         let renewing = self.guards.renewing();
         if !renewing.is_empty() {
             let watch = reload::watch(renewing, self.tasks.stopping());

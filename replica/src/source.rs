@@ -49,6 +49,8 @@ pub mod acknowledging;
 pub(crate) mod backlogs;
 mod beating;
 pub mod caller;
+#[doc(hidden)]
+pub mod connections;
 pub mod feeding;
 pub mod followers;
 pub mod greeting;

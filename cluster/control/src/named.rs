@@ -36,6 +36,12 @@ pub trait NamedDatabases: Send + Sync {
     /// On the primary: the replicas that are awaited or have reported.
     fn replicas(&self) -> Vec<Seen>;
 
+    /// On the primary: this replica has announced its shutdown.
+    #[doc(hidden)]
+    fn is_leaving(&self, _member: MemberId) -> bool {
+        false
+    }
+
     /// Of this node.
     fn extent(&self) -> Extent;
 

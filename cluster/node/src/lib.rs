@@ -7,6 +7,7 @@
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`], [`underway`] | the node's status and readiness checks, and the progress of its copies |
 //! | `stderr` | the queue between a node and the reader of its log |
+//! | `deadlines` | the threads of leases, Raft and probes |
 //! | `exits` | the conditions of a node that keep its rows from leaving |
 //! | [`archive_end`], [`convergence`] | judgements of an archive, and of an operator's consistency check |
 //! | [`tasks`], [`threads`], [`blocking`], [`following`], [`error`] | supervised tasks, and fatal errors with their exit codes |
@@ -21,6 +22,8 @@ pub mod blocking;
 pub mod capacity;
 pub mod config;
 pub mod convergence;
+#[doc(hidden)]
+pub mod deadlines;
 pub mod error;
 #[doc(hidden)]
 pub mod exits;

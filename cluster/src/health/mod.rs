@@ -27,6 +27,7 @@ use tidegate_databases::tally::Figures;
 use tidegate_databases::{Database, Name};
 use tidegate_engine::damage::{Damage, Kind};
 use tidegate_front::routes::Mount;
+use tidegate_node::deadlines;
 use tokio::sync::Notify;
 
 use crate::auth::Scope;
@@ -97,6 +98,9 @@ impl Health {
     /// All checks of the node, given the status of `default`.
     pub(crate) fn checks(&self, status: &NodeStatus) -> Vec<Check> {
         let mut checks = readiness::checks(status, &self.bounds_now(), Instant::now());
+        if let Err(why) = deadlines::check_workers() {
+            replace(&mut checks, failed("engine_read", why));
+        }
         checks.push(damage::check(self.damage().as_ref(), status));
         checks.extend(self.metrics.control().map(|control| Check {
             name: readiness::FAILOVER_ALARM,
@@ -390,7 +394,8 @@ impl IntoResponse for Rejection {
 async fn livez(State(view): Shared, uri: Uri) -> Response<Body> {
     let check = Check {
         name: "storage",
-        outcome: readiness::alive(&view.status(), Instant::now()),
+        outcome: deadlines::check_workers()
+            .and_then(|()| readiness::alive(&view.health.status.borrow(), Instant::now())),
     };
     answer(&[check], "livez", Query::of(&uri).has("verbose"))
 }

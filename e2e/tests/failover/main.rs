@@ -1,6 +1,7 @@
 //! Which node is the primary: promotion, automatic failover and forwarded writes.
 
 mod damage;
+mod deadlines;
 mod forks;
 mod forward;
 mod maintenance;

@@ -18,13 +18,13 @@ use tidegate_proto::peer::v1::replication_server::{Replication, ReplicationServe
 use tidegate_proto::{FILE_DESCRIPTOR_SET, MESSAGE_BYTES_MAX, PROTOCOL_METADATA, PROTOCOL_VERSION};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc, watch};
-use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
+use tokio_stream::{Stream, StreamExt};
 use tokio_util::sync::CancellationToken;
 use tonic::server::NamedService;
 use tonic::service::Routes;
-use tonic::transport::Server;
 use tonic::transport::server::{Connected, TcpIncoming};
 use tonic::{Request, Response, Status, Streaming};
 use tonic_health::ServingStatus;
@@ -38,9 +38,9 @@ use crate::ids::NodeId;
 use crate::proof::PassReport;
 use crate::sessions::parking::Reopen;
 use crate::sessions::session_service::IncomingSession;
-use crate::settings::Settings;
 use crate::source::backlogs::Bookmark;
 use crate::source::caller::Caller;
+use crate::source::connections::{self, MovableSocket, Place, Placement};
 use crate::source::followers::FollowerStatus;
 use crate::source::greeting;
 use crate::source::rejoining;
@@ -49,15 +49,11 @@ use crate::source::{stalls, transfer};
 use crate::standing;
 use crate::wire::{Asking, Description, FollowerDescription, ProofDescription};
 
+pub use crate::source::connections::STALLED_STREAMS_MAX;
 pub use crate::source::peer::{Met, NodeFacts, Peer};
 
 /// Time for the last messages of streams to leave once the node stops.
 const STREAMS_END_MAX: Duration = Duration::from_secs(1);
-
-/// So many streams of a connection may go unread without holding up another.
-pub const STALLED_STREAMS_MAX: u32 = 32;
-/// Bytes of one stream that may wait to be read.
-const STREAM_WINDOW: u32 = 1 << 20;
 
 /// Serves until `stop`; streams end at once then. `others` are served on the same address.
 pub async fn serve(
@@ -66,9 +62,17 @@ pub async fn serve(
     others: Routes,
     stop: CancellationToken,
 ) -> Result<()> {
+    serve_incoming(plain_incoming(listener), peer, others, stop).await
+}
+
+/// Accepts connections without TLS.
+#[doc(hidden)]
+pub fn plain_incoming(
+    listener: TcpListener,
+) -> impl Stream<Item = io::Result<MovableSocket>> + Send {
     crate::retransmission::shorten_timeout(&listener);
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
-    serve_incoming(incoming, peer, others, stop).await
+    incoming.map(|accepted| accepted.map(MovableSocket::new))
 }
 
 /// The same for connections that were accepted in another way. What they know of the other end is a
@@ -77,6 +81,22 @@ pub async fn serve_incoming<C>(
     incoming: impl Stream<Item = io::Result<C>>,
     peer: Peer,
     others: Routes,
+    stop: CancellationToken,
+) -> Result<()>
+where
+    C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'static,
+{
+    let here: Place = Arc::new(|_: &str| Placement::on(Handle::current()));
+    serve_placed(incoming, peer, others, here, stop).await
+}
+
+/// The same on several runtimes.
+#[doc(hidden)]
+pub async fn serve_placed<C>(
+    incoming: impl Stream<Item = io::Result<C>>,
+    peer: Peer,
+    others: Routes,
+    place: Place,
     stop: CancellationToken,
 ) -> Result<()>
 where
@@ -94,21 +114,14 @@ where
     // Most tools ask for this one still.
     let older = reflection().build_v1alpha().map_err(Error::network)?;
     let service = server(peer, stop.clone());
-    let served = Server::builder()
-        .http2_keepalive_interval(Some(settings.ping_interval))
-        .http2_keepalive_timeout(Some(settings.ping_deadline))
-        .max_concurrent_streams(streams_of_one_connection(&settings))
-        .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size((STALLED_STREAMS_MAX + 1) * STREAM_WINDOW)
-        .max_frame_size(Some(1 << 20))
-        .add_routes(others)
+    let routes = others
         .add_service(health_service)
         .add_service(current)
         .add_service(older)
         .add_service(service)
-        .serve_with_incoming_shutdown(incoming, stop.clone().cancelled_owned());
+        .prepare();
     tokio::select! {
-        served = served => served.map_err(Error::network),
+        () = connections::serve(incoming, routes, settings, place, stop.clone()) => Ok(()),
         never = telling => match never {},
         () = overdue(&stop) => {
             tracing::info!("a peer that had stopped reading was disconnected at shutdown");
@@ -405,12 +418,6 @@ impl PeerService {
             says_more
         });
     }
-}
-
-/// A replica forwards all its sessions over one connection, and none may wait for another.
-fn streams_of_one_connection(settings: &Settings) -> u32 {
-    let sessions = u32::try_from(settings.sessions_max).unwrap_or(u32::MAX);
-    settings.streams_max.saturating_add(sessions)
 }
 
 /// Absent means this version; another one is refused before anything is read.

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 
 use rustls::pki_types::CertificateDer;
 use tidegate_replica::source::caller::{Caller, PeerIdentity};
+use tidegate_replica::source::connections::MovableSocket;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_rustls::TlsAcceptor;
@@ -96,6 +97,7 @@ impl PeerTls {
             .set_nodelay(true)
             .map_err(|error| error.to_string())?;
         let speaks_tls = speaks_tls(&socket).await;
+        let socket = MovableSocket::new(socket);
         let mut caller = Caller::at(address);
         if !speaks_tls.map_err(|error| error.to_string())? {
             if self.mode == Enforcement::Require {

@@ -73,7 +73,8 @@ impl Consensus {
                 );
             }
             failed = fails;
-            let now = if fails {
+            // The workers answer the questions to a coordinator.
+            let now = if fails || tidegate_node::deadlines::check_workers().is_err() {
                 Fitness::Unfit
             } else {
                 *fitness.borrow_and_update()

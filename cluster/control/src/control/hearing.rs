@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 use super::ballot::{Ballot, Sealed};
@@ -106,14 +107,20 @@ impl Hearing {
         };
         for (&to, member) in members.all.iter().filter(|(id, _)| is_due(id)) {
             let (url, control, floor) = (control.url(member), control.clone(), floor.clone());
-            asking.spawn(async move {
+            // The others' answers must not depend on this member's workers, which may hang.
+            let runtime = match to == control.id {
+                true => control.workers.clone(),
+                false => Handle::current(),
+            };
+            let comparing = async move {
                 if to == control.id {
                     return (to, Ok(control.compare_with(&floor).await));
                 }
                 let call = WordCall::Compare { floor };
                 let word = Word { to, call };
                 (to, control.parts.links.ask(&url, &word, ANSWER_MAX).await)
-            });
+            };
+            asking.spawn_on(comparing, &runtime);
         }
         let has_asked = !asking.is_empty();
         for (member, lacks) in asking.join_all().await {

@@ -19,7 +19,7 @@ use serde::de::DeserializeOwned;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::control_client::ControlClient;
-use tidegate_replica::channels::Channels;
+use tidegate_replica::channels::{Cached, Channels};
 use tidegate_replica::settings::Settings;
 use tidegate_replica::{Error, dial};
 use tonic::transport::Channel;
@@ -78,7 +78,7 @@ impl Links {
         word: &Word,
         deadline: Duration,
     ) -> Option<Looked> {
-        let (cached, deadline) = (self.channels.get(url).ok()?, self.extended(url, deadline));
+        let (cached, deadline) = (self.channel(url).ok()?, self.extended(url, deadline));
         let (links, address, word) = (self.clone(), url.to_owned(), word.clone());
         let asking = tokio::spawn(async move {
             let sent = Instant::now();
@@ -94,6 +94,13 @@ impl Links {
             return None;
         };
         looked.ok().flatten()
+    }
+
+    /// A new channel resolves, connects and reads on the control thread, whoever asks first.
+    fn channel(&self, url: &str) -> Result<Cached, Error> {
+        let control = tidegate_node::deadlines::control();
+        let _entered = control.enter();
+        self.channels.get(url)
     }
 
     fn extended(&self, url: &str, deadline: Duration) -> Duration {
@@ -118,7 +125,7 @@ impl Links {
             body: serde_json::to_vec(body).map_err(Error::network)?,
             node: self.node.clone(),
         };
-        let cached = self.channels.get(url)?;
+        let cached = self.channel(url)?;
         let client = ControlClient::new(cached.channel())
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);

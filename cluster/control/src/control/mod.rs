@@ -19,9 +19,10 @@
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
 //! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`,
-//! `reach`, `full_set`, `floor`, `preference`.
+//! `reach`, `full_set`, `floor`, `preference`, `absence`.
 //! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
+mod absence;
 pub mod ack_quorum;
 mod addresses;
 mod admission;
@@ -31,6 +32,8 @@ mod bootstrap;
 mod changes;
 mod consensus;
 mod coordinator;
+mod data_path;
+mod data_report;
 pub mod files;
 #[doc(hidden)]
 pub mod floor;
@@ -92,7 +95,8 @@ use tidegate_node::status::StatusSender;
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::promise::Promise;
 use tidegate_replica::source::followers::Followers;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::runtime::Handle;
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use crate::named::NamedDatabases;
 use ack_quorum::Asked;
@@ -198,6 +202,10 @@ pub struct Control {
     priority: AtomicU16,
     started_ms: i64,
     named: OnceLock<Arc<dyn NamedDatabases>>,
+    /// The runtime that serves clients and replication.
+    workers: Handle,
+    data_report: watch::Sender<data_report::Report>,
+    report_wanted: Notify,
     parts: Parts,
 }
 
@@ -314,12 +322,17 @@ impl Control {
             priority: AtomicU16::new(0),
             started_ms: tidegate_engine::clock::now_ms(),
             named: OnceLock::new(),
+            workers: Handle::current(),
+            data_report: watch::Sender::default(),
+            report_wanted: Notify::new(),
             parts,
         });
         if let Some(epoch) = outranked_by {
             control.meet(epoch, "an earlier run of this node");
         }
-        control.spawn(wished);
+        control.report_now(&mut floor::Raising::default());
+        control.spawn_on_workers();
+        control.spawn_on_control_thread(wished);
         Ok(control)
     }
 
@@ -352,27 +365,36 @@ impl Control {
         self.rollback.subscribe()
     }
 
-    fn spawn(self: &Arc<Self>, wished: mpsc::Receiver<Wish>) {
-        let tasks = &self.parts.tasks;
-        let stop = tasks.stopping();
+    /// These tasks keep deadlines, so they must not wait for the databases.
+    fn spawn_on_control_thread(self: &Arc<Self>, wished: mpsc::Receiver<Wish>) {
+        let (tasks, runtime) = (&self.parts.tasks, tidegate_node::deadlines::control());
+        let (stop, _entered) = (tasks.stopping(), runtime.enter());
         let coordinator = Coordinator::new(self.clone());
         let consensus = Consensus::new(self.clone());
         tasks.spawn("consensus", consensus.watch(stop.clone()));
         tasks.spawn("coordinator", coordinator.run(wished, stop.clone()));
-        tasks.spawn("beginning", bootstrap::run(self.clone(), stop.clone()));
-        tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
         tasks.spawn("disk pace", self.clone().keep_rehearsing(stop.clone()));
         tasks.spawn("floor", self.clone().keep_storing_floor(stop.clone()));
-        tasks.spawn("forks", self.clone().watch_forks(stop.clone()));
         tasks.spawn("member probes", self.clone().keep_probing(stop.clone()));
+        if self.parts.keeper.is_some() {
+            tasks.spawn("lease", tenure::renew(self.clone(), stop.clone()));
+            tasks.spawn("tenure", tenure::obey(self.clone(), stop));
+        }
+    }
+
+    fn spawn_on_workers(self: &Arc<Self>) {
+        let tasks = &self.parts.tasks;
+        let stop = tasks.stopping();
+        tasks.spawn("beginning", bootstrap::run(self.clone(), stop.clone()));
+        tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
+        tasks.spawn("data path", self.clone().keep_reporting(stop.clone()));
+        tasks.spawn("forks", self.clone().watch_forks(stop.clone()));
         if self.parts.keeper.is_some() {
             tasks.spawn(
                 "former members",
                 self.clone().drop_former_slots(stop.clone()),
             );
             tasks.spawn("damage", self.clone().give_way_when_damaged(stop.clone()));
-            tasks.spawn("lease", tenure::renew(self.clone(), stop.clone()));
-            tasks.spawn("tenure", tenure::obey(self.clone(), stop.clone()));
             tasks.spawn("in-sync set", tenure::keep_in_sync(self.clone(), stop));
         }
     }

@@ -48,9 +48,10 @@ impl Control {
         }
         let spoken = ballot.answers.iter().filter(|(_, it)| it.holding.is_some());
         let nodes = spoken.filter_map(|(id, _)| members.all.get(id));
-        let shortfalls = named
-            .compare(nodes.map(|it| (it.name.clone(), self.url(it))).collect())
-            .await?;
+        let nodes: Vec<_> = nodes.map(|it| (it.name.clone(), self.url(it))).collect();
+        let named = named.clone();
+        let comparing = async move { named.compare(nodes).await };
+        let shortfalls = self.on_workers(comparing).await??;
         let name = |id| ballot.candidates.get(&id).map_or("", String::as_str);
         let lacks = |id| shortfalls.get(name(id)).map_or(&[][..], Vec::as_slice);
         let mut level = std::iter::once(grant.primary).chain(grant.in_sync.iter().copied());

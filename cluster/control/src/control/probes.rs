@@ -70,6 +70,7 @@ impl Control {
             }
         }
         let others = asking.join_all().await.into_iter().flatten();
+        self.refresh_report().await;
         let own = self.looked(self.agreed().epoch);
         others.chain([(self.id, own)]).collect()
     }

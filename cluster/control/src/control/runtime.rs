@@ -1,4 +1,4 @@
-//! Tokio for openraft, with longer timeouts.
+//! Tokio for openraft, on the control thread and with longer timeouts.
 //!
 //! openraft gives an append one heartbeat interval, and a vote one election timeout. Both must be short for a quick
 //! failover, and cannot change while it runs. So its timeouts are moved out of the way, and `network` sets the deadlines.
@@ -45,7 +45,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        TokioRuntime::spawn(future)
+        tidegate_node::deadlines::control().spawn(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

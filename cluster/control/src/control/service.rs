@@ -24,6 +24,7 @@ use super::lease::Terms;
 use super::membership::LEVEL;
 use super::preference::Candidacy;
 use super::quorum::MemberId;
+use super::voter::Promised;
 use super::wire::{
     Answer, Consensus, ConsensusCall, CountOn, Looked, Move, NOT_COORDINATOR, Question, SealedWord,
     Word, WordCall,
@@ -156,7 +157,13 @@ impl Served for Service {
                 encode(&terms)
             }
             WordCall::Lineage => encode(&control.lineage().await),
-            WordCall::Compare { floor } => encode(&control.compare_with(&floor).await),
+            WordCall::Compare { floor } => {
+                let own = control.clone();
+                let lacks = control
+                    .on_workers(async move { own.compare_with(&floor).await })
+                    .await;
+                encode(&lacks.map_err(Status::unavailable)?)
+            }
             WordCall::Loss { epoch, loss } => {
                 if epoch == control.local_voter.promised() {
                     control.rollback.send_replace((epoch, loss));
@@ -171,6 +178,7 @@ impl Served for Service {
                     control.note_cut_off(member);
                 }
                 control.note_caller(name);
+                control.refresh_report().await;
                 encode(&control.looked(epoch))
             }
             WordCall::Seal {
@@ -281,11 +289,12 @@ impl Control {
         let silence = self.local_voter.silence(epoch);
         let disk = self.parts.status.borrow().disk;
         let no_primary = self.no_primary.borrow().clone();
-        let (agreed, candidacy) = (self.agreed(), self.candidacy());
+        let (agreed, candidacy) = (self.agreed(), self.data_report.borrow().candidacy);
         Looked {
             primary: agreed.primary.map(|id| (agreed.epoch, id)),
             candidacy: Some(candidacy),
             floor: Some(self.floor()),
+            is_busy: tidegate_node::deadlines::workers_are_busy(),
             level: LEVEL,
             pace: Some(self.pace()),
             lease: self.terms.lease,
@@ -314,6 +323,13 @@ impl Control {
         if accepts_loss {
             self.loss_accepted.send_replace(epoch);
         }
+        let control = self.clone();
+        self.on_workers(async move { control.rest(epoch, promised, accepts_loss).await })
+            .await
+    }
+
+    /// Stops following after a promise, and says how far this node is.
+    async fn rest(&self, epoch: u64, promised: Promised, accepts_loss: bool) -> SealedWord {
         let mut holding: Option<Holding> = match &self.parts.keeper {
             Some(keeper) if promised.epoch == epoch => {
                 let (done, rested) = oneshot::channel();
@@ -342,7 +358,7 @@ impl Control {
                 holding.is_sound = false;
             }
         }
-        Ok(SealedWord {
+        SealedWord {
             floor: Some(self.floor()),
             candidacy: self.weigh_damage(holding.as_mut()),
             extent: self.named().map(|it| it.extent()),
@@ -350,7 +366,7 @@ impl Control {
             promised: promised.epoch,
             hold_left_ms: u64::try_from(promised.hold_left.as_millis()).unwrap_or(u64::MAX) + 1,
             holding,
-        })
+        }
     }
 
     /// Makes a damaged or edited copy unsound. The candidacy says whether its position counts nevertheless.

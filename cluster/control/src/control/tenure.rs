@@ -1,8 +1,8 @@
 //! What a member with rows does with what is agreed on: leads, or follows who does.
 //!
 //! A primary first gets a lease and then opens its epoch, so that an epoch is never opened by one
-//! that was replaced meanwhile. It asks for its lease for as long as it leads and its storage
-//! answers: a node whose disk hangs should be replaced, and says so by falling silent.
+//! that was replaced meanwhile. It asks for its lease for as long as it leads and its data path
+//! answers: a node whose disk or runtime workers hang should be replaced, and says so by falling silent.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::{Head, Seq, clock, watchdog};
+use tidegate_node::deadlines;
 use tidegate_replica::lag::HeadTrail;
 use tidegate_replica::source::followers::FollowerStatus;
 use tokio::sync::oneshot;
@@ -17,8 +18,9 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use super::Control;
+use super::absence::{Absences, Signs};
 use super::assignment::Assignment;
-use super::floor::{Floor, Raising};
+use super::floor::Floor;
 use super::full_set::{FullSet, Seen};
 use super::in_sync::{Counting, LAG_MAX, Replica, Wish};
 use super::quorum::MemberId;
@@ -43,6 +45,7 @@ struct Reign {
     heads: HeadTrail,
     /// Not before this moment does it ask whether it may count on others than now.
     next_count: Instant,
+    absences: Absences,
 }
 
 /// Has the keeper of this node's role do what is agreed on.
@@ -80,7 +83,7 @@ pub(super) async fn renew(
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut state = control.state.clone();
     let (lease, mut began) = (&control.parts.lease, Instant::now());
-    let (silent, mut raising) = (Silent::default(), Raising::default());
+    let silent = Silent::default();
     loop {
         // The reads that arrive during one round share the next.
         let wanted = async {
@@ -97,7 +100,8 @@ pub(super) async fn renew(
         }
         let mut floor = None;
         if !is_for_reads {
-            floor = control.raise_floor(&mut raising);
+            control.refresh_report().await;
+            floor = control.reported(|it| it.floor.clone());
             silent
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
@@ -138,6 +142,7 @@ pub(super) async fn keep_in_sync(
                 epoch: state.epoch,
                 since: Instant::now(),
                 heads: HeadTrail::default(),
+                absences: Absences::default(),
                 next_count: Instant::now(),
             };
             (
@@ -287,8 +292,8 @@ impl Control {
         if watchdog::hangs() {
             return Some("a read, a write or a sync hangs".to_owned());
         }
-        let engine = self.parts.engine.get()?;
-        engine.lost_files().or_else(|| self.named()?.cannot_write())
+        let hang = deadlines::check_workers().err();
+        hang.or_else(|| self.reported(|it| it.cannot_write.clone()))
     }
 
     /// Acknowledgements of these members count in this epoch, and nobody else's.
@@ -361,9 +366,10 @@ impl Control {
             all.map(|status| reign.see(status, head)).collect()
         };
         let (mut joinable, mut company, mut undecided) = (replicas(), replicas(), None);
-        if let Some(seen) = self.review_full_set(state, full, &joinable) {
+        let seen = self.review_full_set(state, full, &joinable);
+        if let Some(seen) = &seen {
             let is_member = |it: &Replica| state.in_sync.contains(&it.member);
-            joinable.retain(|it| is_member(it) || full.may_join(state, it.member, &seen));
+            joinable.retain(|it| is_member(it) || full.may_join(state, it.member, seen));
             // One that has not reported yet may be about to join. It counts for a higher `ack` only when it is near.
             company.retain(|it| {
                 let named = seen.iter().find(|named| named.member == it.member);
@@ -371,15 +377,7 @@ impl Control {
                     || !self.asked.is_lowered(state)
                     || named.is_some_and(|named| named.is_near && !named.is_unfit)
             });
-            for replica in &mut company {
-                if seen
-                    .iter()
-                    .any(|it| it.member == replica.member && it.is_unfit)
-                {
-                    (replica.is_attached, replica.differs) = (false, true);
-                }
-            }
-            if let Some(member) = full.worst(state, &seen) {
+            if let Some(member) = full.worst(state, seen) {
                 counting.dismiss(state, &joinable, engine.held(), member);
             }
             undecided = full.undecided().map(Wish::Join);
@@ -389,6 +387,7 @@ impl Control {
         let (member, joins) = match wish.or(undecided) {
             None => {
                 drop(engine);
+                self.judge_absences(reign, &mut company, &seen.unwrap_or_default());
                 return self.look_for_company(state, reign, &company).await;
             }
             Some(Wish::Join(member)) => (member, true),
@@ -421,6 +420,24 @@ impl Control {
 }
 
 impl Control {
+    fn judge_absences(&self, reign: &mut Reign, replicas: &mut [Replica], seen: &[Seen]) {
+        for replica in replicas {
+            let member = replica.member;
+            let is_unfit = seen.iter().any(|it| it.member == member && it.is_unfit);
+            // Nobody waits for a replica that has announced its shutdown.
+            replica.differs |= is_unfit && self.named().is_some_and(|it| it.is_leaving(member));
+            let probes = self.probes.borrow();
+            let looked = probes.get(&member).and_then(Option::as_ref);
+            let candidacy = looked.map(|it| it.candidacy.unwrap_or_default());
+            let signs = Signs {
+                is_well: candidacy.is_some_and(|it| !it.is_damaged && !it.is_doubtful),
+                is_busy: deadlines::workers_are_busy() || looked.is_some_and(|it| it.is_busy),
+                is_unfit,
+            };
+            reign.absences.judge(replica, signs, Instant::now());
+        }
+    }
+
     /// Asks for an epoch in which writes wait for those that are there.
     async fn look_for_company(&self, state: &State, reign: &mut Reign, replicas: &[Replica]) {
         let now = Instant::now();
@@ -482,6 +499,7 @@ mod tests {
                 epoch: 2,
                 since,
                 heads: HeadTrail::default(),
+                absences: Absences::default(),
                 next_count: since,
             };
             reign.see(&status, Head::default()).applied

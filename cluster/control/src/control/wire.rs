@@ -133,6 +133,9 @@ pub struct Looked {
     /// How far it knows that writes were acknowledged. Releases up to 0.4.0 do not tell.
     #[serde(default)]
     pub floor: Option<Floor>,
+    /// Its runtime workers were late a short while ago. Releases up to 0.4.0 do not tell.
+    #[serde(default)]
+    pub is_busy: bool,
 }
 
 impl Looked {

@@ -42,6 +42,10 @@ impl NamedDatabases for Databases {
         self.replication.replicas()
     }
 
+    fn is_leaving(&self, member: MemberId) -> bool {
+        self.replication.is_leaving(member)
+    }
+
     fn extent(&self) -> Extent {
         self.replication.extent()
     }

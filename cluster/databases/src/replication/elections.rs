@@ -141,6 +141,15 @@ impl NamedDatabases for Replication {
         seen
     }
 
+    fn is_leaving(&self, member: MemberId) -> bool {
+        let ledger = self.host.ledger();
+        ledger
+            .replicas
+            .all
+            .get(&member)
+            .is_some_and(|it| it.is_leaving)
+    }
+
     fn extent(&self) -> Extent {
         let (view, ledger) = (self.host.view(), self.host.ledger());
         let mark = |id: &Id| {
