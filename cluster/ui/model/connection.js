@@ -12,7 +12,7 @@ const ABANDONED_MS = 10_000;
 /** Longer than the relay waits, so that its answer arrives. */
 const QUERY_MS = 8000;
 
-/** A request that failed. `status` is 0 if no answer arrived. */
+/** A request that failed. `status` is 0 if no answer of a node arrived. */
 export class RequestError extends Error {
   /**
    * @param {number} status
@@ -123,13 +123,7 @@ export class Connection {
     } catch {
       throw new RequestError(0, `${node} did not answer.`);
     }
-    const answer = parse(text);
-    if (response.ok && answer) return answer;
-    throw new RequestError(
-      response.status,
-      answer?.message ?? `The node answered HTTP ${response.status}.`,
-      answer?.code,
-    );
+    return answerOf(response, text);
   }
 
   /**
@@ -142,7 +136,10 @@ export class Connection {
     return fetch(this.#base + PREFIX + path, { headers: this.#headers, signal: either, redirect: "error" });
   }
 
-  /** Those that the token covers. @returns {Promise<{databases: Database[], silent_shards?: string[]}>} */
+  /**
+   * Lists those that the token covers.
+   * @returns {Promise<{databases: Database[], silent_shards?: string[], answerer: string}>}
+   */
   databases() {
     return this.#get("/admin/v1/databases");
   }
@@ -173,9 +170,9 @@ export class Connection {
   async #get(path) {
     const request = { headers: this.#headers, signal: AbortSignal.timeout(QUERY_MS) };
     const response = await fetch(this.#base + path, { ...request, redirect: "error" });
-    const answer = parse(await response.text());
-    if (response.ok && answer) return answer;
-    throw new RequestError(response.status, answer?.message ?? `The node answered HTTP ${response.status}.`);
+    // Behind a proxy, each request may be answered by another node.
+    const answerer = response.headers.get("tidegate-node") ?? this.session?.node;
+    return { ...answerOf(response, await response.text()), answerer };
   }
 
   /** A token without `default` begins in the first of its own databases. */
@@ -219,6 +216,18 @@ export class Connection {
  * @param {string} call
  */
 const pathOf = (node, call) => `/ui/api/nodes/${encodeURIComponent(node)}/${call}`;
+
+/**
+ * Returns a node's answer, or throws its error. A node's errors are JSON, unlike those of a proxy.
+ * @param {Response} response
+ * @param {string} text
+ */
+function answerOf({ ok, status }, text) {
+  const answer = parse(text);
+  if (ok && answer) return answer;
+  if (!answer && status > 501) throw new RequestError(0, `A proxy got no answer from a node (HTTP ${status}).`);
+  throw new RequestError(status, answer?.message ?? `The node answered HTTP ${status}.`, answer?.code);
+}
 
 /** @param {string} text */
 function parse(text) {

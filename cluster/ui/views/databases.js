@@ -46,6 +46,8 @@ export class DatabasesView {
   #shards = [];
   /** Undefined without shards. @type {string[] | undefined} */
   #silent;
+  /** The list shows the copies of this node. */
+  #answerer = "";
   #order = "Name";
   #error = "";
   #filter = "";
@@ -65,7 +67,7 @@ export class DatabasesView {
     if (Date.now() < this.#nextMs) return;
     this.#nextMs = Infinity;
     try {
-      const { databases, silent_shards } = await this.app.connection.databases();
+      const { databases, silent_shards, answerer } = await this.app.connection.databases();
       this.#shards = silent_shards ? await this.app.connection.shards() : [];
       // The copy that a move leaves behind is shown only if its successor is not.
       const owned = new Set(databases.filter(({ state }) => state !== "moved").map(({ id }) => id));
@@ -74,7 +76,7 @@ export class DatabasesView {
         .filter(({ id, state }) => state !== "moved" || !owned.has(id))
         .map((one) => ({ ...one, usage: one.state === "live" ? totals?.get(one.name) : undefined }));
       this.#hasUsage = totals !== null;
-      [this.#silent, this.#error] = [silent_shards, ""];
+      [this.#silent, this.#answerer, this.#error] = [silent_shards, answerer, ""];
     } catch (error) {
       this.#error = messageOf(error);
     }
@@ -135,7 +137,7 @@ export class DatabasesView {
       this.app.redraw();
     };
     const field = { type: "search", "aria-label": "Filter databases", placeholder: "Filter", initial: this.#filter };
-    const place = this.#silent ? ["Shard", "State"] : [`On ${this.app.connection.session?.node}`];
+    const place = this.#silent ? ["Shard", "State"] : [`On ${this.#answerer}`];
     const numbers = [...measures.map(({ name }) => name), ...(measures === TOTALS ? [] : ["Limit", "Position"])];
     const heads = ["Name", ...place, "Access", "Migration", ...numbers.map(numeric)];
     const replicas = this.app.members.flatMap(
