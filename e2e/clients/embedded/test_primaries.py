@@ -30,6 +30,13 @@ class Primaries(SyncCase):
         find_primary(self.nodes)
         super().setUp()
 
+    def fail_over(self):
+        lost = self.nodes.pop(0)
+        lost.kill()
+        find_primary(self.nodes)
+        self.addCleanup(self.nodes.append, lost)
+        self.addCleanup(lost.start)
+
     def test_unsent_writes_outlast_a_switchover(self):
         replicas = [replica.write(new_note()).push().write(new_note()) for replica in self.synced()]
         order(self.nodes[0], "switchover", f"--to={self.nodes[1].name}")
@@ -40,10 +47,16 @@ class Primaries(SyncCase):
         self.assert_written_once(13)
         self.assert_equal_after_pull(replicas)
 
-    def test_replicas_sync_through_each_proxy(self):
+    def test_replicas_sync_through_each_proxy_across_a_failover(self):
         urls = [self.enterContext(Proxy(name, self.nodes)).url for name in PROXIES]
         replicas = [it.write(new_note(), new_note()).push() for url in urls for it in self.synced(url=url)]
         self.assert_written_once(17)
+        for replica in replicas:
+            replica.pull().write(new_note())
+        self.fail_over()
+        for replica in replicas:
+            replica.push()
+        self.assert_written_once(25)
         self.assert_equal_after_pull(replicas)
 
     def test_no_push_is_lost_or_applied_twice_in_a_failover(self):
@@ -57,11 +70,7 @@ class Primaries(SyncCase):
         balancer.unanswered = None
         self.assert_written_once(9)
 
-        lost = self.nodes.pop(0)
-        lost.kill()
-        find_primary(self.nodes)
-        self.addCleanup(self.nodes.append, lost)
-        self.addCleanup(lost.start)
+        self.fail_over()
         # One of each kind pulls before it pushes again.
         for writer in writers[:2]:
             writer.pull()

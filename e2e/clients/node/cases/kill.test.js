@@ -7,15 +7,20 @@ import { createClient } from "@libsql/client";
 
 const base = process.env.TIDEGATE_URL ?? "http://127.0.0.1:8080";
 
+/** Each node lists its own sessions, and a proxy may have given the WebSocket to any of TIDEGATE_TEST_NODES. */
+const nodes = process.env.TIDEGATE_TEST_NODES?.split(",").map((name) => `${base}/node/${name}`) ?? [base];
+
 /** Kills the session with this text as soon as it is listed in this state. */
 async function kill(state, text, scope) {
+  let turn = 0;
   for (const end = Date.now() + 120_000; Date.now() < end; await sleep(5)) {
-    const { sessions } = await (await fetch(`${base}/admin/v1/activity`)).json();
+    const node = nodes[turn++ % nodes.length];
+    const { sessions } = await (await fetch(`${node}/admin/v1/activity`)).json();
     const session = sessions.find((one) => one.state === state && one.text === text);
     if (!session) continue;
     assert.deepEqual([session.protocol, session.client], ["hrana", "127.0.0.1"]);
     const body = JSON.stringify({ id: session.id, scope });
-    return assert.ok((await fetch(`${base}/admin/v1/kill`, { method: "POST", body })).ok);
+    return assert.ok((await fetch(`${node}/admin/v1/kill`, { method: "POST", body })).ok);
   }
   assert.fail(`never ${state}: ${text}`);
 }
