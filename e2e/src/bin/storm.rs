@@ -106,6 +106,9 @@ struct DrillArguments {
     /// Runs three secured members for as long as TIDEGATE_SIZE says, and samples their use of resources.
     #[arg(long, conflicts_with_all = ["short", "tour", "minutes", "databases", "shards", "from", "damages", "crashes", "outages", "jobs"])]
     soak: bool,
+    /// Runs three members in cgroups behind a proxy, with large requests, as one random trio in four does anyway.
+    #[arg(long, conflicts_with_all = ["soak", "tour", "shards", "from", "damages", "crashes", "outages"])]
+    containers: bool,
     /// Plays so many seeds or legs at once.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     jobs: u64,
@@ -133,6 +136,7 @@ impl DrillArguments {
             seed: self.seed,
             has_databases: self.databases,
             has_shards: self.shards,
+            is_contained: self.containers,
             from: self.from.clone(),
             dense: (self.damages.map(Dense::Damages))
                 .or(self.crashes.map(Dense::Crashes))

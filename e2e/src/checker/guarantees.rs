@@ -106,6 +106,8 @@ pub enum Rule {
     FreshReads,
     /// A node's use of resources levels off.
     LevelsOff,
+    /// No load from clients gets a node killed for memory, or causes an election.
+    BearsLoad,
 }
 
 /// The time for which a machine that was given up stood outside the cluster.

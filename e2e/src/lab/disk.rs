@@ -39,8 +39,15 @@ impl Disk {
 
     /// Mounts one that has a cache to lose: ext4 on a loop device. Only root can do that.
     pub fn mount_with_cache(path: &Path, mebibytes: u32) -> Result<Self> {
-        let device = Self::mount(&path.with_extension("device"), 2 * mebibytes)?;
-        let (image, size) = (device.path.join("image"), format!("{mebibytes}M"));
+        Self::mount(&path.with_extension("device"), 2 * mebibytes)?;
+        Self::mount_on_file(path, mebibytes)
+    }
+
+    /// The same with its image beside `path`, because the pages of a tmpfs would count as a cgroup's memory.
+    pub(crate) fn mount_on_file(path: &Path, mebibytes: u32) -> Result<Self> {
+        let device = path.with_extension("device");
+        std::fs::create_dir_all(&device)?;
+        let (image, size) = (device.join("image"), format!("{mebibytes}M"));
         let format = ["-q", "-b4096", "-m0", "-Jsize=4", text(&image)?, &size];
         tool("mkfs.ext4", &format, "")?;
         std::fs::create_dir_all(path)?;

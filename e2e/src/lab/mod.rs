@@ -10,6 +10,7 @@
 //! Each machine is a network namespace with a host name, on one bridge. The test itself stands
 //! at the bridge, so what is cut between machines never keeps the test from asking them.
 
+mod cgroup;
 mod delay_line;
 mod disk;
 mod enter;
@@ -26,6 +27,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+pub(crate) use cgroup::Cgroup;
 pub(crate) use delay_line::DelayLine;
 pub use disk::Disk;
 pub use enter::{Entered, enter, enter_with, run};

@@ -229,7 +229,8 @@ impl Drill {
         self.site
             .everyone()
             .iter()
-            .try_for_each(|member| self.site.start(member))
+            .try_for_each(|member| self.site.start(member))?;
+        self.site.update_proxy()
     }
 
     /// Ends every fault, but starts nobody.

@@ -47,6 +47,7 @@ impl Drill {
             .judge(&mut self.checker, &mut writes, |write| Some(write.key));
         let (rows, history) = self.read_cluster().await?;
         self.audit_tenants(&history).await?;
+        self.check_bulk(&history).await?;
         self.checker
             .missed(&self.load.readers.take_misses(), &rows.ledger);
         self.checker.live(&writes, &rows.all, &history);
@@ -241,7 +242,7 @@ impl Drill {
     }
 
     /// The rows and the history on which all nodes agree.
-    async fn read_cluster(&mut self) -> Result<(Rows, Vec<Epoch>)> {
+    pub(super) async fn read_cluster(&mut self) -> Result<(Rows, Vec<Epoch>)> {
         let (file, deadline) = (self.site.dir.join("live.db"), Instant::now() + WELL_MAX);
         loop {
             let url = self

@@ -10,6 +10,7 @@
 //! | `shape`, `site`, `security` | the kind of cluster, its machines, processes and the store |
 //! | `load`, `readers`, `receipts`, `stamps`, `consumer`, `keyed`, `syncers`, `pusher`, `tls` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
+//! | `containers`, `balancer`, `bulk` | nodes in cgroups, the proxy before them, and its clients |
 //! | `shards` | a second shard, moves and reclaims |
 //! | `faults`, `slowness`, `outages` | what strikes, and how it ends |
 //! | `streams`, `backfills` | long jobs that the faults interrupt |
@@ -24,10 +25,13 @@
 //! | `inspection`, `restores` | what is read for the checker |
 
 mod backfills;
+mod balancer;
 mod brake;
+mod bulk;
 mod canaries;
 mod clock;
 mod consumer;
+mod containers;
 mod damage;
 mod dense;
 mod emergencies;
@@ -94,6 +98,7 @@ struct Drill {
     pusher: pusher::Pusher,
     tenants: Option<Arc<Tenants>>,
     customers: Option<Customers>,
+    bulk: Option<Arc<bulk::Bulk>>,
     checker: Checker,
     /// Of the present episode, so that timing in one does not change the choices of the next.
     rng: Rng,
@@ -157,6 +162,7 @@ impl Drill {
             pusher: pusher::Pusher::default(),
             tenants,
             customers: None,
+            bulk: None,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
             side_seeds: Rng::new(!plan.own_seed()),
@@ -226,6 +232,9 @@ impl Drill {
             if plan::can_sign_up(&crate::node::binary()?)? {
                 self.customers = Some(Customers::new(tenants, &self.site.dir, seed)?);
             }
+        }
+        if self.site.shape.proxy.is_some() {
+            self.start_bulk(seed).await?;
         }
         if self.site.shape.syncs {
             self.start_pusher(seed).await?;

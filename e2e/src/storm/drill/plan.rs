@@ -27,6 +27,8 @@ pub struct Plan {
     pub course: Course,
     /// This leg of a tour is played. The first is 0.
     pub leg: usize,
+    /// Three members run in cgroups behind a proxy, whatever the seed.
+    pub is_contained: bool,
 }
 
 /// How the faults and procedures are chosen.

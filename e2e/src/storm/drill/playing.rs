@@ -6,7 +6,9 @@ use anyhow::{Context, Result};
 
 use super::route::{Leg, Stop};
 use super::shape::Shape;
-use super::{Course, Drill, Plan, Tally, backfills, clock, load, receipts, stamps, streams};
+use super::{
+    Course, Drill, Plan, Tally, backfills, bulk, clock, containers, load, receipts, stamps, streams,
+};
 use crate::checker::guarantees::Rule;
 use crate::rng::Rng;
 
@@ -18,13 +20,22 @@ pub fn play(dir: &Path, plan: &Plan, tally: &mut Tally) -> Result<()> {
     let legs = plan.route()?;
     let leg = (!legs.is_empty()).then(|| legs.get(plan.leg).context("the tour has no such leg"));
     let (leg, mut seeds) = (leg.transpose()?, Rng::new(plan.own_seed()));
-    let shape = Shape::of(plan, leg.map(Leg::needs), &mut seeds)?;
+    let mut shape = Shape::of(plan, leg.map(Leg::needs), &mut seeds)?;
+    if let Some(Err(need)) = shape.proxy.map(|it| containers::try_out(dir, it)) {
+        if plan.is_contained {
+            tally.owe([containers::SURGE.to_owned()]);
+            tally.note_need(containers::SURGE, &format!("{need:#}"));
+            return Ok(());
+        }
+        tally.note_runs([(format!("{}: not possible", containers::SURGE), 1)]);
+        shape.proxy = None;
+    }
     let stops = leg.map_or(&[][..], |it| &it.stops);
     let mut drill = runtime.block_on(Drill::new(dir, shape, plan))?;
     drill.tally.owe(stops.iter().flat_map(|it| it.names()));
     let ran = runtime.block_on(drill.run(stops, &mut seeds));
     drill.check_alarms();
-    if let Err(error) = ran {
+    if let Err(error) = ran.and(drill.close_containers()) {
         drill.checker.violated(Rule::WayOut, format!("{error:#}"));
     }
     drill.step("the end");
@@ -53,6 +64,9 @@ impl Drill {
                 self.execute(sql).await?;
             }
         }
+        for sql in bulk::SETUP.iter().filter(|_| shape.proxy.is_some()) {
+            self.execute(sql).await?;
+        }
         for sql in load::setup() {
             self.execute(&sql).await?;
         }
@@ -63,10 +77,12 @@ impl Drill {
         }
         self.start_other_clients(seed).await?;
         self.settle().await?;
+        self.surge(seed).await?;
         match shape.course {
-            Course::Random => self.run_randomly(seeds).await,
-            Course::Tour(_) | Course::Short => self.tour(stops, seeds).await,
-            Course::Soak => self.soak().await,
+            Course::Random => self.run_randomly(seeds).await?,
+            Course::Tour(_) | Course::Short => self.tour(stops, seeds).await?,
+            Course::Soak => self.soak().await?,
         }
+        self.surge(!seed).await
     }
 }

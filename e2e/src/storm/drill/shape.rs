@@ -50,6 +50,8 @@ pub(super) struct Shape {
     pub has_damage: bool,
     /// Nodes of the release under test have `--overlap-syncs`.
     pub overlaps: bool,
+    /// Nodes run in cgroups, behind this program.
+    pub proxy: Option<&'static str>,
     pub dense: Option<Dense>,
     pub course: Course,
     /// What the release offers with which the nodes begin.
@@ -65,7 +67,7 @@ impl Shape {
         );
         let shape = match plan.dense {
             Some(dense) => Self::of_dense(rng, dense, plan),
-            None if plan.course != Course::Random => {
+            None if plan.course != Course::Random || plan.is_contained => {
                 Self::planned(plan, leg.map_or(3, |it| it.nodes), rng)
             }
             None if plan.has_shards => Self::of_shards(rng),
@@ -84,10 +86,21 @@ impl Shape {
         let shape = shape.with_options(seed, offer);
         Ok(Self {
             overlaps,
+            proxy: shape.choose_proxy(plan),
             has_witness: shape.has_witness || leg.is_some_and(|it| it.has_witness),
             has_damage: shape.has_damage || leg.is_some_and(|it| it.has_damage),
             ..shape
         })
+    }
+
+    /// A generator of its own leaves the seed's other choices as they are.
+    fn choose_proxy(self, plan: &Plan) -> Option<&'static str> {
+        let is_trio = self.nodes == 3 && self.has_spare_copy() && !self.has_shards;
+        let is_random = self.course == Course::Random && self.dense.is_none();
+        let is_current = plan.from.is_none() && self.offer >= Offer::Compare;
+        let is_drawn = Rng::new(plan.seed.rotate_left(16)).percent(25);
+        let is_contained = plan.is_contained || (is_trio && is_random && is_current && is_drawn);
+        is_contained.then_some(["nginx", "haproxy"][(plan.seed % 2) as usize])
     }
 
     /// The kinds of cluster among which a tour is dealt.
@@ -136,6 +149,7 @@ impl Shape {
             is_secure: false,
             has_damage: false,
             overlaps: false,
+            proxy: None,
             dense: None,
             course: Course::Random,
             offer: Offer::Serve,
@@ -284,6 +298,9 @@ impl fmt::Display for Shape {
         }
         if self.overlaps {
             write!(f, ", overlapping syncs")?;
+        }
+        if let Some(proxy) = self.proxy {
+            write!(f, ", in cgroups behind {proxy}")?;
         }
         if self.is_secure {
             write!(f, ", TLS and tokens")?;

@@ -9,14 +9,15 @@ use anyhow::Result;
 use serde_json::Value;
 use tokio::sync::watch;
 
+use super::balancer::Balancer;
 use super::brake::Brake;
 use super::plan::{Course, Offer};
 use super::security::Security;
 use super::shape::Shape;
 use super::tls::Tls;
 use crate::client::Client;
-use crate::lab::{Disk, Family, Lab};
-use crate::node::{Node, NodeOptions, tidegate};
+use crate::lab::{Cgroup, Disk, Family, Lab};
+use crate::node::{Node, NodeOptions, binary, tidegate};
 use crate::paths::files;
 use crate::rng::Rng;
 use crate::s3::{self, Store};
@@ -24,7 +25,11 @@ use crate::s3::{self, Store};
 pub(super) const MYSQL_PORT: u16 = 3306;
 pub(super) const TOKENS_FILE: &str = "tokens";
 pub(super) const SHARDS: [&str; 2] = ["s1", "s2"];
+/// A node in a cgroup has these limits. The episodes' deadlines assume a whole core.
+pub(super) const MEMORY_MIB: u64 = 256;
+pub(super) const CPU_PERCENT: u64 = 100;
 const DISK_MIB: u32 = 160;
+const CONTAINED_DISK_MIB: u32 = 640;
 const SOAK_DISK_MIB: u32 = 2_048;
 /// A frozen node does not answer at all.
 const PATIENCE: Duration = Duration::from_millis(1_500);
@@ -47,6 +52,8 @@ pub(super) struct Machine {
     pub node: Option<Node>,
     /// The names in its `cluster.peers`.
     pub peers: Vec<String>,
+    /// It is dropped after the node.
+    cgroup: Option<Cgroup>,
 }
 
 /// See the module's head.
@@ -65,6 +72,7 @@ pub(super) struct Site {
     /// With shards: the ids of their clusters when they were last well.
     pub clusters: [Option<String>; 2],
     security: Option<Security>,
+    balancer: Balancer,
     machines: BTreeMap<String, Machine>,
     targets: watch::Sender<BTreeMap<String, Client>>,
 }
@@ -111,6 +119,7 @@ impl Site {
                 ),
                 false => None,
             },
+            balancer: Balancer::default(),
             machines: BTreeMap::new(),
             targets: watch::Sender::default(),
             shape,
@@ -176,9 +185,15 @@ impl Site {
         if self.shape.is_managed() {
             options.role = if is_witness { "witness" } else { "data" }.to_owned();
         }
-        let cached = self
+        let cgroup = self
             .shape
-            .loses_power()
+            .proxy
+            .map(|_| Cgroup::new(MEMORY_MIB, CPU_PERCENT))
+            .transpose()?;
+        if let Some(cgroup) = &cgroup {
+            cgroup.write_launcher(&data_dir.with_extension("sh"), &binary()?)?;
+        }
+        let cached = (self.shape.loses_power() && cgroup.is_none())
             .then(|| Disk::mount_with_cache(&data_dir, DISK_MIB));
         let disk = match cached {
             Some(Ok(disk)) => disk,
@@ -186,6 +201,7 @@ impl Site {
                 println!("{name} cannot lose power: {why:#}");
                 Disk::mount(&data_dir, DISK_MIB)?
             }
+            None if cgroup.is_some() => Disk::mount_on_file(&data_dir, CONTAINED_DISK_MIB)?,
             None if self.shape.course == Course::Soak => Disk::mount(&data_dir, SOAK_DISK_MIB)?,
             None => Disk::mount(&data_dir, DISK_MIB)?,
         };
@@ -196,6 +212,7 @@ impl Site {
             options,
             node: None,
             peers: Vec::new(),
+            cgroup,
         };
         self.machines.insert(name.clone(), machine);
         Ok(name)
@@ -203,6 +220,24 @@ impl Site {
 
     pub fn machine(&mut self, name: &str) -> &mut Machine {
         self.machines.get_mut(name).expect("a machine of this site")
+    }
+
+    pub fn cgroups(&self) -> impl Iterator<Item = (&String, &Cgroup)> {
+        let machines = self.machines.iter();
+        machines.filter_map(|(name, it)| Some((name, it.cgroup.as_ref()?)))
+    }
+
+    pub fn limit_cpus(&self, percent: u64) -> Result<()> {
+        self.cgroups().try_for_each(|(_, it)| it.limit_cpu(percent))
+    }
+
+    /// Gives the proxy the present members.
+    pub fn update_proxy(&mut self) -> Result<()> {
+        let members = self.with_rows();
+        match self.shape.proxy {
+            Some(program) => self.balancer.follow(program, &self.dir, &members),
+            None => Ok(()),
+        }
     }
 
     /// Removes the ballast from every disk that has one.
@@ -260,6 +295,9 @@ impl Site {
         }
         let mut options = self.machines[name].options.clone();
         options.extra = self.settings(name)?;
+        if self.machines[name].cgroup.is_some() {
+            options.program = Some(options.data_dir.with_extension("sh"));
+        }
         let node = Node::start(options)?;
         if !self.is_witness(name) {
             let client = match &self.security {
@@ -292,7 +330,7 @@ impl Site {
         let peers = self.machines[name].peers.iter();
         settings.extend(peers.map(|peer| format!("--peer={peer}=http://{peer}:9070")));
         if shape.has_databases {
-            settings.extend(database_settings(shape).map(str::to_owned));
+            settings.extend(database_settings(shape).into_iter().map(str::to_owned));
         }
         let tokens = self.dir.join(TOKENS_FILE);
         if tokens.exists() {
@@ -316,6 +354,7 @@ impl Site {
         limit: Duration,
     ) -> impl Future<Output = Result<(i32, String)>> + use<> {
         let mut words = Vec::from_iter(command.iter().map(|word| (*word).to_owned()));
+        self.balancer.relay(&mut words);
         if let Some(security) = &self.security {
             security.secure(&mut words);
             if command
@@ -425,6 +464,7 @@ impl Site {
             all.extend(files(&dir)?);
             all.push(dir.with_extension("log"));
         }
+        all.push(self.dir.join("proxy.log"));
         for file in all {
             let copy = to.join(file.strip_prefix(&self.dir)?);
             std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
@@ -436,14 +476,15 @@ impl Site {
 }
 
 /// Fewer places than databases, and times short enough to pass.
-fn database_settings(shape: Shape) -> [&'static str; 3] {
-    [
-        "--databases-open-max=4",
-        "--databases-idle=2s",
-        match shape.has_shards {
-            // A reclaim and a restored shard need the files that a move has left.
-            true => "--databases-keep-dropped=180s",
-            false => "--databases-keep-dropped=30s",
-        },
-    ]
+fn database_settings(shape: Shape) -> Vec<&'static str> {
+    let mut settings = vec![match shape.has_shards {
+        // A reclaim and a restored shard need the files that a move has left.
+        true => "--databases-keep-dropped=180s",
+        false => "--databases-keep-dropped=30s",
+    }];
+    // In a cgroup, the lack of memory must close the databases.
+    if shape.proxy.is_none() || shape.has_damage {
+        settings.extend(["--databases-open-max=4", "--databases-idle=2s"]);
+    }
+    settings
 }

@@ -16,9 +16,9 @@ use crate::history::{Fate, Record};
 use crate::node::tidegate;
 use crate::paths::text;
 use crate::rng::Rng;
-use crate::storm::drill::Drill;
 use crate::storm::drill::clock::{AGREEMENT_MAX, PERIOD, eventually};
 use crate::storm::drill::site::SHARDS;
+use crate::storm::drill::{Drill, bulk};
 
 const KEYS: &str = "SELECT id FROM items";
 
@@ -201,7 +201,7 @@ impl Drill {
         for row in tenants.list(&url, "").await? {
             if row["name"]
                 .as_str()
-                .is_some_and(|it| it.starts_with(customers::PREFIX))
+                .is_some_and(|it| it.starts_with(customers::PREFIX) || it.starts_with(bulk::PREFIX))
             {
                 continue;
             }
