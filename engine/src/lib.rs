@@ -85,6 +85,8 @@ pub mod progress;
 pub mod quotes;
 pub mod reals;
 mod renewal;
+#[doc(hidden)]
+pub mod request_cost;
 mod reserve;
 pub mod result;
 pub mod rights;

@@ -71,6 +71,11 @@ impl Joiner {
         }
     }
 
+    /// Returns the bytes of the incomplete message.
+    pub(crate) fn pending_bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// Takes what arrived; gives a message when it is complete.
     pub fn push<M: Parted>(&mut self, message: M) -> Result<Option<M>> {
         Ok(self.push_extended(message)?.map(|(message, ())| message))

@@ -3,6 +3,7 @@
 //! Without a common bound a few dozen clients that each send the largest body allowed would
 //! take all memory. Memory is taken from the budget as bytes arrive and given back when the
 //! request is done; when there is none left the request is turned away at once.
+//! A large body also waits until the process has room for it, and claims the memory for decoding it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,6 +11,9 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, header};
 use http_body_util::BodyExt;
+use tidegate_engine::memory::claims;
+use tidegate_engine::parsing::aside;
+use tidegate_engine::request_cost::{self, SCAN_SPEEDUP, STEP_BYTES};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 #[doc(hidden)]
@@ -20,6 +24,24 @@ use crate::retained::Retained;
 
 /// The semaphore counts kibibytes: its permits are 32-bit numbers.
 pub(super) const UNIT: u64 = 1_024;
+
+/// JSON of at most this size is decoded without a claim.
+pub(crate) const UNCLAIMED_JSON_BYTES: usize = 32 << 10;
+
+/// Runs `parse`, which decodes this JSON, once the node has the memory for that. Large JSON does not hold up a worker.
+#[doc(hidden)]
+pub async fn decode<T>(json: &[u8], parse: impl FnOnce() -> T) -> Result<T, WireError> {
+    let _claim = claim_to_decode(json).await?;
+    Ok(aside(json.len() / SCAN_SPEEDUP, parse))
+}
+
+pub(crate) async fn claim_to_decode(json: &[u8]) -> Result<Option<claims::Claim>, WireError> {
+    if json.len() <= UNCLAIMED_JSON_BYTES {
+        return Ok(None);
+    }
+    let bytes = aside(json.len() / SCAN_SPEEDUP, || request_cost::of_json(json));
+    Ok(Some(Box::pin(claims::claim(bytes)).await?))
+}
 
 /// Memory for bodies.
 pub struct BodyBudget {
@@ -101,7 +123,12 @@ impl BodyBudget {
         if announced.is_some_and(|length| length > self.one_max) {
             return Err(self.too_large());
         }
-        match tokio::time::timeout(self.time_max, self.collect(body)).await {
+        let announced = announced.unwrap_or(0) as usize;
+        if announced > STEP_BYTES {
+            // No body is served without a decoded copy.
+            Box::pin(claims::room_for(announced.saturating_mul(2))).await?;
+        }
+        match tokio::time::timeout(self.time_max, self.collect(body, announced)).await {
             Ok(read) => {
                 let body = read?;
                 rounds::enter(body.len()).await;
@@ -114,7 +141,7 @@ impl BodyBudget {
         }
     }
 
-    async fn collect(&self, mut body: Body) -> Result<HeldBody, WireError> {
+    async fn collect(&self, mut body: Body, announced: usize) -> Result<HeldBody, WireError> {
         let mut permit: Option<Held> = None;
         let mut held = 0;
         let mut first = Bytes::new();
@@ -148,7 +175,18 @@ impl BodyBudget {
                 first = data;
             } else {
                 if rest.is_empty() {
-                    rest.extend_from_slice(&first);
+                    rest.reserve_exact(announced);
+                    rest.extend_from_slice(&std::mem::take(&mut first));
+                }
+                let after = rest.len() + data.len();
+                if after / STEP_BYTES > rest.len() / STEP_BYTES {
+                    // A body of unknown length is copied when it grows.
+                    let bytes = if after > rest.capacity() {
+                        after
+                    } else {
+                        STEP_BYTES
+                    };
+                    Box::pin(claims::room_for(bytes)).await?;
                 }
                 rest.extend_from_slice(&data);
             }

@@ -136,7 +136,7 @@ async fn a_write_that_would_not_fit_into_the_memory_is_refused_before_it_runs() 
     let mut client = server.login().await?;
     client.run("CREATE TABLE t (s LONGTEXT)").await?;
     let insert = |mib: usize| format!("INSERT INTO t VALUES ('{}')", "x".repeat(mib << 20));
-    ensure!(error(&client.ask(&insert(14)).await?)? == 1041);
+    ensure!(error(&client.ask(&insert(15)).await?)? == 1041);
     // Each gives its memory back.
     for _ in 0..4 {
         client.run(&insert(4)).await?;

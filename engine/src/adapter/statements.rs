@@ -25,6 +25,11 @@ const LARGE_BYTES: usize = 64 << 10;
 const PROGRAM_BYTES_PER_BYTE: usize = 50;
 const PROGRAM_BYTES: usize = 4 << 10;
 
+/// The programs of a full cache, such as those of the pieces of a long INSERT, take up to a twentieth of the memory.
+fn text_bytes_max() -> usize {
+    STATEMENT_CACHE_BYTES_MAX.min(crate::memory::limit().unwrap_or(usize::MAX) / 2_048)
+}
+
 /// Least recently used statements leave first. Linear eviction: it happens only when a
 /// connection sees more than [`STATEMENT_CACHE_MAX`] different texts, or very long ones.
 #[derive(Default)]
@@ -74,7 +79,7 @@ impl StatementCache {
 
     fn is_full_for(&self, sql: &str) -> bool {
         self.entries.len() >= STATEMENT_CACHE_MAX
-            || self.text_bytes + sql.len() > STATEMENT_CACHE_BYTES_MAX
+            || self.text_bytes + sql.len() > text_bytes_max()
             || !self.share.allows(self.memory_with(sql))
     }
 

@@ -10,8 +10,9 @@ use std::time::Duration;
 use tidegate_engine::activity::Activity;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
-use tidegate_engine::memory::Reservation;
-use tidegate_engine::{Engine, Freshness, Role, Seq, Session, Value};
+use tidegate_engine::memory::{Reservation, claims};
+use tidegate_engine::request_cost::{self, of_sql, of_values};
+use tidegate_engine::{Engine, Freshness, Params, Role, Seq, Session, Value};
 use tidegate_proto::peer::v1 as pb;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -201,6 +202,12 @@ impl IncomingSession {
                 self.dismiss();
                 return None;
             };
+            // The parts so far are copied when they grow, and when they are decoded.
+            let copied = joiner.pending_bytes();
+            if copied > 0 && Box::pin(claims::room_for(copied)).await.is_err() {
+                self.dismiss();
+                return None;
+            }
             let decoded = joiner.push_extended(message).and_then(|whole| {
                 let whole =
                     whole.map(|(whole, extension)| Ok((SessionCall::decode(whole)?, extension)));
@@ -293,6 +300,14 @@ async fn serve(
         session.restore(state);
     }
     session.set_rights(request.rights);
+    let may_hold_locks = !session.is_autocommit();
+    let _admission = match request_cost::admit(cost(&request.call), may_hold_locks).await {
+        Ok(admission) => admission,
+        Err(error) if matches!(request.call, Call::Batch(_)) => {
+            return Some((None, Answer::Results(Vec::new(), Some(error.into()))));
+        }
+        Err(error) => return Some((None, Answer::Failed(error.into()))),
+    };
     let outcome = match request.call {
         Call::Execute {
             sql,
@@ -331,6 +346,22 @@ async fn serve(
     };
     // After an error the head stands for what was committed before it.
     Some(outcome.unwrap_or_else(|error| (None, Answer::Failed(error.into()))))
+}
+
+/// Returns the memory that a call takes while it runs.
+fn cost(call: &Call) -> usize {
+    let of =
+        |sql: &str, params: &Params| of_sql(sql) + of_values(&params.positional, &params.named);
+    match call {
+        Call::Execute { sql, params, .. } => of(sql, params),
+        Call::Batch(steps) => steps
+            .iter()
+            .map(|it| of(&it.sql, &it.params))
+            .max()
+            .unwrap_or(0),
+        Call::Script(sql) | Call::Describe(sql) => of_sql(sql),
+        Call::Open { .. } | Call::Close => 0,
+    }
 }
 
 /// Runs statements of one transaction until one fails.

@@ -23,7 +23,7 @@ use super::streams::Reserved;
 use super::value::write_integer;
 use super::{Dialect, lost, relay};
 use crate::authentication::{address_of, sender};
-use crate::body::Held;
+use crate::body::{Held, decode};
 use crate::error::WireError;
 use crate::position::Position;
 use crate::results::counted;
@@ -162,7 +162,7 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
     let (parts, body) = request.into_parts();
     let who = sender(&parts.extensions)?;
     let body = frontend.bodies.read(&parts.headers, body).await?;
-    let CursorRequest { baton, batch } = CursorRequest::parse(&body)?;
+    let CursorRequest { baton, batch } = decode(&body, || CursorRequest::parse(&body)).await??;
     let address = address_of(&parts.extensions);
     if let Some((way, holder)) = frontend.streams.elsewhere(baton.as_deref()) {
         drop(batch);

@@ -24,6 +24,7 @@
 
 pub mod baton;
 pub mod condition;
+mod cost;
 pub mod cursor;
 pub mod error;
 #[doc(hidden)]

@@ -15,6 +15,7 @@ use super::stream::{Reply, Stream};
 use super::value::{write_integer, write_string};
 use super::{Dialect, lost, relay};
 use crate::authentication::{address_of, sender};
+use crate::body::decode;
 use crate::error::WireError;
 use crate::reply::{error_reply, json_bytes_reply};
 use crate::{Frontend, freshness, key_of};
@@ -59,11 +60,12 @@ async fn run(
 ) -> Result<Response<Body>, WireError> {
     let (parts, body) = request.into_parts();
     let body = frontend.bodies.read(&parts.headers, body).await?;
-    let pipeline = Pipeline::parse(&body)?;
+    let pipeline = decode(&body, || Pipeline::parse(&body)).await??;
     if let Some((way, holder)) = frontend.streams.elsewhere(pipeline.baton.as_deref()) {
         drop(pipeline);
         return relay::send(&*way, holder, (who, address), (parts, body)).await;
     }
+    let _held = body.decoded();
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
     let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend
@@ -77,14 +79,25 @@ async fn run(
     }
     let mut reply = Reply::new(dialect, frontend.reply_bytes_max);
     reply.out.extend_from_slice(br#"{"results":["#);
-    let closed = match may_close(&stream, &pipeline.requests) {
-        Some(true) => answer_all(&mut stream, pipeline.requests, &mut reply).await,
-        Some(false) => {
+    let admitted = stream.admit(|cost| cost.requests(&pipeline.requests)).await;
+    let closed = match (may_close(&stream, &pipeline.requests), &admitted) {
+        (Some(true), Ok(_)) => answer_all(&mut stream, pipeline.requests, &mut reply).await,
+        (Some(true), Err(error)) => {
+            Box::pin(refuse_all(
+                &mut stream,
+                pipeline.requests,
+                error,
+                &mut reply,
+            ))
+            .await
+        }
+        (None, Ok(_)) => Box::pin(answer_release(&mut stream, pipeline.requests, &mut reply)).await,
+        (Some(false), _) | (None, Err(_)) => {
             Box::pin(refuse_close(&mut stream, &mut reply)).await;
             false
         }
-        None => Box::pin(answer_release(&mut stream, pipeline.requests, &mut reply)).await,
     };
+    drop(admitted);
     let is_continued = !closed && !stream.is_stateless();
     let baton = if closed {
         stream.close().await;
@@ -117,6 +130,29 @@ async fn answer_all(stream: &mut Stream, mut requests: Vec<Request>, reply: &mut
         }
         closed = request == Request::Close;
         stream.answer(request, reply).await;
+    }
+    closed
+}
+
+/// Like [`answer_all`], but each request that would run SQL fails with this error.
+async fn refuse_all(
+    stream: &mut Stream,
+    requests: Vec<Request>,
+    error: &WireError,
+    reply: &mut Reply,
+) -> bool {
+    let closed = requests.last() == Some(&Request::Close);
+    for (index, request) in requests.into_iter().enumerate() {
+        if index > 0 {
+            reply.out.push(b',');
+        }
+        match request {
+            Request::Close
+            | Request::GetAutocommit
+            | Request::StoreSql(..)
+            | Request::CloseSql(_) => stream.answer(request, reply).await,
+            _ => write_failed(&mut reply.out, error),
+        }
     }
     closed
 }

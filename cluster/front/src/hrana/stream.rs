@@ -9,7 +9,7 @@ use axum::body::Bytes;
 use tidegate_access::auth::Who;
 use tidegate_engine::activity::{Activity, Client, Protocol};
 use tidegate_engine::locking::Isolation;
-use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES};
+use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES, claims};
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Freshness, Rights, Seq, Value};
@@ -132,6 +132,10 @@ impl StoredSql {
                 ),
             ));
         }
+        // Many small texts must not fill the node either.
+        drop(claims::try_claim(
+            self.bytes.min(2 * claims::UNCLAIMED_BYTES),
+        )?);
         self.bytes += sql.len();
         self.texts.insert(id, sql.into());
         Ok(())
@@ -141,6 +145,14 @@ impl StoredSql {
     pub fn close(&mut self, id: i32) {
         if let Some(sql) = self.texts.remove(&id) {
             self.bytes -= sql.len();
+        }
+    }
+
+    /// Like [`Self::resolve`], without the cost of an error.
+    pub(super) fn find<'a>(&'a self, sql: &'a Sql) -> Option<&'a Arc<str>> {
+        match sql {
+            Sql::Text(text) => Some(text),
+            Sql::Stored(id) => self.texts.get(id),
         }
     }
 
@@ -335,6 +347,8 @@ impl Stream {
         statement: Statement,
         reply: &mut Reply,
     ) -> Result<(ResultSet, bool), WireError> {
+        // A cursor waits for its client between steps, so each step claims for itself.
+        let _memory = self.admit(|cost| cost.statement(&statement)).await?;
         self.session.is_for_cursor = true;
         let outcome = self.execute(statement, reply).await;
         self.session.is_for_cursor = false;

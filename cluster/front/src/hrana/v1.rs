@@ -13,6 +13,7 @@ use super::request::{Batch, Statement};
 use super::response::write_scanned_result;
 use super::stream::Reply;
 use crate::authentication::{address_of, sender};
+use crate::body::decode;
 use crate::error::WireError;
 use crate::reply::{error_reply, json_bytes_reply};
 use crate::{Frontend, key_of};
@@ -37,7 +38,8 @@ async fn run_statement(frontend: &Frontend, request: Request) -> Result<Reply, W
     let (parts, body) = request.into_parts();
     let who = sender(&parts.extensions)?;
     let body = frontend.bodies.read(&parts.headers, body).await?;
-    let statement = Statement::parse_v1(&body)?;
+    let statement = decode(&body, || Statement::parse_v1(&body)).await??;
+    let _held = body.decoded();
     let key = key_of(&parts.headers, true)?;
     let mut reply = start(frontend);
     let address = address_of(&parts.extensions);
@@ -48,6 +50,7 @@ async fn run_statement(frontend: &Frontend, request: Request) -> Result<Reply, W
     if let Some(key) = key {
         stream.set_key(key);
     }
+    let _memory = stream.admit(|cost| cost.statement(&statement)).await?;
     let result = stream.execute(statement, &mut reply).await?;
     write_scanned_result(
         &mut reply.out,
@@ -63,7 +66,8 @@ async fn run_batch(frontend: &Frontend, request: Request) -> Result<Reply, WireE
     let (parts, body) = request.into_parts();
     let who = sender(&parts.extensions)?;
     let body = frontend.bodies.read(&parts.headers, body).await?;
-    let batch = Batch::parse_v1(&body)?;
+    let batch = decode(&body, || Batch::parse_v1(&body)).await??;
+    let _held = body.decoded();
     key_of(&parts.headers, false)?;
     let mut reply = start(frontend);
     let address = address_of(&parts.extensions);
@@ -71,6 +75,7 @@ async fn run_batch(frontend: &Frontend, request: Request) -> Result<Reply, WireE
     let mut stream = frontend
         .stream_for(&parts.headers, None, &who, address)
         .await?;
+    let _memory = stream.admit(|cost| cost.batch(&batch)).await?;
     stream.batch(batch, &mut reply).await;
     stream.close().await;
     Ok(reply)

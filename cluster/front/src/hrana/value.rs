@@ -25,8 +25,12 @@ pub struct WireValue<'a> {
     #[serde(borrow)]
     value: Option<&'a RawValue>,
     #[serde(borrow)]
-    base64: Option<Cow<'a, str>>,
+    base64: Option<Borrowed<'a>>,
 }
+
+/// Serde would copy a `Cow` that stands directly in an `Option`.
+#[derive(Debug, Deserialize)]
+struct Borrowed<'a>(#[serde(borrow)] Cow<'a, str>);
 
 impl WireValue<'_> {
     /// The value, or what is wrong with it.
@@ -71,10 +75,10 @@ impl WireValue<'_> {
     fn blob(&self) -> Result<Vec<u8>, String> {
         // Django's backend sends it as `value`.
         let value = self.value.map(|raw| serde_json::from_str(raw.get()));
-        let value: Option<Cow<'_, str>> = value.and_then(Result::ok);
+        let value: Option<Borrowed<'_>> = value.and_then(Result::ok);
         let text = self.base64.as_ref().or(value.as_ref());
         BASE64
-            .decode(text.ok_or("a blob needs `base64`")?.as_bytes())
+            .decode(text.ok_or("a blob needs `base64`")?.0.as_bytes())
             .map_err(|e| format!("a blob is not base64: {e}"))
     }
 }

@@ -6,11 +6,13 @@
 //! way; beyond that the connection is not read, and TCP holds the client back. Their bytes count
 //! in the budget of request bodies until they are answered.
 
+mod intake;
 mod relay;
 mod socket;
 mod task;
 
 use std::collections::HashMap;
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,17 +25,19 @@ use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 use std::borrow::Cow;
 use tidegate_access::auth::{Principal, Who};
+use tidegate_engine::parsing::aside;
+use tidegate_engine::request_cost::SCAN_SPEEDUP;
 use tidegate_engine::{Freshness, Rights};
 use tidegate_replica::link::Link;
 use tokio::sync::mpsc;
-use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use tokio_tungstenite::tungstenite::{Error, Message};
 
 use super::request::{self, Malformed, Request, Sql, WireRequest};
 use super::stream::StoredSql;
 use super::value::write_integer;
 use crate::authentication::Caller;
-use crate::body::Held;
+use crate::body::{Held, UNCLAIMED_JSON_BYTES, claim_to_decode};
 use crate::error::WireError;
 use crate::listener::Place;
 use crate::{Frontend, error_reply};
@@ -55,6 +59,9 @@ const GOODBYE_MAX: Duration = Duration::from_secs(2);
 const PROTOCOL_ERROR: u16 = 1002;
 /// Close code for a client that fails authentication.
 const NOT_LET_IN: u16 = 1008;
+/// Close code and reason for a message that the node has no memory to receive.
+const TRY_LATER: u16 = 1013;
+const NO_ROOM: &str = "TIDEGATE_OVERLOADED: no memory for this message (node.memory); it was not run. Send less, or try again";
 /// Close code of a server that goes away.
 const GOING_AWAY: u16 = 1001;
 /// Its reason after a move.
@@ -138,6 +145,12 @@ struct WireMessage<'a> {
     jwt: Option<String>,
 }
 
+/// The part of a message that is decoded in order to refuse it.
+#[derive(Deserialize)]
+struct WireId {
+    request_id: Option<i32>,
+}
+
 struct Connection {
     frontend: Arc<Frontend>,
     stored: StoredSql,
@@ -203,7 +216,13 @@ impl Connection {
             let is_stopping = ending.is_some();
             tokio::select! {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
-                    let Some(Ok(message)) = message else { return };
+                    let message = match message {
+                        Some(Ok(message)) => message,
+                        Some(Err(Error::Io(error))) if error.kind() == ErrorKind::OutOfMemory => {
+                            break (TRY_LATER, NO_ROOM.into());
+                        }
+                        _ => return,
+                    };
                     if poll_immediate(&mut departure).await.is_some() {
                         ending = Some(DEPARTED);
                         continue;
@@ -223,6 +242,7 @@ impl Connection {
                         Message::Close(_) => return say_goodbye(socket).await,
                         Message::Ping(_) | Message::Pong(_) | Message::Frame(_) => continue,
                     };
+                    drop(message);
                     if self.greeted {
                         match self.settle(&mut outset, &mut departure).await {
                             Ok(None) => {}
@@ -287,7 +307,18 @@ impl Connection {
 
     /// Handles a message: an immediate reply, or `None` when a stream will answer.
     async fn take(&mut self, text: &[u8]) -> Result<Option<Vec<u8>>, Malformed> {
-        let message: WireMessage<'_> = request::parse(text)?;
+        let held = self.frontend.bodies.hold(text.len());
+        let claimed = match &held {
+            // Only a message that the budget counts may wait.
+            Err(error) if text.len() > UNCLAIMED_JSON_BYTES => Err(error.clone()),
+            _ => claim_to_decode(text).await,
+        };
+        let effort = text.len() / SCAN_SPEEDUP;
+        let _claim = match claimed {
+            Ok(claim) => claim,
+            Err(error) => return aside(effort, || self.refuse(text, error)).map(Some),
+        };
+        let message: WireMessage<'_> = aside(effort, || request::parse(text))?;
         match (message.r#type.as_ref(), message.request_id, message.request) {
             ("hello", _, _) => {
                 self.caller.says(message.jwt);
@@ -299,7 +330,6 @@ impl Connection {
             ("request", Some(id), Some(request)) if self.greeted => {
                 self.caller.prepare().await;
                 let kind = request.r#type.clone().into_owned();
-                let held = self.frontend.bodies.hold(text.len());
                 let queued = held.map_err(Failure::from).and_then(|held| {
                     // A client whose token is no longer valid loses its open streams.
                     let (who, freshness) = self
@@ -307,7 +337,7 @@ impl Connection {
                         .identify_with_level()
                         .inspect_err(|_| self.greeted = false)?;
                     let rights = who.role.rights();
-                    let dispatched = self.dispatch(&kind, request, &who)?;
+                    let dispatched = aside(effort, || self.dispatch(&kind, request, &who))?;
                     let queued = dispatched.map(|(stream, kind)| {
                         let work = Work {
                             request_id: id,
@@ -331,6 +361,15 @@ impl Connection {
             ("request", ..) if !self.greeted => Err(Malformed("`hello` must come first".into())),
             (other, ..) => Err(Malformed(format!("`{other}` is not a complete message"))),
         }
+    }
+
+    /// Answers a message that the node has no memory to decode.
+    fn refuse(&mut self, text: &[u8], error: WireError) -> Result<Vec<u8>, Malformed> {
+        if let Some(id) = request::parse::<WireId>(text)?.request_id {
+            return Ok(failed(id, &error));
+        }
+        self.greeted = false;
+        Ok(greeting(Some(error)))
     }
 
     fn dispatch(

@@ -27,7 +27,7 @@ use super::error::ends_connection;
 use super::handshake::{Broken, Proof, Wire, client, note_denial};
 use super::prepared::given;
 use super::session::{Client, Session};
-use super::write_memory;
+use super::statement_memory;
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::MysqlError;
@@ -211,6 +211,15 @@ impl Connection {
 
     /// Reads a packet, with the memory that it takes.
     pub(super) async fn read(&mut self, max: usize) -> Result<(Vec<u8>, Vec<Held>), Broken> {
+        let (packet, held) = self.read_or_skip(max).await?;
+        Ok((packet, held?))
+    }
+
+    /// Like [`Self::read`], but returns the beginning of a packet that finds no memory.
+    async fn read_or_skip(
+        &mut self,
+        max: usize,
+    ) -> Result<(Vec<u8>, Result<Vec<Held>, MysqlError>), Broken> {
         let mut held: Vec<Held> = Vec::new();
         let bodies = &self.session.server.front.bodies;
         let reserve = |bytes: usize| {
@@ -224,12 +233,39 @@ impl Connection {
         };
         let reading = self.wire.packet(max, reserve);
         let read = tokio::time::timeout(self.server.front.config.body_timeout, reading).await;
-        Ok((read.unwrap_or(Err(Broken::Gone))?, held))
+        let (packet, refusal) = read.unwrap_or(Err(Broken::Gone))?;
+        Ok((packet, refusal.map_or(Ok(held), Err)))
+    }
+
+    /// Refuses the command that begins with these bytes.
+    async fn refuse(&mut self, beginning: &[u8], refusal: MysqlError) -> Result<(), Broken> {
+        let prepared = &mut self.session.prepared;
+        match Command::read(beginning) {
+            Command::Query(_) | Command::Prepare(_) => {}
+            Command::LongData { id, .. } if self.visit.is_none() => {
+                prepared.refuse(id, refusal);
+                prepared.give_back();
+                return Ok(());
+            }
+            Command::Execute { id, parameters } if self.visit.is_none() => {
+                // The run fails, but notes the types, which a client may send only once.
+                prepared.refuse(id, refusal.clone());
+                prepared.run(id, parameters).ok();
+            }
+            _ => return Err(refusal.into()),
+        }
+        self.packets = Packets::from(self.wire.sequence);
+        self.conclude(Err(refusal.into()))?;
+        self.flush().await
     }
 
     /// Reads one command and answers it.
     async fn serve(&mut self) -> Result<(), Broken> {
-        let (packet, mut held) = self.read(self.server.config.packet_max).await?;
+        let (packet, held) = self.read_or_skip(self.server.config.packet_max).await?;
+        let mut held = match held {
+            Ok(held) => held,
+            Err(refusal) => return Box::pin(self.refuse(&packet, refusal)).await,
+        };
         tidegate_front::body::rounds::enter(packet.len()).await;
         self.resume_at = 0;
         let command = Command::read(&packet);
@@ -294,6 +330,10 @@ impl Connection {
             Command::Query(text) => return self.query(text).await,
             Command::Prepare(text) => return self.prepare(text).await,
             Command::Execute { id, parameters } => {
+                let copied = self.session.prepared.bytes_of(id);
+                if let Err(refusal) = statement_memory::room_for(copied).await {
+                    self.session.prepared.refuse(id, refusal);
+                }
                 let (statement, mut given) = self.session.prepared.run(id, parameters)?;
                 if self.session.rules().latin1 {
                     given = given.into_iter().map(sent_in_latin1).collect();
@@ -400,6 +440,10 @@ impl Connection {
         Ok(())
     }
 
+    fn may_hold_locks(&self) -> bool {
+        self.session.is_in_transaction() || self.session.is_locked
+    }
+
     /// Runs a statement, for as long as its client is there.
     async fn answer(
         &mut self,
@@ -408,7 +452,8 @@ impl Connection {
         given: &[Value],
     ) -> Result<Result<Answer, MysqlError>, Broken> {
         check_dates(self.session.rules(), statement, given)?;
-        let _memory = write_memory::reserve(statement, given)?;
+        let may_hold_locks = self.may_hold_locks();
+        let _memory = statement_memory::admit(statement, given, may_hold_locks).await?;
         let of_guest = self
             .session
             .is_guest()
@@ -510,10 +555,10 @@ impl Connection {
         }
         self.session.route(&statement, &[], None).await?;
         let first = bulk::first_piece(&statement);
-        let columns = self
-            .session
-            .columns(first.as_ref().unwrap_or(&statement))
-            .await?;
+        let (checked, may_hold_locks) =
+            (first.as_ref().unwrap_or(&statement), self.may_hold_locks());
+        let _memory = statement_memory::admit(checked, &[], may_hold_locks).await?;
+        let columns = self.session.columns(checked).await?;
         let parameters = vec![column("?", ANY_TEXT); given(&statement)];
         let id = self.session.prepared.add(statement)?;
         self.session.prepared.set_home(id, self.session.home());

@@ -16,6 +16,7 @@ use tidegate_access::auth::tokens::Hash;
 use tidegate_access::auth::{Scope, Unknown, Who};
 use tidegate_access::enforcement::Enforcement;
 use tidegate_access::log_throttle::LogThrottle;
+use tidegate_engine::request_cost::STEP_BYTES;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::login::{self, Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
@@ -28,6 +29,7 @@ use super::connection::Connection;
 use super::counts::COUNTS;
 use super::listener::Place;
 use super::session::Client;
+use super::statement_memory::room_for;
 
 /// Time from the first byte to the last of a login.
 const LOGIN_MAX: Duration = Duration::from_secs(10);
@@ -401,16 +403,17 @@ impl Wire {
     }
 
     async fn login_packet(&mut self) -> Result<Vec<u8>, Broken> {
-        self.packet(LOGIN_BYTES_MAX, |_| Ok(())).await
+        Ok(self.packet(LOGIN_BYTES_MAX, |_| Ok(())).await?.0)
     }
 
     /// Reads a packet with its continuations. `reserve` is asked for memory before each piece.
+    /// A packet that finds no memory is skipped, and only its beginning is returned, with the refusal.
     pub async fn packet(
         &mut self,
         max: usize,
         mut reserve: impl FnMut(usize) -> Result<(), MysqlError>,
-    ) -> Result<Vec<u8>, Broken> {
-        let mut packet = Vec::new();
+    ) -> Result<(Vec<u8>, Option<MysqlError>), Broken> {
+        let (mut packet, mut refusal, mut total) = (Vec::new(), None::<MysqlError>, 0);
         loop {
             let (length, number) = self.head().await?;
             if number != self.sequence {
@@ -421,23 +424,61 @@ impl Wire {
                 .into());
             }
             self.sequence = self.sequence.wrapping_add(1);
-            if packet.len() + length > max {
+            total += length;
+            if total > max {
                 let message =
                     format!("Got a packet bigger than 'max_allowed_packet' bytes ({max})");
                 return Err(MysqlError::of(errors::NET_PACKET_TOO_LARGE, message).into());
             }
-            reserve(length)?;
+            refusal = refusal.or_else(|| reserve(length).err());
             COUNTS
                 .bytes_received
                 .fetch_add(length as u64 + 4, Ordering::Relaxed);
-            let mut piece = (&mut self.link).take(length as u64);
-            if piece.read_to_end(&mut packet).await? < length {
-                return Err(Broken::Gone);
+            match total > STEP_BYTES {
+                true => Box::pin(self.read_large(length, &mut packet, &mut refusal)).await?,
+                false => self.append(length, &mut packet).await?,
             }
             if length < PIECE_MAX {
-                return Ok(packet);
+                return Ok((packet, refusal));
             }
         }
+    }
+
+    /// Reads a piece of a large packet, as the node has room for it and for the copy that decoding makes.
+    async fn read_large(
+        &mut self,
+        mut left: usize,
+        packet: &mut Vec<u8>,
+        refusal: &mut Option<MysqlError>,
+    ) -> Result<(), Broken> {
+        while left > 0 {
+            let step = left.min(STEP_BYTES);
+            if refusal.is_none() {
+                let is_copied = step == left || packet.len() + left > packet.capacity();
+                let bytes = if is_copied { packet.len() + left } else { step };
+                *refusal = room_for(bytes).await.err();
+            }
+            if refusal.is_some() && !packet.is_empty() {
+                // The first step holds the types of all parameters.
+                packet.truncate(STEP_BYTES);
+                packet.shrink_to_fit();
+                let mut rest = (&mut self.link).take(left as u64);
+                let skipped = tokio::io::copy(&mut rest, &mut tokio::io::sink()).await?;
+                return (skipped == left as u64).then_some(()).ok_or(Broken::Gone);
+            }
+            packet.reserve(if refusal.is_some() { step } else { left });
+            self.append(step, packet).await?;
+            left -= step;
+        }
+        Ok(())
+    }
+
+    async fn append(&mut self, bytes: usize, packet: &mut Vec<u8>) -> Result<(), Broken> {
+        let mut piece = (&mut self.link).take(bytes as u64);
+        if piece.read_to_end(packet).await? < bytes {
+            return Err(Broken::Gone);
+        }
+        Ok(())
     }
 
     async fn head(&mut self) -> io::Result<(usize, u8)> {

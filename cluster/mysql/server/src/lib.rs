@@ -81,6 +81,7 @@ mod sharding;
 mod shared_snapshots;
 mod sleep;
 mod spool;
+mod statement_memory;
 mod step;
 mod streaming;
 mod surveying;
@@ -88,7 +89,6 @@ mod takeover;
 mod temporary;
 mod transaction;
 mod user_variables;
-mod write_memory;
 mod written;
 
 use std::collections::HashMap;

@@ -17,8 +17,8 @@ use super::program_state::{RunningLoad, UsedVariables};
 use super::raised::shift_row;
 use super::run::Frame;
 use super::session::Session;
+use super::statement_memory;
 use super::transaction::lost;
-use super::write_memory;
 use super::written::Info;
 
 /// A load in progress.
@@ -228,7 +228,7 @@ impl<'a> Loading<'a> {
             .inlined(&statement)
             .unwrap_or(statement);
         check_dates(session.rules(), &statement, &[])?;
-        let _memory = write_memory::reserve(&statement, &[])?;
+        let _memory = statement_memory::admit(&statement, &[], true).await?;
         let (values, id_before) = (session.values(&statement, &[])?, session.last_id);
         let answer = Box::pin(session.planned(&statement.shape, &values)).await;
         drop(session.take_result_memory());

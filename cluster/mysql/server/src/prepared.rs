@@ -194,8 +194,22 @@ impl Prepared {
                 MysqlError::of(errors::WARN_ALLOWED_PACKET_OVERFLOWED, message)
             }
         };
-        one.refused = Some(refusal);
-        self.bytes -= one.forget_long();
+        self.refuse(id, refusal);
+    }
+
+    /// Forgets what came in advance, and makes the statement's next run fail.
+    pub(super) fn refuse(&mut self, id: u32, refusal: MysqlError) {
+        if let Some(one) = self.statements.get_mut(&id) {
+            one.refused = Some(refusal);
+            self.bytes -= one.forget_long();
+        }
+    }
+
+    /// Returns the bytes that a run of the statement copies.
+    pub(super) fn bytes_of(&self, id: u32) -> usize {
+        self.statements
+            .get(&id)
+            .map_or(0, |one| one.bytes + one.long_bytes)
     }
 
     /// A statement with its parameters. [Reset](Self::reset) it once it is known to run on this node.

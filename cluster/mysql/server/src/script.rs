@@ -11,7 +11,7 @@ use tidegate_mysql_wire::{bulk, delimiters};
 
 use super::handshake::Credential;
 use super::session::{Client, Session};
-use super::{MysqlServer, write_memory};
+use super::{MysqlServer, statement_memory};
 
 /// Runs statements with the rights of a caller whose token has been checked.
 pub struct Script(Box<Session>);
@@ -57,7 +57,8 @@ impl Script {
         while let Some(statement) = next(sql.as_bytes(), &mut at, session.rules())? {
             bulk::check_size(&statement, || session.server.sql_bytes_max())?;
             check_dates(session.rules(), &statement, &[])?;
-            let _memory = write_memory::reserve(&statement, &[])?;
+            let may_hold_locks = session.is_in_transaction() || session.is_locked;
+            let _memory = statement_memory::admit(&statement, &[], may_hold_locks).await?;
             Box::pin(session.route(&statement, &[], None)).await?;
             let running = session.begin_statement(sql.as_bytes(), &statement);
             let answer = Box::pin(session.answer(&statement, &[])).await;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use tidegate_engine::Value;
 use tidegate_engine::names::quote;
+use tidegate_engine::{Value, request_cost};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session;
 
@@ -34,6 +34,8 @@ fn heeds_keys(sql: &str) -> bool {
 
 /// Runs a statement of a file. A check of foreign keys reports its failures as rows.
 pub(super) async fn execute(session: &mut Session, sql: &str) -> Result<()> {
+    let may_hold_locks = !session.is_autocommit();
+    let _memory = request_cost::admit(request_cost::of_sql(sql), may_hold_locks).await?;
     if verb(sql) != "pragma" || !first_words(sql).iter().any(|it| it == "foreign_key_check") {
         return Box::pin(session.execute_script(sql)).await;
     }

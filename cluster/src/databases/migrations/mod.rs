@@ -122,7 +122,7 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
     let (head, body) = request.into_parts();
     let bodies = &parts.databases.parts().frontend.bodies;
     let (bytes, held) = bodies.read(&head.headers, body).await?.into_parts();
-    let order: Order = parse(&bytes)?;
+    let order: Order = tidegate_front::body::decode(&bytes, || parse(&bytes)).await??;
     order.check()?;
     let mut request = Request::from_parts(head, Body::from(bytes));
     let pass = match parts

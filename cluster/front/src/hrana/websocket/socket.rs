@@ -20,6 +20,8 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
+use super::intake::Intake;
+
 /// Read at once. So many bytes are cleared before each try, 128 KiB unless told.
 const READ_BYTES: usize = 16 << 10;
 /// The largest frame that is sent.
@@ -62,6 +64,10 @@ pub(super) async fn over(link: Link, role: Role, bytes_max: Option<usize>) -> We
         .read_buffer_size(READ_BYTES)
         .max_message_size(bytes_max)
         .max_frame_size(bytes_max);
+    let link: Link = match role {
+        Role::Server => Box::new(Intake::new(link, bytes_max.unwrap_or(usize::MAX))),
+        Role::Client => link,
+    };
     WebSocketStream::from_raw_socket(link, role, Some(config)).await
 }
 

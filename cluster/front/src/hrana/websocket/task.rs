@@ -188,6 +188,10 @@ impl StreamTask {
             begin_ok(out, id, kind);
             out.extend_from_slice(br#","result":"#);
         };
+        let _memory = self
+            .stream
+            .admit(|cost| cost.requests(std::slice::from_ref(&request)))
+            .await?;
         match request {
             Request::Execute(statement) => {
                 let set = self.stream.execute(statement, reply).await?;

@@ -14,8 +14,8 @@ use super::Boxed;
 use crate::database_orders::is_order;
 use crate::session::Session;
 use crate::set::user_value;
+use crate::statement_memory;
 use crate::user_variables::UserValue;
-use crate::write_memory;
 
 pub(super) type Rows = (Vec<Column>, Vec<Vec<Value>>);
 
@@ -32,7 +32,7 @@ impl Session {
                 ));
             }
             check_dates(self.rules(), statement, given)?;
-            let _memory = write_memory::reserve(statement, given)?;
+            let _memory = statement_memory::admit_nested(statement, given)?;
             self.answer(statement, given).await
         })
     }

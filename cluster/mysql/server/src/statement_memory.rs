@@ -1,0 +1,78 @@
+//! The memory of a large statement, which is claimed before the statement is translated.
+
+use tidegate_engine::memory::claims::{self, UNCLAIMED_BYTES};
+use tidegate_engine::parsing::aside;
+use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, UNSCANNED_BYTES};
+use tidegate_engine::{Error, Value};
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_wire::bulk::pieces;
+use tidegate_mysql_wire::literals::{Slot, Statement};
+
+/// A call or an arithmetic operator becomes several calls of the engine, which take this much.
+const OPERATION_BYTES: usize = 3_000;
+/// A translation takes twice as much as its statement, up to this. The programs of earlier pieces take this much too.
+const BESIDE_BYTES: usize = 10 << 20;
+/// A statement of a stored program cannot wait, so it is not counted up to this cost.
+const NESTED_UNCOUNTED_BYTES: usize = 12 << 20;
+
+/// Waits for the memory of a statement, or fails with error 1041.
+pub(super) async fn admit(
+    statement: &Statement,
+    given: &[Value],
+    may_hold_locks: bool,
+) -> Result<Admission, MysqlError> {
+    request_cost::admit(cost(statement, given), may_hold_locks)
+        .await
+        .map_err(refusal)
+}
+
+/// Admits a statement that runs inside another. It does not wait, because the outer one may hold a claim.
+pub(super) fn admit_nested(
+    statement: &Statement,
+    given: &[Value],
+) -> Result<Admission, MysqlError> {
+    match cost(statement, given) {
+        0..=NESTED_UNCOUNTED_BYTES => Ok(Admission::default()),
+        bytes => request_cost::admit_now(bytes).map_err(refusal),
+    }
+}
+
+/// Waits until so many bytes may be read or copied.
+pub(super) async fn room_for(bytes: usize) -> Result<(), MysqlError> {
+    if bytes <= UNCLAIMED_BYTES {
+        return Ok(());
+    }
+    Box::pin(claims::room_for(bytes)).await.map_err(refusal)
+}
+
+fn cost(statement: &Statement, given: &[Value]) -> usize {
+    let literals = statement.slots.iter().filter_map(|slot| match slot {
+        Slot::Literal(value, _) => Some(value),
+        Slot::Variable(_) | Slot::Given => None,
+    });
+    let values: usize = literals.chain(given).map(Value::size_bytes).sum();
+    let shape = match statement.shape.len() {
+        0..=UNSCANNED_BYTES => 0,
+        bytes => aside(bytes / SCAN_SPEEDUP, || cost_of_shape(statement)),
+    };
+    // A value is copied between five and six times more on its way into the log.
+    shape + values * 11 / 2
+}
+
+fn cost_of_shape(statement: &Statement) -> usize {
+    let of = |shape: &str| {
+        let bytes = request_cost::of_translated(shape, OPERATION_BYTES);
+        bytes + BESIDE_BYTES.min(2 * bytes)
+    };
+    let Some(pieces) = pieces(&statement.shape, statement.slots.len()) else {
+        return of(&statement.shape);
+    };
+    let largest = pieces.iter().map(|piece| of(&piece.shape)).max();
+    let copies = 3 * statement.shape.len() + statement.slots.len() * size_of::<Value>();
+    largest.unwrap_or(0) + BESIDE_BYTES + copies
+}
+
+fn refusal(error: Error) -> MysqlError {
+    MysqlError::of(errors::OUT_OF_RESOURCES, format!("Out of memory; {error}"))
+}

@@ -1,0 +1,150 @@
+"""A lone node with 256 MiB serves large requests or refuses them clearly, through every door, and stays alive."""
+
+import json
+import socket
+import struct
+import unittest
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from functools import partial
+
+from harness.hrana import CLOSE, Client
+from harness.mysql import MySql
+from harness.ports import HOST
+from harness.servers import Node
+from harness.sessions import SqlError
+from harness.waiting import DEADLINE_SECONDS
+
+MIB = 1 << 20
+DOORS = ("/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor", "websocket")
+UPGRADE = (
+    f"GET / HTTP/1.1\r\nHost: {HOST}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+    "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: hrana3\r\n\r\n"
+)
+IN_LIST = "SELECT count(*) FROM m WHERE a IN ({})"
+Statement = dict[str, object]
+
+
+def blob(mib: int) -> Statement:
+    return {"sql": "INSERT INTO h VALUES (?)", "args": [{"type": "blob", "base64": "AAAA" * (mib * MIB // 3)}]}
+
+
+def text(mib: int) -> str:
+    return f"INSERT INTO m (c) VALUES ('{'x' * mib * MIB}')"
+
+
+def pairs(rows: int) -> str:
+    return "INSERT INTO m (a, b) VALUES " + ",".join(f"({it},{it})" for it in range(rows))
+
+
+def in_list(items: int) -> str:
+    return IN_LIST.format(",".join("1" * items))
+
+
+class LargeRequests(unittest.TestCase):
+    def setUp(self) -> None:
+        self.node = Node("primary", "--role=primary")
+        self.cgroup = self.node.contain(256)
+        self.enterContext(self.node).wait_ready()
+        self.assertTrue(self.mysql("CREATE TABLE m (a INT, b INT, c LONGTEXT)"))
+        self.assertTrue(self.hrana(DOORS[0], {"sql": "CREATE TABLE h (c)"}))
+
+    def tearDown(self) -> None:
+        self.assertEqual(self.cgroup.oom_kills(), 0)
+        self.assertTrue(self.node.is_ready())
+
+    def is_served(self, answer: str) -> bool:
+        if "affected_row_count" in answer:
+            return True
+        self.assertRegex(answer, "TIDEGATE_(OVERLOADED|TOO_LARGE)")
+        self.assertIn("memory", answer)
+        return False
+
+    def post(self, path: str, body: object) -> bool:
+        with Client(self.node.client_port) as client:
+            # A refusal may arrive before the body has been sent.
+            with suppress(BrokenPipeError, ConnectionResetError):
+                client.connection.request("POST", path, json.dumps(body), client.headers)
+            return self.is_served(client.connection.getresponse().read().decode())
+
+    def websocket(self, request: Statement) -> bool:
+        """The connection stays open, so that memory which it keeps is missed later."""
+        link = self.enterContext(socket.create_connection((HOST, self.node.client_port), DEADLINE_SECONDS))
+        answers = self.enterContext(link.makefile("rb"))
+        link.sendall(UPGRADE.encode())
+        while answers.readline().strip():
+            pass
+
+        def ask(**message: object) -> str:
+            payload = json.dumps(message).encode()
+            link.sendall(struct.pack("!BBQI", 0x81, 0xFF, len(payload), 0) + payload)
+            length = answers.read(2)[1]
+            return answers.read(int.from_bytes(answers.read(2)) if length == 126 else length).decode(errors="replace")
+
+        ask(type="hello")
+        ask(type="request", request_id=1, request={"type": "open_stream", "stream_id": 1})
+        return self.is_served(ask(type="request", request_id=2, request=request | {"stream_id": 1}))
+
+    def hrana(self, door: str, statement: Statement) -> bool:
+        request: Statement = {"type": "execute", "stmt": statement}
+        if door == "websocket":
+            return self.websocket(request)
+        if door.endswith("pipeline"):
+            return self.post(door, {"requests": [request, CLOSE]})
+        return self.post(door, request if door.endswith("execute") else {"batch": {"steps": [{"stmt": statement}]}})
+
+    def stored(self, sql: str) -> bool:
+        store = {"type": "store_sql", "sql_id": 1, "sql": sql}
+        return self.post("/v3/pipeline", {"requests": [store, {"type": "execute", "stmt": {"sql_id": 1}}, CLOSE]})
+
+    def mysql(self, sql: str) -> bool:
+        with closing(MySql(self.node.mysql_port)) as session:
+            try:
+                session.run(sql)
+            except SqlError as error:
+                self.assertIn("memory", error.message)
+                self.assertEqual(session.run("SELECT 1"), [(1,)])
+                return False
+            return True
+
+    def count(self, rows: str) -> object:
+        with Client(self.node.client_port) as client:
+            return client.run(f"SELECT count(*) FROM {rows}")[0][0]
+
+    def test_large_values_are_served(self) -> None:
+        self.assertTrue(self.hrana("/v3/pipeline", blob(24)))
+        for door in (*DOORS, *["websocket"] * 8):
+            self.assertTrue(self.hrana(door, blob(10)), door)
+        self.assertTrue(self.mysql(text(17)))
+
+    def test_long_statements_are_served(self) -> None:
+        self.assertTrue(self.mysql(in_list(100_000)))
+        self.assertTrue(self.stored(in_list(100_000)))
+        self.assertTrue(self.mysql(pairs(80_000)))
+
+    def test_what_never_fits_is_refused(self) -> None:
+        self.assertFalse(self.hrana("/v3/pipeline", blob(60)))
+        for door in DOORS:
+            self.assertFalse(self.hrana(door, {"sql": in_list(450_000)}), door)
+        self.assertFalse(self.stored(in_list(450_000)))
+        self.assertFalse(self.post("/v1/batch", {"batch": {"steps": [{"stmt": {}}] * 2_000_000}}))
+        self.assertFalse(self.mysql(text(50)))
+        self.assertEqual((self.count("h"), self.count("m")), (0, 0))
+
+    def test_many_at_once_are_stored_or_refused(self) -> None:
+        kinds: list[list[Callable[[], bool]]] = [
+            [partial(self.hrana, door, blob(10)) for door in DOORS] * 3,
+            [partial(self.mysql, text(10))] * 8,
+            [partial(self.mysql, pairs(10_000))] * 24,
+            [partial(self.stored, in_list(60_000)), partial(self.mysql, in_list(60_000))] * 2,
+        ]
+        with ThreadPoolExecutor(sum(map(len, kinds))) as pool:
+            started = [[pool.submit(it) for it in kind] for kind in kinds]
+        blobs, texts, inserts, _ = (sum(it.result() for it in kind) for kind in started)
+        self.assertGreater(blobs + texts + inserts, 0)
+        self.assertEqual((self.count("h"), self.count("m")), (blobs, texts + 10_000 * inserts))
+
+
+if __name__ == "__main__":
+    unittest.main()
