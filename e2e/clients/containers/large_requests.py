@@ -4,7 +4,6 @@ import json
 import socket
 import struct
 import unittest
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from functools import partial
@@ -133,7 +132,7 @@ class LargeRequests(unittest.TestCase):
         self.assertEqual((self.count("h"), self.count("m")), (0, 0))
 
     def test_many_at_once_are_stored_or_refused(self) -> None:
-        kinds: list[list[Callable[[], bool]]] = [
+        kinds = [
             [partial(self.hrana, door, blob(10)) for door in DOORS] * 3,
             [partial(self.mysql, text(10))] * 8,
             [partial(self.mysql, pairs(10_000))] * 24,
