@@ -19,17 +19,20 @@ const POLL: Duration = Duration::from_millis(5);
 /// A row is in memory so many times while it is read or applied.
 const ROW_COPIES: usize = 4;
 
-static RUNNING_BYTES: AtomicUsize = AtomicUsize::new(0);
+/// Small duties take turns apart from large ones, so that an ordinary batch does not wait for a check of large rows.
+static SMALL_BYTES: AtomicUsize = AtomicUsize::new(0);
+static LARGE_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
     /// The bytes of the overflow pages that were read last in a row. It is `None` unless rows are watched.
     static CHAIN: Cell<Option<usize>> = const { Cell::new(None) };
-    static LARGE_ROW: RefCell<Option<Duty>> = const { RefCell::new(None) };
+    /// The size of row that the duty of this read covers.
+    static LARGE_ROW: RefCell<(usize, Option<Duty>)> = const { RefCell::new((0, None)) };
 }
 
 /// The memory of one piece of work, which is counted until this is dropped.
 #[derive(Debug)]
-pub struct Duty(Claim);
+pub struct Duty(Claim, &'static AtomicUsize);
 
 impl Duty {
     /// Blocks until there is room for rows of so many bytes. Only one of them is in memory at a time.
@@ -38,6 +41,11 @@ impl Duty {
         let limit = pressure::limit().filter(|_| bytes > UNCLAIMED_BYTES)?;
         let bytes = bytes.saturating_mul(ROW_COPIES).min(limit / 3);
         let (claim, began) = (Claim::force(bytes, limit), Instant::now());
+        let running = if bytes <= limit / 16 {
+            &SMALL_BYTES
+        } else {
+            &LARGE_BYTES
+        };
         loop {
             let (held, waited) = (pressure::measure(bytes), began.elapsed());
             let enter = |others: usize| {
@@ -47,8 +55,8 @@ impl Duty {
                 };
                 fits.then_some(others + bytes)
             };
-            if RUNNING_BYTES.fetch_update(Relaxed, Relaxed, enter).is_ok() {
-                return Some(Self(claim));
+            if running.fetch_update(Relaxed, Relaxed, enter).is_ok() {
+                return Some(Self(claim, running));
             }
             super::note_shortage();
             std::thread::sleep(POLL);
@@ -58,7 +66,7 @@ impl Duty {
 
 impl Drop for Duty {
     fn drop(&mut self) {
-        RUNNING_BYTES.fetch_sub(self.0.bytes(), Relaxed);
+        self.1.fetch_sub(self.0.bytes(), Relaxed);
     }
 }
 
@@ -67,9 +75,8 @@ pub(crate) fn reading<T>(read: impl FnOnce() -> T) -> T {
     struct Ends;
     impl Drop for Ends {
         fn drop(&mut self) {
-            if CHAIN.take().is_none() {
-                LARGE_ROW.take();
-            }
+            CHAIN.set(None);
+            LARGE_ROW.take();
         }
     }
     CHAIN.set(Some(0));
@@ -77,16 +84,17 @@ pub(crate) fn reading<T>(read: impl FnOnce() -> T) -> T {
     read()
 }
 
-/// Is told of each page that is read from a file. The size of a row is unknown until it has been read.
+/// Is told of each page that is read from a file. The size of a row is unknown until it has been read, so its duty
+/// grows in steps.
 pub(crate) fn note_page(overflow_bytes: usize, chain_goes_on: bool) {
     let Some(bytes) = CHAIN.get().map(|before| before + overflow_bytes) else {
         return;
     };
-    if pressure::limit().is_some_and(|limit| bytes > limit / 128) {
-        CHAIN.set(None);
+    CHAIN.set(Some(if chain_goes_on { bytes } else { 0 }));
+    if pressure::limit().is_some_and(|limit| bytes > limit / 128)
+        && bytes > LARGE_ROW.with_borrow(|it| it.0)
+    {
         LARGE_ROW.take();
-        LARGE_ROW.set(Duty::for_rows(u64::MAX));
-    } else {
-        CHAIN.set(Some(if chain_goes_on { bytes } else { 0 }));
+        LARGE_ROW.set((4 * bytes, Duty::for_rows(4 * bytes as u64)));
     }
 }

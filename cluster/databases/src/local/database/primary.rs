@@ -45,6 +45,8 @@ struct Open {
     listed: u64,
     /// The head that the ledger has.
     seq: u64,
+    /// The head last moved at this time.
+    moved: Instant,
     serves: bool,
 }
 
@@ -251,6 +253,7 @@ impl Database {
             opened,
             listed: opened.seq,
             seq: opened.seq,
+            moved: Instant::now(),
             serves: false,
         })
     }
@@ -338,7 +341,7 @@ impl Database {
         let is_active = {
             let mut wants = self.demand.lock();
             if std::mem::replace(&mut open.seq, head.seq) != head.seq {
-                ends_pause = wants.written.is_some_and(|at| now - at > TICK / 2);
+                ends_pause = now - std::mem::replace(&mut open.moved, now) > TICK / 2;
                 (wants.written, wants.used) = (Some(now), now);
             }
             let is_recent = |at: Instant| {
