@@ -13,6 +13,8 @@ use tokio::time::{sleep, timeout};
 
 /// The name of the threads that serve clients and replication.
 pub const WORKER_NAME: &str = "tidegate-async";
+/// These threads run whether or not the workers hang.
+const BYSTANDERS: [&str; 4] = ["control", "probes", "memory", "log"];
 /// Each of the two runtimes needs its own thread and a blocking one.
 pub const THREADS_MIN: usize = 4;
 /// The workers are tested this often, and are late if a test takes longer.
@@ -76,7 +78,7 @@ async fn watch(workers: Handle) {
         // The timer shows that the workers also attend to events.
         let mut test = workers.spawn(async { sleep(Duration::from_millis(1)).await });
         while timeout(PERIOD, &mut test).await.is_err() {
-            pulse.miss(is_any_worker_runnable());
+            pulse.miss(is_any_work_runnable());
             pulse.publish();
         }
         pulse.beat();
@@ -85,11 +87,12 @@ async fn watch(workers: Handle) {
     }
 }
 
-fn is_any_worker_runnable() -> bool {
+/// A worker may sleep on a lock whose holder waits for a processor, so the threads of the engine count too.
+fn is_any_work_runnable() -> bool {
     let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten();
-    threads
-        .flatten()
-        .any(|it| watchdog::runnable_name(&it.path()).is_some_and(|name| name == WORKER_NAME))
+    threads.flatten().any(|it| {
+        watchdog::runnable_name(&it.path()).is_some_and(|name| !BYSTANDERS.contains(&name.as_str()))
+    })
 }
 
 /// Counts periods instead of reading a clock, so that a pause of the whole process is no hang.

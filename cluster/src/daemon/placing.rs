@@ -31,14 +31,9 @@ pub(super) fn on_probe_thread<T>(start: impl FnOnce() -> T) -> T {
 /// Places the calls of peers.
 pub(super) fn peer_calls(workers: Handle) -> Place {
     Arc::new(move |path: &str| match path {
-        "/tidegate.peer.v1.Control/Consensus" | "/tidegate.peer.v1.Control/Lease" => {
-            Placement::on(deadlines::control())
-        }
-        // These questions share the connection of leases, but some read databases.
-        "/tidegate.peer.v1.Control/Ask" => Placement {
-            connection: deadlines::control(),
-            call: workers.clone(),
-        },
+        "/tidegate.peer.v1.Control/Consensus"
+        | "/tidegate.peer.v1.Control/Lease"
+        | "/tidegate.peer.v1.Control/Ask" => Placement::on(deadlines::control()),
         // Workers that hang cannot update the health service, so it must not answer for them.
         "/grpc.health.v1.Health/Check" if deadlines::check_workers().is_ok() => {
             Placement::on(deadlines::probes())

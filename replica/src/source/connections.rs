@@ -7,6 +7,7 @@ use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
@@ -29,6 +30,8 @@ pub const STALLED_STREAMS_MAX: u32 = 32;
 /// Bytes of one stream that may wait to be read.
 const STREAM_WINDOW: u32 = 1 << 20;
 const FRAME_BYTES_MAX: u32 = 1 << 20;
+/// The pause after a failed accept. A lack of file descriptors would fail the next one at once.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// The runtimes for one call.
 pub struct Placement {
@@ -65,7 +68,10 @@ pub(super) async fn serve<C>(
 {
     let (mut incoming, tasks) = (Box::pin(incoming), TaskTracker::new());
     while let Some(Some(accepted)) = stop.run_until_cancelled(incoming.next()).await {
-        let Ok(link) = accepted else { continue };
+        let Ok(link) = accepted else {
+            tokio::time::sleep(ACCEPT_PAUSE).await;
+            continue;
+        };
         let placed = Placed(Arc::new(Mutex::new(Placement::on(Handle::current()))));
         let calls = Calls {
             routes: routes.clone(),

@@ -11,13 +11,20 @@ use super::replica::Replica;
 
 /// No load excuses a longer absence.
 const EXCUSED_MAX: Duration = Duration::from_secs(60);
+/// A replica that answers probes has so long to reach a new primary.
+const ATTACHING_MAX: Duration = Duration::from_secs(10);
+
+/// Returns whether a replica that is not attached may still be on its way to a new primary.
+pub(super) fn is_expected(replica: &Replica, led_for: Duration) -> bool {
+    !replica.is_attached && led_for <= ATTACHING_MAX
+}
 
 /// What a primary knows of a replica besides its stream.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Signs {
     /// The replica answered the last probe, and reported no fault.
     pub is_well: bool,
-    /// The workers of the replica or of the primary were late a short while ago.
+    /// The workers of the replica or of the primary were late a short while ago, or the replica [`is_expected`].
     pub is_busy: bool,
     /// The replica lacks a named database that it must have, such as a new catalog.
     pub is_unfit: bool,
@@ -105,6 +112,19 @@ mod tests {
         };
         assert_eq!(alone_at(|at| (cut(at), signs(true, false, false))), Some(8));
         assert_eq!(alone_at(|at| (cut(at), Signs::default())), Some(6));
+    }
+
+    #[test]
+    fn a_member_that_answers_has_time_to_reach_a_new_primary() {
+        let unheard = |is_well| {
+            alone_at(|at| {
+                let led_for = Duration::from_secs(at);
+                let other = Replica::unheard(2, led_for);
+                (other, signs(is_well, is_expected(&other, led_for), false))
+            })
+        };
+        assert_eq!(unheard(false), Some(3));
+        assert_eq!(unheard(true), Some(13));
     }
 
     #[test]

@@ -5,7 +5,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -37,6 +37,7 @@ impl Control {
         let engine = epoch.and_then(|_| self.parts.engine.get());
         self.data_report.send_replace(Report {
             candidacy: self.candidacy(),
+            next_wanted: None,
             epoch,
             floor: self.raise_floor(raising),
             cannot_write: engine
@@ -47,6 +48,10 @@ impl Control {
     /// Asks for a new report, and waits a moment for it.
     pub(super) async fn refresh_report(&self) {
         let mut reports = self.data_report.subscribe();
+        self.data_report.send_if_modified(|report| {
+            report.next_wanted.get_or_insert_with(Instant::now);
+            false
+        });
         self.report_wanted.notify_one();
         let patience = REPORT_MAX.min(self.terms.renewal() / 10);
         tokio::time::timeout(patience, reports.changed()).await.ok();
@@ -58,7 +63,7 @@ impl Control {
         read(&report).filter(|_| report.epoch == epoch)
     }
 
-    /// Runs a step of an election that reads the databases.
+    /// Runs a step that reads the databases.
     pub(super) async fn on_workers<T: Send + 'static>(
         &self,
         step: impl Future<Output = T> + Send + 'static,

@@ -28,6 +28,18 @@ pub struct Replica {
 }
 
 impl Replica {
+    /// Describes a member that has opened no stream to a primary that has led for so long.
+    pub(super) fn unheard(member: MemberId, led_for: Duration) -> Self {
+        Self {
+            member,
+            is_attached: false,
+            differs: false,
+            applied: Seq::ZERO,
+            lag: led_for,
+            silence: led_for,
+        }
+    }
+
     /// It holds what the primary began with, and nearly all that came after it.
     pub(super) fn is_level(&self, state: &State) -> bool {
         let is_near = self.is_attached && self.lag <= LAG_TO_JOIN;

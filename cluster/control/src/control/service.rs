@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Instant;
 
 use openraft::error::RaftError;
 use serde::Serialize;
@@ -197,6 +198,34 @@ impl Served for Service {
         if let Some(speaker) = speaker_of(&question) {
             caller.check(speaker)?;
         }
+        let is_light = needs_no_database(&question);
+        let answering = self.clone().answer(caller, question, turns);
+        match self.control.as_ref().filter(|_| !is_light) {
+            Some(control) => control
+                .on_workers(answering)
+                .await
+                .map_err(Status::unavailable)?,
+            None => answering.await,
+        }
+    }
+}
+
+/// Returns whether a question only waits for Raft or for another task, so that the control thread may answer it.
+fn needs_no_database(question: &Question) -> bool {
+    matches!(
+        question,
+        Question::Propose(_)
+            | Question::Admit(_)
+            | Question::Dismiss { .. }
+            | Question::Move(_)
+            | Question::Count(_)
+            | Question::HandOver { .. }
+            | Question::Lead { .. }
+    )
+}
+
+impl Service {
+    async fn answer(self, caller: Caller, question: Question, turns: Option<Arc<Turns>>) -> Reply {
         if let Question::Turn { node, need } = question {
             return encode(&turns.is_some_and(|it| it.ask(&node, need)));
         }
@@ -289,7 +318,8 @@ impl Control {
         let silence = self.local_voter.silence(epoch);
         let disk = self.parts.status.borrow().disk;
         let no_primary = self.no_primary.borrow().clone();
-        let (agreed, candidacy) = (self.agreed(), self.data_report.borrow().candidacy);
+        let agreed = self.agreed();
+        let candidacy = self.data_report.borrow().candidacy_at(Instant::now());
         Looked {
             primary: agreed.primary.map(|id| (agreed.epoch, id)),
             candidacy: Some(candidacy),

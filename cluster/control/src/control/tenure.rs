@@ -18,7 +18,7 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use super::Control;
-use super::absence::{Absences, Signs};
+use super::absence::{Absences, Signs, is_expected};
 use super::assignment::Assignment;
 use super::floor::Floor;
 use super::full_set::{FullSet, Seen};
@@ -167,7 +167,7 @@ impl Control {
             && self.local_voter.holds() == Some(epoch)
     }
 
-    async fn obey_once(&self, agreed: &State, is_removed: bool) {
+    async fn obey_once(self: &Arc<Self>, agreed: &State, is_removed: bool) {
         let Some(primary) = agreed.primary else {
             return;
         };
@@ -187,7 +187,7 @@ impl Control {
         .await;
     }
 
-    async fn lead(&self, agreed: &State) {
+    async fn lead(self: &Arc<Self>, agreed: &State) {
         let epoch = agreed.epoch;
         if epoch <= self.began_in {
             // Granted to an earlier run of this process. Each run needs a grant of its own, for
@@ -199,8 +199,16 @@ impl Control {
         }
         self.renew_once(&Silent::default(), None).await;
         self.local_voter.leased().await;
-        self.count_only(epoch, &agreed.in_sync);
-        self.await_full_set(agreed, &FullSet::new(self.terms.lease));
+        let (control, granted) = (self.clone(), agreed.clone());
+        let counting = self.on_workers(async move {
+            control.count_only(epoch, &granted.in_sync);
+            control.await_full_set(&granted, &FullSet::new(control.terms.lease));
+        });
+        if let Err(why) = counting.await {
+            self.local_voter.leave();
+            self.led.send_replace(Some((epoch, Err(why))));
+            return;
+        }
         let (done, led) = oneshot::channel();
         self.charge(Assignment::Lead {
             epoch,
@@ -292,6 +300,9 @@ impl Control {
         if watchdog::hangs() {
             return Some("a read, a write or a sync hangs".to_owned());
         }
+        if self.data_report.borrow().has_expired(Instant::now()) {
+            return Some("the check of the databases hangs".to_owned());
+        }
         let hang = deadlines::check_workers().err();
         hang.or_else(|| self.reported(|it| it.cannot_write.clone()))
     }
@@ -352,20 +363,20 @@ impl Control {
         reign
             .heads
             .note(head.seq, clock::unsigned(head.committed_ms));
-        let replicas = || -> Vec<Replica> {
-            let all = self.parts.followers.status();
-            let all = all.borrow();
-            // One that was forgotten may follow still, but nobody will ask it who leads next.
-            // One that must never be the primary is taken to be gone, so it leaves the set and does not join.
-            // So is one that the others cannot dial, because no election could ask it what it holds.
-            let all = all.values().filter(|s| {
-                members.all.contains_key(&s.member)
-                    && !members.is_never_primary(s.member)
-                    && !self.is_cut_off(s.member)
-            });
-            all.map(|status| reign.see(status, head)).collect()
+        // One that was forgotten may follow still, but nobody will ask it who leads next.
+        // One that must never be the primary is taken to be gone, so it leaves the set and does not join.
+        // So is one that the others cannot dial, because no election could ask it what it holds.
+        let counts = |member: MemberId| {
+            members.all.contains_key(&member)
+                && !members.is_never_primary(member)
+                && !self.is_cut_off(member)
         };
-        let (mut joinable, mut company, mut undecided) = (replicas(), replicas(), None);
+        let replicas = |reign: &Reign| -> Vec<Replica> {
+            let mut all = self.see_replicas(state, reign, head);
+            all.retain(|it| counts(it.member));
+            all
+        };
+        let (mut joinable, mut company, mut undecided) = (replicas(reign), replicas(reign), None);
         let seen = self.review_full_set(state, full, &joinable);
         if let Some(seen) = &seen {
             let is_member = |it: &Replica| state.in_sync.contains(&it.member);
@@ -382,12 +393,16 @@ impl Control {
             }
             undecided = full.undecided().map(Wish::Join);
         }
+        self.judge_absences(reign, &mut company, &seen.unwrap_or_default());
+        // With `ack = 0` the set bounds what a failover loses, so no silence is excused.
+        if state.ack > 0 && deadlines::workers_are_busy() {
+            excuse(&mut joinable, &company);
+        }
         counting.election = self.steps(12);
         let wish = counting.next(state, &joinable, engine.held(), reign.since.elapsed());
         let (member, joins) = match wish.or(undecided) {
             None => {
                 drop(engine);
-                self.judge_absences(reign, &mut company, &seen.unwrap_or_default());
                 return self.look_for_company(state, reign, &company).await;
             }
             Some(Wish::Join(member)) => (member, true),
@@ -398,7 +413,7 @@ impl Control {
             self.await_full_set(state, full);
         } else {
             self.count_only(state.epoch, &counting.counted(state));
-            if !counting.may_leave(state, &replicas(), engine.held()) {
+            if !counting.may_leave(state, &replicas(reign), engine.held()) {
                 return;
             }
         }
@@ -419,19 +434,46 @@ impl Control {
     }
 }
 
+/// Shortens the silence of each replica to what was judged of it.
+fn excuse(replicas: &mut [Replica], judged: &[Replica]) {
+    for replica in replicas {
+        if let Some(judged) = judged.iter().find(|it| it.member == replica.member) {
+            replica.silence = replica.silence.min(judged.silence);
+        }
+    }
+}
+
 impl Control {
+    /// Returns the followers, and the members of the in-sync set that have opened no stream.
+    fn see_replicas(&self, state: &State, reign: &Reign, head: Head) -> Vec<Replica> {
+        let listed = self.parts.followers.status();
+        let listed = listed.borrow();
+        let mut all: Vec<_> = listed.values().map(|it| reign.see(it, head)).collect();
+        for &member in &state.in_sync {
+            if member != self.id && all.iter().all(|it| it.member != member) {
+                all.push(Replica::unheard(member, reign.since.elapsed()));
+            }
+        }
+        all
+    }
+
     fn judge_absences(&self, reign: &mut Reign, replicas: &mut [Replica], seen: &[Seen]) {
         for replica in replicas {
-            let member = replica.member;
+            let (member, led_for) = (replica.member, reign.since.elapsed());
+            replica.silence = replica.silence.min(led_for);
             let is_unfit = seen.iter().any(|it| it.member == member && it.is_unfit);
             // Nobody waits for a replica that has announced its shutdown.
             replica.differs |= is_unfit && self.named().is_some_and(|it| it.is_leaving(member));
             let probes = self.probes.borrow();
             let looked = probes.get(&member).and_then(Option::as_ref);
             let candidacy = looked.map(|it| it.candidacy.unwrap_or_default());
+            let is_coming =
+                is_expected(replica, led_for) && candidacy.is_some_and(|it| !it.is_draining);
             let signs = Signs {
                 is_well: candidacy.is_some_and(|it| !it.is_damaged && !it.is_doubtful),
-                is_busy: deadlines::workers_are_busy() || looked.is_some_and(|it| it.is_busy),
+                is_busy: is_coming
+                    || deadlines::workers_are_busy()
+                    || looked.is_some_and(|it| it.is_busy),
                 is_unfit,
             };
             reign.absences.judge(replica, signs, Instant::now());
