@@ -66,18 +66,29 @@ pub fn admit_now(bytes: usize) -> Result<Admission> {
     claims::try_claim(bytes)
         .map(Admission::from)
         .or_else(|error| {
-            let eighth = memory::limit().unwrap_or(usize::MAX) / 8;
-            let fits = bytes <= eighth && usage::resident_bytes() + bytes <= 6 * eighth;
             let turn = OVERTAKING
                 .try_acquire()
                 .ok()
-                .filter(|_| fits)
+                .filter(|_| may_overtake(bytes))
                 .ok_or(error)?;
             Ok(Admission {
                 _claim: None,
                 _overtaking: Some(turn),
             })
         })
+}
+
+/// Waits until so many more bytes of a request may be buffered. Its sender may hold locks, so it overtakes if it can.
+pub async fn room_for(bytes: usize) -> Result<()> {
+    if bytes <= UNCLAIMED_BYTES || may_overtake(bytes) {
+        return Ok(());
+    }
+    Box::pin(claims::room_for(bytes)).await
+}
+
+fn may_overtake(bytes: usize) -> bool {
+    memory::limit()
+        .is_none_or(|limit| bytes <= limit / 8 && usage::resident_bytes() + bytes <= limit / 4 * 3)
 }
 
 /// Returns the bytes that incomplete messages may hold together, so that complete ones can still run.

@@ -15,6 +15,7 @@ use tidegate_proto::peer::v1::session_reply::Kind as ReplyKind;
 use tidegate_proto::peer::v1::session_request::Kind as RequestKind;
 
 use crate::error::{Error, Result};
+use crate::wire::Failure;
 
 /// A message that can travel in parts.
 pub trait Parted: Message + Default + Send {
@@ -60,6 +61,9 @@ pub fn cut_extended<M: Parted, E: Message>(
 pub struct Joiner {
     bytes: Vec<u8>,
     bytes_max: usize,
+    /// The reason why the current message was refused, and the bytes that are still to be dropped.
+    refusal: Option<Failure>,
+    skipped: usize,
 }
 
 impl Joiner {
@@ -68,12 +72,47 @@ impl Joiner {
         Self {
             bytes: Vec::new(),
             bytes_max,
+            refusal: None,
+            skipped: 0,
         }
     }
 
     /// Returns the bytes of the incomplete message.
     pub(crate) fn pending_bytes(&self) -> usize {
         self.bytes.len()
+    }
+
+    /// Empties the large field of the incomplete message. The others still arrive, because the answer depends on them.
+    /// Returns `None` if there is no such field.
+    pub(crate) fn refuse(&mut self, refusal: Failure) -> Option<()> {
+        const VARINT: usize = 0;
+        const DELIMITED: usize = 2;
+        let mut rest = self.bytes.as_slice();
+        let (at, length) = loop {
+            let key = prost::decode_length_delimiter(&mut rest).ok()?;
+            let at = self.bytes.len() - rest.len();
+            let length = prost::decode_length_delimiter(&mut rest).ok()?;
+            match key & 7 {
+                VARINT => {}
+                DELIMITED if length > PART_BYTES_MAX / 2 => break (at, length),
+                DELIMITED => rest = rest.get(length..)?,
+                _ => return None,
+            }
+        };
+        let arrived = length.min(rest.len());
+        self.bytes = [&self.bytes[..at], &[0_u8][..], &rest[arrived..]].concat();
+        (self.refusal, self.skipped) = (Some(refusal), length - arrived);
+        Some(())
+    }
+
+    pub(crate) fn is_refused(&self) -> bool {
+        self.refusal.is_some()
+    }
+
+    /// Returns the refusal of the message that was just completed. Such a message must not run.
+    pub(crate) fn take_refusal(&mut self) -> Option<Failure> {
+        self.skipped = 0;
+        self.refusal.take()
     }
 
     /// Takes what arrived; gives a message when it is complete.
@@ -97,7 +136,9 @@ impl Joiner {
                 self.bytes_max
             )));
         }
-        self.bytes.extend_from_slice(&part.data);
+        let skipped = self.skipped.min(part.data.len());
+        self.skipped -= skipped;
+        self.bytes.extend_from_slice(&part.data[skipped..]);
         if !part.is_last {
             return Ok(None);
         }
@@ -158,6 +199,24 @@ impl Parted for pb::RejoinRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refused_message_loses_only_its_large_field() {
+        let mut extension = pb::SessionRequestExtension::default();
+        extension.wants_epoch = true;
+        let mut joiner = Joiner::new(usize::MAX);
+        let mut whole: Option<(pb::SessionRequest, pb::SessionRequestExtension)> = None;
+        for (index, part) in cut_extended(script(3 * PART_BYTES_MAX), &extension).enumerate() {
+            if index == 1 {
+                joiner
+                    .refuse(Failure::new("TIDEGATE_OVERLOADED", "full", true))
+                    .expect("is large");
+            }
+            whole = joiner.push_extended(part).expect("is valid");
+        }
+        assert_eq!(whole, Some((script(0), extension)));
+        assert!(joiner.take_refusal().is_some());
+    }
 
     fn script(bytes: usize) -> pb::SessionRequest {
         pb::SessionRequest {

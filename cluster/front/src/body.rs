@@ -11,9 +11,8 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, header};
 use http_body_util::BodyExt;
-use tidegate_engine::memory::claims;
 use tidegate_engine::parsing::aside;
-use tidegate_engine::request_cost::{self, SCAN_SPEEDUP, STEP_BYTES};
+use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, STEP_BYTES};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 #[doc(hidden)]
@@ -35,12 +34,13 @@ pub async fn decode<T>(json: &[u8], parse: impl FnOnce() -> T) -> Result<T, Wire
     Ok(aside(json.len() / SCAN_SPEEDUP, parse))
 }
 
-pub(crate) async fn claim_to_decode(json: &[u8]) -> Result<Option<claims::Claim>, WireError> {
+pub(crate) async fn claim_to_decode(json: &[u8]) -> Result<Admission, WireError> {
     if json.len() <= UNCLAIMED_JSON_BYTES {
-        return Ok(None);
+        return Ok(Admission::default());
     }
     let bytes = aside(json.len() / SCAN_SPEEDUP, || request_cost::of_json(json));
-    Ok(Some(Box::pin(claims::claim(bytes)).await?))
+    // The stream is not known yet, and may hold locks.
+    Ok(request_cost::admit(bytes, true).await?)
 }
 
 /// Memory for bodies.
@@ -50,6 +50,8 @@ pub struct BodyBudget {
     retainable: Arc<Semaphore>,
     /// Of a named database: its part of each of the two.
     own: Option<[Arc<Semaphore>; 2]>,
+    /// Further units, which only small requests get, so that large ones cannot keep out a COMMIT.
+    spare: Arc<Semaphore>,
     all_max: u64,
     one_max: u64,
     time_max: Duration,
@@ -57,7 +59,8 @@ pub struct BodyBudget {
 
 /// A share of the budget for bytes that are held elsewhere; given back when dropped.
 pub struct Held {
-    permit: OwnedSemaphorePermit,
+    permit: Option<OwnedSemaphorePermit>,
+    spare: Option<OwnedSemaphorePermit>,
     own: Option<OwnedSemaphorePermit>,
 }
 
@@ -76,6 +79,7 @@ impl BodyBudget {
             units: Arc::new(Semaphore::new(units)),
             retainable: Arc::new(Semaphore::new(units - units / 4)),
             own: None,
+            spare: Arc::new(Semaphore::new(units / 16)),
             all_max,
             one_max,
             time_max,
@@ -90,13 +94,14 @@ impl BodyBudget {
             own: Some([own.units, own.retainable]),
             units: self.units.clone(),
             retainable: self.retainable.clone(),
+            spare: self.spare.clone(),
             ..*self
         }
     }
 
     /// Counts bytes that have arrived and are kept for a while.
     pub fn hold(&self, bytes: usize) -> Result<Held, WireError> {
-        self.take((bytes as u64).div_ceil(UNIT))
+        self.take((bytes as u64).div_ceil(UNIT), bytes)
     }
 
     /// Counts a body of this length that is about to arrive.
@@ -126,7 +131,7 @@ impl BodyBudget {
         let announced = announced.unwrap_or(0) as usize;
         if announced > STEP_BYTES {
             // No body is served without a decoded copy.
-            Box::pin(claims::room_for(announced.saturating_mul(2))).await?;
+            request_cost::room_for(announced.saturating_mul(2)).await?;
         }
         match tokio::time::timeout(self.time_max, self.collect(body, announced)).await {
             Ok(read) => {
@@ -163,7 +168,7 @@ impl BodyBudget {
             }
             let wanted = length.div_ceil(UNIT);
             if wanted > held {
-                let more = self.take(wanted - held)?;
+                let more = self.take(wanted - held, announced.max(length as usize))?;
                 held = wanted;
                 match &mut permit {
                     Some(permit) => permit.merge(more),
@@ -186,7 +191,7 @@ impl BodyBudget {
                     } else {
                         STEP_BYTES
                     };
-                    Box::pin(claims::room_for(bytes)).await?;
+                    request_cost::room_for(bytes).await?;
                 }
                 rest.extend_from_slice(&data);
             }
@@ -195,7 +200,7 @@ impl BodyBudget {
         Ok(HeldBody { bytes, permit })
     }
 
-    fn take(&self, units: u64) -> Result<Held, WireError> {
+    fn take(&self, units: u64, request_bytes: usize) -> Result<Held, WireError> {
         let units = u32::try_from(units).unwrap_or(u32::MAX);
         let take = |budget: &Arc<Semaphore>| {
             budget.clone().try_acquire_many_owned(units).map_err(|_| {
@@ -205,10 +210,20 @@ impl BodyBudget {
                 )
             })
         };
-        Ok(Held {
-            own: self.own.as_ref().map(|[own, _]| take(own)).transpose()?,
-            permit: take(&self.units)?,
-        })
+        let own = self.own.as_ref().map(|[own, _]| take(own)).transpose();
+        match own.and_then(|own| take(&self.units).map(|permit| (own, permit))) {
+            Ok((own, permit)) => Ok(Held {
+                permit: Some(permit),
+                spare: None,
+                own,
+            }),
+            Err(_) if request_bytes <= UNCLAIMED_JSON_BYTES => Ok(Held {
+                permit: None,
+                spare: Some(take(&self.spare)?),
+                own: None,
+            }),
+            Err(error) => Err(error),
+        }
     }
 
     fn too_large(&self) -> WireError {
@@ -224,9 +239,16 @@ impl BodyBudget {
 
 impl Held {
     fn merge(&mut self, more: Self) {
-        self.permit.merge(more.permit);
-        if let Some((own, more)) = self.own.as_mut().zip(more.own) {
-            own.merge(more);
+        for (held, more) in [
+            (&mut self.permit, more.permit),
+            (&mut self.spare, more.spare),
+            (&mut self.own, more.own),
+        ] {
+            let Some(mut more) = more else { continue };
+            if let Some(before) = held.take() {
+                more.merge(before);
+            }
+            *held = Some(more);
         }
     }
 }
@@ -262,6 +284,15 @@ impl std::ops::Deref for HeldBody {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn small_requests_have_a_bounded_reserve() {
+        let budget = BodyBudget::new(1 << 20, 1 << 20, Duration::ZERO);
+        let _all = budget.hold(1 << 20).expect("fits");
+        assert!(budget.hold(33 << 10).is_err());
+        let _small = [budget.hold(32 << 10), budget.hold(32 << 10)].map(|it| it.expect("fits"));
+        assert!(budget.hold(1).is_err());
+    }
 
     #[tokio::test]
     async fn bodies_are_bounded_one_by_one_and_together() {

@@ -67,7 +67,7 @@ class LargeRequests(unittest.TestCase):
                 client.connection.request("POST", path, json.dumps(body), client.headers)
             return self.is_served(client.connection.getresponse().read().decode())
 
-    def websocket(self, request: Statement) -> bool:
+    def websocket(self, *requests: Statement) -> list[str]:
         """The connection stays open, so that memory which it keeps is missed later."""
         link = self.enterContext(socket.create_connection((HOST, self.node.client_port), DEADLINE_SECONDS))
         answers = self.enterContext(link.makefile("rb"))
@@ -83,12 +83,12 @@ class LargeRequests(unittest.TestCase):
 
         ask(type="hello")
         ask(type="request", request_id=1, request={"type": "open_stream", "stream_id": 1})
-        return self.is_served(ask(type="request", request_id=2, request=request | {"stream_id": 1}))
+        return [ask(type="request", request_id=2, request=it | {"stream_id": 1}) for it in requests]
 
     def hrana(self, door: str, statement: Statement) -> bool:
         request: Statement = {"type": "execute", "stmt": statement}
         if door == "websocket":
-            return self.websocket(request)
+            return self.is_served(self.websocket(request)[0])
         if door.endswith("pipeline"):
             return self.post(door, {"requests": [request, CLOSE]})
         return self.post(door, request if door.endswith("execute") else {"batch": {"steps": [{"stmt": statement}]}})
@@ -130,6 +130,37 @@ class LargeRequests(unittest.TestCase):
         self.assertFalse(self.post("/v1/batch", {"batch": {"steps": [{"stmt": {}}] * 2_000_000}}))
         self.assertFalse(self.mysql(text(50)))
         self.assertEqual((self.count("h"), self.count("m")), (0, 0))
+
+    def test_nothing_runs_behind_a_refused_begin(self) -> None:
+        write: Statement = {"type": "execute", "stmt": {"sql": "INSERT INTO h VALUES (1)"}}
+        # The first batch is refused before it runs, and the second before it is decoded.
+        for steps in ([{"stmt": {"sql": in_list(450_000)}}], [{"stmt": {"sql": ""}}] * 700_000):
+            batch: Statement = {"type": "batch", "batch": {"steps": [{"stmt": {"sql": "BEGIN"}}, *steps]}}
+            refused, behind = self.websocket(batch, write)
+            self.assertFalse(self.is_served(refused))
+            self.assertIn("STREAM_LOST", behind)
+            with Client(self.node.client_port) as client:
+                client.connection.request("POST", "/v3/pipeline", json.dumps({"requests": [batch]}), client.headers)
+                self.assertEqual(client.connection.getresponse().status, 413)
+        self.assertEqual(self.count("h"), 0)
+
+    def test_small_writers_pass_a_full_budget(self) -> None:
+        self.node = Node("full", "--role=primary", "--request-memory=4MiB", "--request-bytes-max=1MiB")
+        self.enterContext(self.node).wait_ready()
+        head = f"POST /v3/pipeline HTTP/1.1\r\nHost: {HOST}\r\nContent-Length: {MIB}\r\n\r\n".encode()
+        for _ in range(4):
+            link = self.enterContext(socket.create_connection((HOST, self.node.client_port), DEADLINE_SECONDS))
+            link.sendall(head + b" " * (MIB - 1))
+        # A request that is counted could displace a body that is still arriving, so MySQL goes first.
+        with closing(MySql(self.node.mysql_port)) as session:
+            session.run("CREATE TABLE m (a INT)")
+            for sql in ("BEGIN", "INSERT INTO m VALUES (1)", "ROLLBACK", "INSERT INTO m VALUES (2)") * 20:
+                session.run(sql)
+        self.assertFalse(self.mysql(f"SELECT '{'x' * 100_000}'"))
+        self.assertTrue(self.hrana(DOORS[0], {"sql": "CREATE TABLE h (c)"}))
+        for door in DOORS:
+            self.assertTrue(self.hrana(door, {"sql": "INSERT INTO h VALUES (1)"}), door)
+        self.assertEqual((self.count("h"), self.count("m")), (len(DOORS), 20))
 
     def test_many_at_once_are_stored_or_refused(self) -> None:
         kinds = [

@@ -10,10 +10,11 @@ use std::time::Duration;
 use tidegate_engine::activity::Activity;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
-use tidegate_engine::memory::{Reservation, claims};
+use tidegate_engine::memory::Reservation;
 use tidegate_engine::request_cost::{self, of_sql, of_values};
 use tidegate_engine::{Engine, Freshness, Params, Role, Seq, Session, Value};
 use tidegate_proto::peer::v1 as pb;
+use tidegate_proto::peer::v1::session_request::Kind;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
@@ -113,7 +114,7 @@ impl IncomingSession {
             // Until the answer is sent.
             let mut memory = Reservation::default();
             let answer = tokio::select! {
-                answer = serve(&mut session, &served, request, &mut memory) => answer,
+                answer = serve(&mut session, &served, request, joiner.take_refusal(), &mut memory) => answer,
                 () = gone.closed() => return,
             };
             let Some((position, mut answer)) = answer else {
@@ -141,6 +142,11 @@ impl IncomingSession {
             let soon = self.receive(joiner, Some(holder.clone()), true);
             if let Ok(next) = tokio::time::timeout(PARK_AFTER, soon).await {
                 return Some((session, next?));
+            }
+            // A wait for room must not begin anew for ever.
+            if joiner.pending_bytes() > 0 {
+                let next = self.receive(joiner, Some(holder), true).await?;
+                return Some((session, next));
             }
             if let Some(parked) =
                 Parked::take(&mut session, self.reopen.clone(), self.engine.clone())
@@ -188,9 +194,19 @@ impl IncomingSession {
                 holder.as_ref()?.terminated().await;
                 Some(())
             };
+            let messages = &mut self.messages;
+            // This may be cancelled, so it waits for room before it takes a part.
+            let next = async {
+                // The parts so far are copied when they grow, and when they are decoded.
+                let copied = joiner.pending_bytes();
+                if let Err(error) = request_cost::room_for(copied).await {
+                    joiner.refuse(error.into())?;
+                }
+                messages.message().await.ok().flatten()
+            };
             let message = tokio::select! {
                 Some(()) = killed => None,
-                message = self.messages.message() => Some(message.ok().flatten()?),
+                message = next => Some(message?),
                 () = self.stop.cancelled(), if holds_engine => None,
                 () = self.dismissed.cancelled() => None,
                 // Nobody may hold an engine that is to be closed.
@@ -202,15 +218,14 @@ impl IncomingSession {
                 self.dismiss();
                 return None;
             };
-            // The parts so far are copied when they grow, and when they are decoded.
-            let copied = joiner.pending_bytes();
-            if copied > 0 && Box::pin(claims::room_for(copied)).await.is_err() {
-                self.dismiss();
-                return None;
-            }
             let decoded = joiner.push_extended(message).and_then(|whole| {
-                let whole =
-                    whole.map(|(whole, extension)| Ok((SessionCall::decode(whole)?, extension)));
+                let whole = whole.map(|(mut whole, extension)| {
+                    // An emptied statement may not be valid. A script gets the same answer.
+                    if joiner.is_refused() && !matches!(whole.kind, Some(Kind::Batch(_))) {
+                        whole.kind = Some(Kind::Script(pb::SessionScript::default()));
+                    }
+                    Ok((SessionCall::decode(whole)?, extension))
+                });
                 whole.transpose()
             });
             match decoded {
@@ -288,6 +303,7 @@ async fn serve(
     session: &mut Session,
     served: &Served,
     request: SessionCall,
+    refused: Option<Failure>,
     memory: &mut Reservation,
 ) -> Option<(Option<Seq>, Answer)> {
     let bytes = match &request.call {
@@ -301,12 +317,18 @@ async fn serve(
     }
     session.set_rights(request.rights);
     let may_hold_locks = !session.is_autocommit();
-    let _admission = match request_cost::admit(cost(&request.call), may_hold_locks).await {
+    let admitted = match refused {
+        Some(failure) => Err(failure),
+        None => request_cost::admit(cost(&request.call), may_hold_locks)
+            .await
+            .map_err(Failure::from),
+    };
+    let _admission = match admitted {
         Ok(admission) => admission,
         Err(error) if matches!(request.call, Call::Batch(_)) => {
-            return Some((None, Answer::Results(Vec::new(), Some(error.into()))));
+            return Some((None, Answer::Results(Vec::new(), Some(error))));
         }
-        Err(error) => return Some((None, Answer::Failed(error.into()))),
+        Err(error) => return Some((None, Answer::Failed(error))),
     };
     let outcome = match request.call {
         Call::Execute {

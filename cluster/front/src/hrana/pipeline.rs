@@ -82,6 +82,11 @@ async fn run(
     let admitted = stream.admit(|cost| cost.requests(&pipeline.requests)).await;
     let closed = match (may_close(&stream, &pipeline.requests), &admitted) {
         (Some(true), Ok(_)) => answer_all(&mut stream, pipeline.requests, &mut reply).await,
+        // Clients send what they have queued with the next baton, unless the whole exchange fails.
+        (_, Err(error)) if pipeline.requests.last() != Some(&Request::Close) => {
+            stream.close().await;
+            return Err(error.clone());
+        }
         (Some(true), Err(error)) => {
             Box::pin(refuse_all(
                 &mut stream,

@@ -119,6 +119,9 @@ impl Reply {
     }
 }
 
+/// So much is stored even while memory is short, because clients that cache texts do not expect a refusal.
+const STORED_SQL_UNCLAIMED_BYTES: usize = 512 << 10;
+
 impl StoredSql {
     /// Stores a text; a number in use is replaced.
     pub fn store(&mut self, id: i32, sql: String) -> Result<(), WireError> {
@@ -133,9 +136,9 @@ impl StoredSql {
             ));
         }
         // Many small texts must not fill the node either.
-        drop(claims::try_claim(
-            self.bytes.min(2 * claims::UNCLAIMED_BYTES),
-        )?);
+        if self.bytes > STORED_SQL_UNCLAIMED_BYTES {
+            drop(claims::try_claim(2 * claims::UNCLAIMED_BYTES)?);
+        }
         self.bytes += sql.len();
         self.texts.insert(id, sql.into());
         Ok(())

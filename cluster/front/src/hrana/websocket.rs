@@ -149,6 +149,12 @@ struct WireMessage<'a> {
 #[derive(Deserialize)]
 struct WireId {
     request_id: Option<i32>,
+    request: Option<WireStreamId>,
+}
+
+#[derive(Deserialize)]
+struct WireStreamId {
+    stream_id: Option<i32>,
 }
 
 struct Connection {
@@ -314,7 +320,7 @@ impl Connection {
             _ => claim_to_decode(text).await,
         };
         let effort = text.len() / SCAN_SPEEDUP;
-        let _claim = match claimed {
+        let claim = match claimed {
             Ok(claim) => claim,
             Err(error) => return aside(effort, || self.refuse(text, error)).map(Some),
         };
@@ -330,6 +336,9 @@ impl Connection {
             ("request", Some(id), Some(request)) if self.greeted => {
                 self.caller.prepare().await;
                 let kind = request.r#type.clone().into_owned();
+                if held.is_err() {
+                    self.end_streams(request.stream_id);
+                }
                 let queued = held.map_err(Failure::from).and_then(|held| {
                     // A client whose token is no longer valid loses its open streams.
                     let (who, freshness) = self
@@ -338,6 +347,8 @@ impl Connection {
                         .inspect_err(|_| self.greeted = false)?;
                     let rights = who.role.rights();
                     let dispatched = aside(effort, || self.dispatch(&kind, request, &who))?;
+                    // The stream may need the same turn to overtake.
+                    drop(claim);
                     let queued = dispatched.map(|(stream, kind)| {
                         let work = Work {
                             request_id: id,
@@ -365,11 +376,23 @@ impl Connection {
 
     /// Answers a message that the node has no memory to decode.
     fn refuse(&mut self, text: &[u8], error: WireError) -> Result<Vec<u8>, Malformed> {
-        if let Some(id) = request::parse::<WireId>(text)?.request_id {
+        let message = request::parse::<WireId>(text)?;
+        if let Some(id) = message.request_id {
+            self.end_streams(message.request.and_then(|it| it.stream_id));
             return Ok(failed(id, &error));
         }
         self.greeted = false;
         Ok(greeting(Some(error)))
+    }
+
+    /// Ends the stream of a refused request, or all if it names none, because later requests may rely on it.
+    /// Those that are queued already still run.
+    fn end_streams(&mut self, named: Option<i32>) {
+        for (id, queue) in &mut self.streams {
+            if named.is_none_or(|named| named == *id) {
+                *queue = mpsc::channel(1).0;
+            }
+        }
     }
 
     fn dispatch(
@@ -433,7 +456,11 @@ impl Connection {
     ) -> Result<Dispatched, Failure> {
         match &mut request {
             Request::StoreSql(sql_id, sql) => {
-                self.stored.store(*sql_id, std::mem::take(sql))?;
+                let stored = self.stored.store(*sql_id, std::mem::take(sql));
+                if stored.as_ref().is_err_and(|error| error.status() == 503) {
+                    self.end_streams(None);
+                }
+                stored?;
                 return Ok(None);
             }
             Request::CloseSql(sql_id) => {
@@ -534,8 +561,8 @@ async fn say_goodbye(mut socket: WebSocket) {
 fn lost() -> WireError {
     WireError::new(
         "STREAM_LOST",
-        "the stream has ended because this node closed its database, to change its role or to install a snapshot; \
-         an open transaction was rolled back. Open a new stream and run it again",
+        "the stream has ended because this node closed its database, to change its role or to install a snapshot, \
+         or had no memory for an earlier request; an open transaction was rolled back. Open a new stream and run it again",
     )
 }
 

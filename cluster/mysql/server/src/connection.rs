@@ -241,7 +241,15 @@ impl Connection {
     async fn refuse(&mut self, beginning: &[u8], refusal: MysqlError) -> Result<(), Broken> {
         let prepared = &mut self.session.prepared;
         match Command::read(beginning) {
-            Command::Query(_) | Command::Prepare(_) => {}
+            Command::Prepare(_) => {}
+            // Any other text may begin or end a transaction, on which pipelined commands rely.
+            Command::Query(text)
+                if ["INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT"]
+                    .iter()
+                    .any(|verb| {
+                        let head = text.trim_ascii_start().get(..verb.len());
+                        head.is_some_and(|head| head.eq_ignore_ascii_case(verb.as_bytes()))
+                    }) => {}
             Command::LongData { id, .. } if self.visit.is_none() => {
                 prepared.refuse(id, refusal);
                 prepared.give_back();

@@ -1,6 +1,5 @@
 //! The memory of a large statement, which is claimed before the statement is translated.
 
-use tidegate_engine::memory::claims::{self, UNCLAIMED_BYTES};
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, UNSCANNED_BYTES};
 use tidegate_engine::{Error, Value};
@@ -40,10 +39,7 @@ pub(super) fn admit_nested(
 
 /// Waits until so many bytes may be read or copied.
 pub(super) async fn room_for(bytes: usize) -> Result<(), MysqlError> {
-    if bytes <= UNCLAIMED_BYTES {
-        return Ok(());
-    }
-    Box::pin(claims::room_for(bytes)).await.map_err(refusal)
+    request_cost::room_for(bytes).await.map_err(refusal)
 }
 
 fn cost(statement: &Statement, given: &[Value]) -> usize {
@@ -56,8 +52,8 @@ fn cost(statement: &Statement, given: &[Value]) -> usize {
         0..=UNSCANNED_BYTES => 0,
         bytes => aside(bytes / SCAN_SPEEDUP, || cost_of_shape(statement)),
     };
-    // A value is copied between five and six times more on its way into the log.
-    shape + values * 11 / 2
+    // Of the seven copies of a value, those in the packet and the statement exist already.
+    shape + values * 5
 }
 
 fn cost_of_shape(statement: &Statement) -> usize {

@@ -9,8 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
-use tidegate_engine::memory::claims;
-use tidegate_engine::request_cost::{STEP_BYTES, arriving_bytes_max};
+use tidegate_engine::request_cost::{STEP_BYTES, arriving_bytes_max, room_for};
 use tidegate_replica::link::Link;
 use tokio::io::{AsyncBufRead, AsyncRead, AsyncWrite, BufReader, ReadBuf};
 use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
@@ -97,9 +96,9 @@ impl Intake {
             } else {
                 STEP_BYTES
             };
-            self.room = Some(Box::pin(async move {
-                fits && claims::room_for(bytes).await.is_ok()
-            }));
+            self.room = Some(Box::pin(
+                async move { fits && room_for(bytes).await.is_ok() },
+            ));
         }
         if let Some(room) = &mut self.room {
             self.is_refused = !ready!(room.as_mut().poll(context));

@@ -166,7 +166,11 @@ impl Relay {
             }
             match (id, self.frontend.bodies.hold(text.len())) {
                 (None, _) => own.send(Own::Reply(greeting(None))).await.ok()?,
-                (Some(id), Err(error)) => own.send(Own::Reply(failed(id, &error))).await.ok()?,
+                (Some(id), Err(error)) => {
+                    // The requests behind a refused one must not run without it.
+                    own.send(Own::Reply(failed(id, &error))).await.ok()?;
+                    break Own::Close((super::TRY_LATER, super::NO_ROOM.into()));
+                }
                 (Some(id), Ok(_held)) => {
                     self.unanswered().push_back(id);
                     if send(&mut owner, text).await.is_err() {

@@ -23,7 +23,7 @@ pub(super) struct StreamTask {
     stream: Stream,
     engine: EngineSlot,
     cursor: Option<OpenCursor>,
-    /// Its database could not be opened.
+    /// Its database could not be opened, or a request found no memory.
     is_lost: bool,
     replies: mpsc::Sender<Bytes>,
     reply_bytes_max: usize,
@@ -188,10 +188,12 @@ impl StreamTask {
             begin_ok(out, id, kind);
             out.extend_from_slice(br#","result":"#);
         };
-        let _memory = self
+        let admitted = self
             .stream
             .admit(|cost| cost.requests(std::slice::from_ref(&request)))
-            .await?;
+            .await;
+        // The refused request may hold a BEGIN on which those behind it rely.
+        let _memory = admitted.inspect_err(|_| self.is_lost = true)?;
         match request {
             Request::Execute(statement) => {
                 let set = self.stream.execute(statement, reply).await?;
