@@ -104,6 +104,11 @@ pub fn of_values(positional: &[Value], named: &[(String, Value)]) -> usize {
     values.map(Value::size_bytes).sum::<usize>() * VALUE_COPIES
 }
 
+/// Guesses the cost of a text from its length, as if it were an INSERT of a dump. The guess always fits an idle node.
+pub fn of_unscanned(bytes: usize) -> usize {
+    (48 * bytes.min(1 << 20)).min(memory::limit().unwrap_or(usize::MAX) / 6)
+}
+
 /// Returns the cost of running a text. A script costs a copy of itself, and its largest statement.
 #[inline]
 pub fn of_sql(sql: &str) -> usize {

@@ -23,6 +23,8 @@ from harness.waiting import DEADLINE_SECONDS
 # These errors name a limit, and say that the request has had no effect.
 REFUSALS = {"TIDEGATE_OVERLOADED", "TIDEGATE_TOO_LARGE", "TIDEGATE_STALE", "TIDEGATE_TXN_TIMEOUT"}
 REFUSALS |= {"TIDEGATE_LOCK_TIMEOUT", "SQLITE_BUSY", "SQLITE_INTERRUPT", "1041", "1205", "1213", "3024"}
+# A write whose replicas miss `cluster.ack_timeout` has this answer. Without an election, it must not be lost.
+UNCONFIRMED = "committed on this node"
 BACK_OFF_SECONDS = 2
 TABLES = 30
 TENANT = "".join(f"CREATE TABLE t{it}(id INTEGER PRIMARY KEY, a, b);" for it in range(TABLES))
@@ -90,14 +92,16 @@ class Load:
             request(key)
         except (SqlError, OSError, HTTPException) as error:
             outcome = str(error.code) if isinstance(error, SqlError) else type(error).__name__
-            if outcome not in REFUSALS:
+            if UNCONFIRMED in str(error):
+                outcome = "unconfirmed"
+            elif outcome not in REFUSALS:
                 self.faults.append(f"{kind}: no clear refusal: {outcome}: {re.sub('[0-9]+', 'N', str(error))[:200]}")
         self.requests.append((kind, outcome, time.monotonic()))
-        if table and (outcome == "served" or outcome in REFUSALS):
-            self.receipts[database, table][key] = outcome == "served"
+        if table and (outcome in ("served", "unconfirmed") or outcome in REFUSALS):
+            self.receipts[database, table][key] = outcome not in REFUSALS
         if outcome != "served":
             self.stopped.wait(0 if kind == "small" else BACK_OFF_SECONDS * (0.5 + self.random.random()))
-        return outcome == "served"
+        return outcome in ("served", "unconfirmed")
 
     def repeat(self, pause: float, work: Callable[..., object], *arguments: object) -> None:
         def loop() -> None:

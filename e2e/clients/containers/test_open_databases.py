@@ -38,7 +38,7 @@ def open_databases(node):
 
 class OpenDatabases(unittest.TestCase):
     def start(self, name, mib, *flags):
-        node = Node(name, *flags)
+        node = Node(name, "--ack-timeout=100s", *flags)
         cgroup = node.contain(mib)
         self.enterContext(node)
         self.addCleanup(lambda: self.assertEqual(cgroup.oom_kills(), 0, name))

@@ -30,9 +30,14 @@ impl Connection {
         }
     }
 
-    /// Frees most cached pages if memory is tight and no transaction is open.
+    /// Frees most cached pages if memory is tight and no transaction is open. Named databases begin sooner, because
+    /// many of them are idle by then, and free nothing until they close.
     pub(super) fn shrink_cache_under_pressure(&mut self) {
-        if pressure::is_tight() && !self.broken && self.is_autocommit() {
+        let is_named = self.cache_share.is_some();
+        if (pressure::is_tight() || is_named && pressure::holds_quarters(1))
+            && !self.broken
+            && self.is_autocommit()
+        {
             self.resize_cache(SHRUNK_PAGES * self.page_bytes());
             self.resize_cache(self.cache_bytes());
         }

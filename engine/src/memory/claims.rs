@@ -96,7 +96,10 @@ impl Amounts {
 
 /// Claims what some work will take beyond what the process holds now. The caller must hold no large claim meanwhile.
 pub async fn claim(bytes: usize) -> Result<Claim> {
-    let Some(limit) = limit_for(bytes)? else {
+    let count = |_: &Error| {
+        REFUSALS.fetch_add(1, Relaxed);
+    };
+    let Some(limit) = limit_for(bytes).inspect_err(count)? else {
         return Ok(Claim::default());
     };
     let queue = match is_small(bytes, limit) {
@@ -112,7 +115,12 @@ pub async fn claim(bytes: usize) -> Result<Claim> {
         let _first = queue.lock().await;
         wait_as_first(bytes, limit).await
     }));
-    waited.await.ok().flatten().ok_or_else(|| refusal(bytes))
+    waited
+        .await
+        .ok()
+        .flatten()
+        .ok_or_else(|| refusal(bytes))
+        .inspect_err(count)
 }
 
 /// Does the same without waiting.
@@ -128,7 +136,7 @@ pub async fn room_for(bytes: usize) -> Result<()> {
     claim(bytes).await.map(drop)
 }
 
-/// Returns how many claims were refused.
+/// Returns how many calls of [`claim`] were refused.
 pub fn refusals() -> u64 {
     REFUSALS.load(Relaxed)
 }
@@ -168,21 +176,17 @@ fn grant(bytes: usize, limit: usize) -> Option<Claim> {
 fn limit_for(bytes: usize) -> Result<Option<usize>> {
     let limit = pressure::limit().filter(|_| bytes > UNCLAIMED_BYTES);
     match limit.map(|limit| ceiling(limit).saturating_sub(IDLE_BYTES)) {
-        Some(max) if bytes > max => {
-            REFUSALS.fetch_add(1, Relaxed);
-            Err(Error::TooLarge(format!(
-                "the request needs about {} MiB of memory, and this node has {} MiB for one. Nothing was run: send \
+        Some(max) if bytes > max => Err(Error::TooLarge(format!(
+            "the request needs about {} MiB of memory, and this node has {} MiB for one. Nothing was run: send \
                  fewer rows or smaller values at once, or raise the node's memory (node.memory)",
-                bytes.div_ceil(1 << 20),
-                max >> 20
-            )))
-        }
+            bytes.div_ceil(1 << 20),
+            max >> 20
+        ))),
         _ => Ok(limit),
     }
 }
 
 fn refusal(bytes: usize) -> Error {
-    REFUSALS.fetch_add(1, Relaxed);
     Error::Overloaded(format!(
         "the request needs about {} MiB of memory, which this node does not have free now. Nothing was run: try \
          again, send less at once, or raise the node's memory (node.memory)",

@@ -2,7 +2,8 @@
 //!
 //! | Share of the limit | What happens above it |
 //! |---|---|
-//! | 1/2 | The allocator returns free pages, and caches [shrink](is_tight) |
+//! | 1/4 | The caches of named databases shrink |
+//! | 1/2 | The allocator returns free pages, and all caches [shrink](is_tight) |
 //! | 5/8 | Idle databases [close](excess_bytes) |
 //! | 3/4 | Large work runs one piece at a time, see `claims` |
 //! | 7/8 | No claim is granted, no result grows, and large statements are stopped |
@@ -101,6 +102,11 @@ pub fn held_bytes() -> usize {
 /// Returns true while caches should keep as little as they can.
 pub(crate) fn is_tight() -> bool {
     IS_TIGHT.load(Relaxed)
+}
+
+/// Returns true once the process holds more than so many quarters of its limit.
+pub fn holds_quarters(quarters: usize) -> bool {
+    limit().is_some_and(|limit| held_bytes() > limit / 4 * quarters)
 }
 
 /// Returns how much should be freed by closing idle databases.

@@ -33,6 +33,8 @@ const PERIOD: Duration = Duration::from_millis(200);
 const PAUSE: Duration = Duration::from_millis(10);
 /// Between two questions for an epoch with others.
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
+/// A busy primary takes the blame for a write to a named database that is so late.
+const OWN_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The voters that have not answered their last question. They are asked again at the next tick, and not for each read.
 type Silent = Arc<Mutex<BTreeSet<MemberId>>>;
@@ -388,7 +390,9 @@ impl Control {
                     || !self.asked.is_lowered(state)
                     || named.is_some_and(|named| named.is_near && !named.is_unfit)
             });
-            if let Some(member) = full.worst(state, seen) {
+            let mut blamed = seen.clone();
+            blamed.retain(|it| state.ack == 0 || !self.may_have_delayed(it));
+            if let Some(member) = full.worst(state, &blamed) {
                 counting.dismiss(state, &joinable, engine.held(), member);
             }
             undecided = full.undecided().map(Wish::Join);
@@ -455,6 +459,18 @@ impl Control {
             }
         }
         all
+    }
+
+    /// Returns true if the lateness of a replica that answers may be that of this node's own workers.
+    fn may_have_delayed(&self, seen: &Seen) -> bool {
+        deadlines::workers_are_busy()
+            && !seen.is_unfit
+            && seen.delay < OWN_DELAY_MAX
+            && self
+                .probes
+                .borrow()
+                .get(&seen.member)
+                .is_some_and(Option::is_some)
     }
 
     fn judge_absences(&self, reign: &mut Reign, replicas: &mut [Replica], seen: &[Seen]) {

@@ -11,10 +11,10 @@ use crate::model::name::Id;
 const PERIOD: Duration = Duration::from_millis(100);
 /// A closing is expected to free so much. The next measurement corrects that.
 const DATABASE_BYTES: usize = 2 << 20;
-/// So many of the databases that were used last stay open, so that small clients go on beside large requests.
-const KEPT: usize = 4;
-/// They stay for no longer than this.
+/// A database that was used within this time stays open, so that small clients go on beside large requests.
 const KEPT_TIME: Duration = Duration::from_secs(2);
+/// Only so many of them stay once the node is nearly full.
+const KEPT_MIN: usize = 4;
 
 impl LocalCopies {
     /// Runs until the databases stop.
@@ -40,7 +40,12 @@ impl LocalCopies {
             }
         }
         open.sort_unstable_by_key(|(used, _)| *used);
-        let newest = open.iter().rev().take(KEPT);
+        let kept_max = if pressure::holds_quarters(3) {
+            KEPT_MIN
+        } else {
+            usize::MAX
+        };
+        let newest = open.iter().rev().take(kept_max);
         let kept = newest
             .filter(|(used, _)| used.elapsed() < KEPT_TIME)
             .count();

@@ -1,7 +1,7 @@
 //! The threads of named databases.
 //!
-//! The node's runtime renews the lease. If it also ran the tasks of a hundred databases, and had no more claim to a
-//! processor than each of their threads, bulk work could delay that until an election. So they have a runtime of their
+//! If the threads of leases and sockets had no more claim to a processor than each of a hundred databases, bulk work
+//! could delay them until an election. So the databases have a runtime of their
 //! own, with a lower priority. Threads that are started from it inherit that. Its blocking threads are the
 //! [pool](tidegate_engine::pool) of the databases' writers, readers and streams.
 

@@ -15,6 +15,9 @@ use std::task::Poll;
 use std::time::Duration;
 
 use tidegate_engine::activity::{Activity, Scope};
+use tidegate_engine::memory::claims::Claim;
+use tidegate_engine::parsing::aside;
+use tidegate_engine::request_cost::{SCAN_SPEEDUP, STEP_BYTES};
 use tidegate_engine::{Value, streaming};
 use tidegate_mysql_functions::errors;
 
@@ -242,14 +245,7 @@ impl Connection {
         let prepared = &mut self.session.prepared;
         match Command::read(beginning) {
             Command::Prepare(_) => {}
-            // Any other text may begin or end a transaction, on which pipelined commands rely.
-            Command::Query(text)
-                if ["INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT"]
-                    .iter()
-                    .any(|verb| {
-                        let head = text.trim_ascii_start().get(..verb.len());
-                        head.is_some_and(|head| head.eq_ignore_ascii_case(verb.as_bytes()))
-                    }) => {}
+            Command::Query(text) if statement_memory::is_refusable(text) => {}
             Command::LongData { id, .. } if self.visit.is_none() => {
                 prepared.refuse(id, refusal);
                 prepared.give_back();
@@ -353,7 +349,7 @@ impl Connection {
                 }
                 routed?;
                 let text = statement.shape.as_bytes();
-                let answer = self.answer(text, &statement, &given).await?;
+                let answer = self.answer(text, &statement, &given, None).await?;
                 if !self.session.programs.results.is_empty() {
                     Box::pin(self.show_results(Form::Binary)).await?;
                 }
@@ -458,10 +454,14 @@ impl Connection {
         text: &[u8],
         statement: &Statement,
         given: &[Value],
+        turn: Option<Claim>,
     ) -> Result<Result<Answer, MysqlError>, Broken> {
         check_dates(self.session.rules(), statement, given)?;
         let may_hold_locks = self.may_hold_locks();
-        let _memory = statement_memory::admit(statement, given, may_hold_locks).await?;
+        let _memory = match turn {
+            Some(turn) => Box::pin(statement_memory::admit_in_turn(statement, turn)).await?,
+            None => statement_memory::admit(statement, given, may_hold_locks).await?,
+        };
         let of_guest = self
             .session
             .is_guest()
@@ -506,7 +506,13 @@ impl Connection {
         loop {
             let start = at;
             self.resume_at = at;
-            let (statement, _held) = self.scan(text, &mut at)?;
+            let first_bytes = if start == 0 { text.len() } else { 0 };
+            let turn = match first_bytes > STEP_BYTES && !self.may_hold_locks() {
+                true => Box::pin(statement_memory::turn(text)).await?,
+                false => None,
+            };
+            let (statement, _held) =
+                aside(first_bytes / SCAN_SPEEDUP, || self.scan(text, &mut at))?;
             let has_more = !is_over(text, at);
             if has_more && !self.takes_several {
                 let rest = text[at..].trim_ascii_start();
@@ -536,7 +542,7 @@ impl Connection {
                 }
                 continue;
             }
-            let answer = self.answer(own, &statement, &[]).await?;
+            let answer = self.answer(own, &statement, &[], turn).await?;
             if !self.session.programs.results.is_empty() {
                 Box::pin(self.show_results(Form::Text)).await?;
             }

@@ -10,6 +10,8 @@ use tidegate_access::auth::Role;
 use tidegate_databases::shards::Route;
 use tidegate_databases::{DEFAULT, Name};
 use tidegate_engine::Value;
+use tidegate_engine::parsing::aside;
+use tidegate_engine::request_cost::SCAN_SPEEDUP;
 use tidegate_front::seats::Seats;
 use tidegate_mysql_dialect::{MysqlError, Surroundings};
 use tidegate_mysql_functions::errors;
@@ -195,7 +197,9 @@ impl Session {
         {
             return Ok(());
         }
-        let mut mentions = Mentions::of(&statement.shape);
+        let mut mentions = aside(statement.shape.len() / SCAN_SPEEDUP, || {
+            Mentions::of(&statement.shape)
+        });
         mentions.selected |=
             is(&["SAVEPOINT"]) && (self.transaction.unbound.is_some() || !self.is_pinned());
         mentions.catalogue |= reads_database_variable(statement);

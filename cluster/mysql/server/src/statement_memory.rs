@@ -1,5 +1,6 @@
 //! The memory of a large statement, which is claimed before the statement is translated.
 
+use tidegate_engine::memory::claims::{self, Claim};
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, UNSCANNED_BYTES};
 use tidegate_engine::{Error, Value};
@@ -14,6 +15,39 @@ const OPERATION_BYTES: usize = 3_000;
 const BESIDE_BYTES: usize = 10 << 20;
 /// A statement of a stored program cannot wait, so it is not counted up to this cost.
 const NESTED_UNCOUNTED_BYTES: usize = 12 << 20;
+
+/// Returns false for a text that may begin or end a transaction, on which pipelined commands rely.
+pub(super) fn is_refusable(text: &[u8]) -> bool {
+    let begins_with = |verb: &&str| {
+        let head = text.trim_ascii_start().get(..verb.len());
+        head.is_some_and(|head| head.eq_ignore_ascii_case(verb.as_bytes()))
+    };
+    ["INSERT", "REPLACE", "UPDATE", "DELETE", "SELECT"]
+        .iter()
+        .any(begins_with)
+}
+
+/// Lets a long text wait before it is scanned. An overloaded node would otherwise spend its time on those that it refuses.
+pub(super) async fn turn(text: &[u8]) -> Result<Option<Claim>, MysqlError> {
+    if !is_refusable(text) {
+        return Ok(None);
+    }
+    let guess = request_cost::of_unscanned(text.len());
+    claims::claim(guess).await.map(Some).map_err(refusal)
+}
+
+/// Exchanges a [`turn`] for the memory of its statement, ahead of those that wait if that fits now.
+pub(super) async fn admit_in_turn(
+    statement: &Statement,
+    turn: Claim,
+) -> Result<Admission, MysqlError> {
+    let bytes = cost(statement, &[]);
+    drop(turn);
+    match claims::try_claim(bytes) {
+        Ok(claim) => Ok(claim.into()),
+        Err(_) => request_cost::admit(bytes, false).await.map_err(refusal),
+    }
+}
 
 /// Waits for the memory of a statement, or fails with error 1041.
 pub(super) async fn admit(

@@ -268,6 +268,7 @@ impl Database {
         Arc::strong_count(self) == 1
             && Arc::strong_count(&self.frontend) == 1
             && self.frontend.streams.is_empty()
+            && !self.demand.lock().has(Purpose::Following)
             && self.files.try_lock().is_ok()
     }
 
