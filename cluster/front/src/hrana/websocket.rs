@@ -59,13 +59,22 @@ const GOODBYE_MAX: Duration = Duration::from_secs(2);
 const PROTOCOL_ERROR: u16 = 1002;
 /// Close code for a client that fails authentication.
 const NOT_LET_IN: u16 = 1008;
-/// Close code and reason for a message that the node has no memory to receive.
-const TRY_LATER: u16 = 1013;
-const NO_ROOM: &str = "TIDEGATE_OVERLOADED: no memory for this message (node.memory); it was not run. Send less, or try again";
 /// Close code of a server that goes away.
 const GOING_AWAY: u16 = 1001;
-/// Its reason after a move.
-const DEPARTED: &str = "the database is on another shard now: connect again";
+
+/// The code and reason of a close that follows the answers to all requests that have run.
+type Ending = (u16, &'static str);
+
+const DEPARTED: Ending = (
+    GOING_AWAY,
+    "the database is on another shard now: connect again",
+);
+const STOPPING: Ending = (GOING_AWAY, "the node is shutting down");
+const REMOVED: Ending = (GOING_AWAY, "the node is not a member of the cluster");
+const NO_ROOM: Ending = (
+    1013,
+    "TIDEGATE_OVERLOADED: no memory for this message (node.memory); it was not run. Send less, or try again",
+);
 
 /// In a request's extensions: finds the connection's named database, once its client has authenticated.
 #[derive(Clone)]
@@ -112,8 +121,7 @@ pub async fn or_greeting(
         Ok(caller) => caller,
         Err(error) => return error_reply(&error),
     };
-    let bytes_max = usize::try_from(frontend.config.request_bytes_max).unwrap_or(usize::MAX);
-    let (response, opening) = match socket::accept(&mut parts, bytes_max).await {
+    let (response, opening) = match socket::accept(&mut parts, (&frontend.config).into()).await {
         Ok(accepted) => accepted,
         Err(rejection) => return rejection.into_response(),
     };
@@ -132,6 +140,11 @@ pub async fn or_greeting(
         }
     });
     response
+}
+
+/// Returns whether a read has failed because the node had no memory for the message.
+fn lacks_room(error: &Error) -> bool {
+    matches!(error, Error::Io(error) if error.kind() == ErrorKind::OutOfMemory)
 }
 
 #[derive(Deserialize)]
@@ -213,19 +226,20 @@ impl Connection {
         self.replies = replies;
         let stopping = self.frontend.stopping.clone();
         let removal = self.frontend.removal();
-        let (mut outstanding, mut ending) = (0, None::<&str>);
+        let (mut outstanding, mut ending) = (0, None::<Ending>);
         let mut too_late = std::pin::pin!(tokio::time::sleep(HELLO_MAX));
         let close = loop {
-            if let Some(why) = ending.filter(|_| outstanding == 0) {
-                break (GOING_AWAY, why.into());
+            if let Some((code, why)) = ending.filter(|_| outstanding == 0) {
+                break (code, why.into());
             }
             let is_stopping = ending.is_some();
             tokio::select! {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
                     let message = match message {
                         Some(Ok(message)) => message,
-                        Some(Err(Error::Io(error))) if error.kind() == ErrorKind::OutOfMemory => {
-                            break (TRY_LATER, NO_ROOM.into());
+                        Some(Err(error)) if lacks_room(&error) => {
+                            ending = Some(NO_ROOM);
+                            continue;
                         }
                         _ => return,
                     };
@@ -276,8 +290,8 @@ impl Connection {
                     break (NOT_LET_IN, "authentication failed".into());
                 }
                 // What is under way is answered still.
-                () = stopping.cancelled(), if !is_stopping => ending = Some("the node is shutting down"),
-                () = removal.cancelled(), if !is_stopping => ending = Some("the node is not a member of the cluster"),
+                () = stopping.cancelled(), if !is_stopping => ending = Some(STOPPING),
+                () = removal.cancelled(), if !is_stopping => ending = Some(REMOVED),
                 () = &mut departure, if !is_stopping => ending = Some(DEPARTED),
             }
         };

@@ -7,13 +7,16 @@ use std::io::{self, Cursor};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use tidegate_engine::request_cost::{STEP_BYTES, arriving_bytes_max, room_for};
+use tidegate_node::config::HttpConfig;
 use tidegate_replica::link::Link;
 use tokio::io::{AsyncBufRead, AsyncRead, AsyncWrite, BufReader, ReadBuf};
+use tokio::time::{Sleep, sleep};
 use tokio_tungstenite::tungstenite::protocol::frame::FrameHeader;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
+use tokio_util::task::AbortOnDropHandle;
 
 /// This is a multiple of four, so that the mask of a frame fits each of its fragments.
 const FRAGMENT_BYTES: usize = 16 << 10;
@@ -22,10 +25,18 @@ const HEADER_BYTES_MAX: usize = 14;
 /// The bytes of all incomplete messages.
 static ARRIVING: AtomicUsize = AtomicUsize::new(0);
 
+/// The bounds of one message.
+#[derive(Clone, Copy)]
+pub(super) struct Bounds {
+    pub bytes_max: usize,
+    /// A message that is counted in [`ARRIVING`] must grow by a step within this time.
+    pub step_time_max: Duration,
+}
+
 /// A client's link. Reading fails with [`io::ErrorKind::OutOfMemory`] behind a frame for which there is no room.
 pub(super) struct Intake {
     link: BufReader<Link>,
-    bytes_max: usize,
+    bounds: Bounds,
     /// The part of the next frame's header that has arrived.
     arrived: Vec<u8>,
     /// The current frame, and its bytes that are in no fragment yet.
@@ -36,33 +47,50 @@ pub(super) struct Intake {
     message_bytes: usize,
     /// The message's part of [`ARRIVING`].
     counted: usize,
-    room: Option<BoxFuture<'static, bool>>,
+    next_step: Option<Pin<Box<Sleep>>>,
+    /// The wait is a task, because it holds up other claims, and nobody polls this link while a reply is being sent.
+    room: Option<AbortOnDropHandle<bool>>,
     is_refused: bool,
 }
 
+impl From<&HttpConfig> for Bounds {
+    fn from(config: &HttpConfig) -> Self {
+        Self {
+            bytes_max: usize::try_from(config.request_bytes_max).unwrap_or(usize::MAX),
+            step_time_max: config.body_timeout,
+        }
+    }
+}
+
 impl Intake {
-    pub(super) fn new(link: Link, bytes_max: usize) -> Self {
+    pub(super) fn new(link: Link, bounds: Bounds) -> Self {
         Self {
             link: BufReader::new(link),
-            bytes_max,
+            bounds,
             arrived: Vec::new(),
             frame: None,
             header: Vec::new(),
             unread: 0,
             message_bytes: 0,
             counted: 0,
+            next_step: None,
             room: None,
             is_refused: false,
         }
     }
 
     fn poll_bytes(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        Poll::Ready(
-            match ready!(Pin::new(&mut self.link).poll_fill_buf(context))?.len() {
-                0 => Err(io::ErrorKind::UnexpectedEof.into()),
-                bytes => Ok(bytes),
+        match Pin::new(&mut self.link).poll_fill_buf(context)? {
+            Poll::Ready([]) => Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into())),
+            Poll::Ready(bytes) => Poll::Ready(Ok(bytes.len())),
+            Poll::Pending => match &mut self.next_step {
+                Some(due) => due
+                    .as_mut()
+                    .poll(context)
+                    .map(|()| Err(io::ErrorKind::TimedOut.into())),
+                None => Poll::Pending,
             },
-        )
+        }
     }
 
     fn poll_frame(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -75,7 +103,7 @@ impl Intake {
             {
                 let length = usize::try_from(length)
                     .ok()
-                    .filter(|it| *it <= self.bytes_max);
+                    .filter(|it| *it <= self.bounds.bytes_max);
                 self.frame = Some((header, length.ok_or(io::ErrorKind::InvalidData)?));
                 taken -= self.arrived.len() - cursor.position() as usize;
                 self.arrived.clear();
@@ -96,13 +124,13 @@ impl Intake {
             } else {
                 STEP_BYTES
             };
-            self.room = Some(Box::pin(
-                async move { fits && room_for(bytes).await.is_ok() },
-            ));
+            let room = tokio::spawn(async move { fits && room_for(bytes).await.is_ok() });
+            self.room = Some(AbortOnDropHandle::new(room));
         }
         if let Some(room) = &mut self.room {
-            self.is_refused = !ready!(room.as_mut().poll(context));
+            self.is_refused = !ready!(Pin::new(room).poll(context)).unwrap_or(false);
             self.room = None;
+            self.next_step = Some(Box::pin(sleep(self.bounds.step_time_max)));
         }
         if !self.is_refused {
             return Poll::Ready(Ok(()));
@@ -140,6 +168,7 @@ impl Intake {
     fn end_message(&mut self) {
         self.message_bytes = 0;
         if self.counted > 0 {
+            self.next_step = None;
             ARRIVING.fetch_sub(std::mem::take(&mut self.counted), Ordering::Relaxed);
         }
     }
@@ -199,18 +228,35 @@ impl AsyncWrite for Intake {
 #[cfg(test)]
 mod tests {
     use futures_util::{SinkExt, StreamExt};
-    use tokio_tungstenite::tungstenite::Message;
-    use tokio_tungstenite::tungstenite::protocol::Role;
+    use tokio_tungstenite::tungstenite::protocol::frame::Frame;
+    use tokio_tungstenite::tungstenite::{Error, Message};
 
-    use super::super::socket::over;
-    use super::{FRAGMENT_BYTES, STEP_BYTES};
+    use super::super::socket::{WebSocket, as_client, as_server};
+    use super::*;
+
+    async fn pair(at_once: usize, step_time_max: Duration) -> (WebSocket, WebSocket) {
+        let (near, far) = tokio::io::duplex(at_once);
+        let bounds = Bounds {
+            bytes_max: usize::MAX,
+            step_time_max,
+        };
+        let server = as_server(Box::new(far), bounds).await;
+        (as_client(Box::new(near)).await, server)
+    }
+
+    #[tokio::test]
+    async fn a_large_message_that_stalls_is_given_up() {
+        let (mut client, mut server) = pair(4 * STEP_BYTES, Duration::from_millis(10)).await;
+        let begun = Frame::message(vec![b' '; 2 * STEP_BYTES], OpCode::Data(Data::Text), false);
+        client.send(Message::Frame(begun)).await.expect("is sent");
+        let read = server.next().await.expect("is open");
+        assert!(matches!(read, Err(Error::Io(it)) if it.kind() == io::ErrorKind::TimedOut));
+    }
 
     #[tokio::test]
     async fn messages_arrive_unchanged_however_they_are_cut() {
         for at_once in [5, 100_000] {
-            let (near, far) = tokio::io::duplex(at_once);
-            let mut client = over(Box::new(near), Role::Client, None).await;
-            let mut server = over(Box::new(far), Role::Server, None).await;
+            let (mut client, mut server) = pair(at_once, Duration::from_secs(600)).await;
             for letters in [0, 1, 42, FRAGMENT_BYTES, STEP_BYTES / 2 + 1, 2] {
                 let message = Message::text("€".repeat(letters));
                 let (sent, read) = tokio::join!(client.send(message.clone()), server.next());

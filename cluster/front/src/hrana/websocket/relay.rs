@@ -17,12 +17,11 @@ use tidegate_engine::memory::Reservation;
 use tidegate_replica::link::Link;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::tungstenite::protocol::Role;
 
 use super::socket::{self, WebSocket, send};
 use super::{
-    Close, Connection, GOING_AWAY, NOT_LET_IN, PROTOCOL_ERROR, failed, greeting, say_goodbye,
-    send_close,
+    Close, Connection, Ending, GOING_AWAY, NO_ROOM, NOT_LET_IN, PROTOCOL_ERROR, STOPPING, failed,
+    greeting, lacks_room, say_goodbye, send_close,
 };
 use crate::Frontend;
 use crate::authentication::Caller;
@@ -47,8 +46,7 @@ pub async fn serve_relayed(
     caller: &Principal,
     departure: BoxFuture<'static, ()>,
 ) {
-    let bytes_max = usize::try_from(frontend.config.request_bytes_max).ok();
-    let socket = socket::over(Box::new(Watched::new(link)), Role::Server, bytes_max).await;
+    let socket = socket::as_server(Box::new(Watched::new(link)), (&frontend.config).into()).await;
     let connection = Connection {
         greeted: true,
         ..Connection::new(frontend, Caller::relayed(caller))
@@ -71,7 +69,7 @@ enum Own {
     Reply(Vec<u8>),
     Close(Close),
     /// A close, once all is answered.
-    Stop,
+    Stop(Ending),
 }
 
 struct Relay {
@@ -94,7 +92,7 @@ pub(super) async fn run(
         frontend: connection.frontend,
         unanswered: Mutex::default(),
     };
-    let (to_owner, from_owner) = socket::over(link, Role::Client, None).await.split();
+    let (to_owner, from_owner) = socket::as_client(link).await.split();
     let (mut to_client, mut from_client) = client.split();
     let (own, owed) = mpsc::channel(1);
     let close = tokio::select! {
@@ -127,9 +125,12 @@ impl Relay {
         let malformed = |why: &str| Own::Close((PROTOCOL_ERROR, why.to_owned()));
         let last = loop {
             let message = tokio::select! {
-                message = client.next() => message?.ok()?,
-                () = stopping.cancelled() => break Own::Stop,
-                () = removal.cancelled() => break Own::Stop,
+                message = client.next() => match message? {
+                    Err(error) if lacks_room(&error) => break Own::Stop(NO_ROOM),
+                    message => message.ok()?,
+                },
+                () = stopping.cancelled() => break Own::Stop(STOPPING),
+                () = removal.cancelled() => break Own::Stop(STOPPING),
             };
             let text = match message {
                 Message::Text(text) => Bytes::from(text),
@@ -169,12 +170,12 @@ impl Relay {
                 (Some(id), Err(error)) => {
                     // The requests behind a refused one must not run without it.
                     own.send(Own::Reply(failed(id, &error))).await.ok()?;
-                    break Own::Close((super::TRY_LATER, super::NO_ROOM.into()));
+                    break Own::Stop(NO_ROOM);
                 }
                 (Some(id), Ok(_held)) => {
                     self.unanswered().push_back(id);
                     if send(&mut owner, text).await.is_err() {
-                        break Own::Stop;
+                        break Own::Stop(STOPPING);
                     }
                 }
             }
@@ -190,10 +191,10 @@ impl Relay {
         client: &mut SplitSink<WebSocket, Message>,
         mut own: mpsc::Receiver<Own>,
     ) -> Option<Close> {
-        let mut is_stopping = false;
+        let mut ending = None::<Ending>;
         let closed = loop {
-            if is_stopping && self.unanswered().is_empty() {
-                return Some((GOING_AWAY, "the node is shutting down".into()));
+            if let Some((code, why)) = ending.filter(|_| self.unanswered().is_empty()) {
+                return Some((code, why.into()));
             }
             tokio::select! {
                 message = owner.next() => match message {
@@ -207,7 +208,7 @@ impl Relay {
                 own = own.recv() => match own? {
                     Own::Reply(reply) => send(client, reply.into()).await.ok()?,
                     Own::Close(close) => return Some(close),
-                    Own::Stop => is_stopping = true,
+                    Own::Stop(why) => ending = Some(why),
                 },
             }
         };

@@ -20,7 +20,7 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
-use super::intake::Intake;
+use super::intake::{Bounds, Intake};
 
 /// Read at once. So many bytes are cleared before each try, 128 KiB unless told.
 const READ_BYTES: usize = 16 << 10;
@@ -32,13 +32,13 @@ pub(super) type WebSocket = WebSocketStream<Link>;
 /// A connection that becomes a WebSocket once the response has been sent.
 pub(super) struct Opening {
     upgrade: Option<OnUpgrade>,
-    bytes_max: usize,
+    bounds: Bounds,
 }
 
-/// Checks a request for a WebSocket whose messages may have so many bytes, and gives the response.
+/// Checks a request for a WebSocket whose messages have these bounds, and gives the response.
 pub(super) async fn accept(
     request: &mut Parts,
-    bytes_max: usize,
+    bounds: Bounds,
 ) -> Result<(Response<Body>, Opening), WebSocketUpgradeRejection> {
     let upgrade = request.extensions.get::<OnUpgrade>().cloned();
     let checked = WebSocketUpgrade::from_request_parts(request, &()).await?;
@@ -55,19 +55,25 @@ pub(super) async fn accept(
     if let Some(protocol) = checked.selected_protocol() {
         headers.insert(header::SEC_WEBSOCKET_PROTOCOL, protocol.clone());
     }
-    Ok((response, Opening { upgrade, bytes_max }))
+    Ok((response, Opening { upgrade, bounds }))
 }
 
-/// One end of a connection whose handshake is done.
-pub(super) async fn over(link: Link, role: Role, bytes_max: Option<usize>) -> WebSocket {
+/// Returns the server's end of a connection whose handshake is done.
+pub(super) async fn as_server(link: Link, bounds: Bounds) -> WebSocket {
+    let intake = Box::new(Intake::new(link, bounds));
+    over(intake, Role::Server, Some(bounds.bytes_max)).await
+}
+
+/// Returns the client's end.
+pub(super) async fn as_client(link: Link) -> WebSocket {
+    over(link, Role::Client, None).await
+}
+
+async fn over(link: Link, role: Role, bytes_max: Option<usize>) -> WebSocket {
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BYTES)
         .max_message_size(bytes_max)
         .max_frame_size(bytes_max);
-    let link: Link = match role {
-        Role::Server => Box::new(Intake::new(link, bytes_max.unwrap_or(usize::MAX))),
-        Role::Client => link,
-    };
     WebSocketStream::from_raw_socket(link, role, Some(config)).await
 }
 
@@ -75,7 +81,7 @@ impl Opening {
     /// `None` when the client has gone.
     pub(super) async fn open(self) -> Option<WebSocket> {
         let socket = TokioIo::new(self.upgrade?.await.ok()?);
-        Some(over(Box::new(socket), Role::Server, Some(self.bytes_max)).await)
+        Some(as_server(Box::new(socket), self.bounds).await)
     }
 }
 
