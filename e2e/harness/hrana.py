@@ -80,11 +80,11 @@ def responses(reply: Reply, *requests: Request) -> list[Any]:
 
 
 class Hrana(Session):
-    """One stream. Each request has a connection of its own."""
+    """One stream. Each request has a connection of its own. `prefix` leads to a named database."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, prefix: str = "") -> None:
         super().__init__()
-        self.port = port
+        self.port, self.prefix = port, prefix
         self.baton: str | None = None
 
     def run(self, sql: str) -> Rows:
@@ -97,6 +97,6 @@ class Hrana(Session):
 
     def send(self, request: Request) -> Any:
         with Client(self.port) as client:
-            reply = client.call("/v3/pipeline", {"baton": self.baton, "requests": [request]})
+            reply = client.call(f"{self.prefix}/v3/pipeline", {"baton": self.baton, "requests": [request]})
         self.baton = reply.body.get("baton")
         return responses(reply, request)[0]

@@ -127,7 +127,8 @@ pub struct Session {
 /// The transaction at the primary.
 enum Forwarded {
     None,
-    Open(Box<(String, RemoteSession)>),
+    /// The last field counts it for [`Forwarder::has_transactions`].
+    Open(Box<(String, RemoteSession, Option<Arc<()>>)>),
     /// It was rolled back behind the client's back, who has not said ROLLBACK yet.
     Lost,
 }
@@ -667,7 +668,7 @@ impl Session {
                     false => forwarder.keep(of, remote),
                 }
             }
-            false => self.forwarded = Forwarded::Open(Box::new((of, remote))),
+            false => self.keep_open((of, remote)),
         }
         let has_run = match &answer.answer {
             Answer::Failed(failure) => failure.code != SCHEMA_CHANGED,
@@ -684,6 +685,14 @@ impl Session {
             Answer::Failed(failure) => Err(wire(failure)),
             answer => Ok(answer),
         }
+    }
+
+    fn keep_open(&mut self, (of, remote): (String, RemoteSession)) {
+        let counted = self
+            .forwarder
+            .as_ref()
+            .map(|it| it.open_transactions.clone());
+        self.forwarded = Forwarded::Open(Box::new((of, remote, counted)));
     }
 
     /// Keeps the cause of an error of this node's engine.
@@ -703,7 +712,7 @@ impl Session {
         match error {
             CallError::TooLarge(..) => {
                 if inside {
-                    self.forwarded = Forwarded::Open(Box::new(remote));
+                    self.keep_open(remote);
                 } else if self.holds_locks() {
                     self.locks.remote = Some(Box::new(remote));
                 }

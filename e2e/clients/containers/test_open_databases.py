@@ -75,6 +75,18 @@ class OpenDatabases(unittest.TestCase):
         for name in names:
             self.assertEqual(run(replica, name, COUNT), [(1001,)])
 
+    def test_a_replica_keeps_open_the_database_of_a_forwarded_transaction(self):
+        primary, replica = self.cluster(2048, 96)
+        first, *others = self.create(primary, 70, 1000)
+        with closing(Hrana(replica.client_port, f"/db/{first}")) as session:
+            session.run("BEGIN IMMEDIATE")
+            session.run(FILL.format(1))
+            for name in others:
+                run(primary, name, FILL.format(1000))
+            self.assertLess(open_databases(replica), open_databases(primary) - 5)
+            session.run("COMMIT")
+        self.assertEqual(run(primary, first, COUNT), [(1001,)])
+
     def test_short_statements_write_much_in_all_databases_at_once(self):
         primary, replica = self.cluster(256, 256)
         names = self.create(primary, 40)

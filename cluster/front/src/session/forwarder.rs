@@ -1,7 +1,7 @@
 //! A replica's connection to the primary, and its pool of idle forwarded sessions.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::{Freshness, Params, Role, Seq};
@@ -86,6 +86,8 @@ pub struct Forwarder {
     closing: Mutex<Option<(String, Instant)>>,
     /// Open, and between two calls, with the address of the primary that has them.
     idle: Mutex<Vec<(String, RemoteSession)>>,
+    /// Each session whose transaction is open at the primary holds a clone.
+    pub(super) open_transactions: Arc<()>,
 }
 
 impl Forwarder {
@@ -111,6 +113,7 @@ impl Forwarder {
             stopping,
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
+            open_transactions: Arc::default(),
             gap: Mutex::default(),
             samples: Samples::default(),
             awaited_epoch: AtomicU64::default(),
@@ -135,6 +138,12 @@ impl Forwarder {
             self.newest = Freshness::Linearizable;
         }
         self
+    }
+
+    /// Returns whether a client of this node has a transaction at the primary, which a closing here would end.
+    #[doc(hidden)]
+    pub fn has_transactions(&self) -> bool {
+        Arc::strong_count(&self.open_transactions) > 1
     }
 
     /// This node does not write itself: it is a replica, or closes its database.

@@ -74,7 +74,7 @@ impl Database {
     /// Counts a client's request once there is memory for it. The first of concurrent requests claims that for all, and
     /// an open transaction never waits.
     pub(super) async fn admit_request(&self) -> Result<Hold, Unavailable> {
-        if self.has_requests() || self.demand.is_busy() {
+        if self.has_requests() || self.demand.is_busy() || self.forwards_transactions() {
             return Ok(self.hold_request());
         }
         let claim = claim(WORK_BYTES).await.map_err(|error| Unavailable {
@@ -98,6 +98,9 @@ impl Database {
 
     /// Has it close to free its memory, unless a client would notice or it has changes to apply.
     pub(crate) fn shed(self: &Arc<Self>) -> bool {
+        if self.forwards_transactions() {
+            return false;
+        }
         let is_evicted = self.demand.evict();
         let is_paused = !self.lacks_changes() && self.demand.pause_following();
         if is_paused && self.lacks_changes() {
@@ -105,6 +108,11 @@ impl Database {
             self.note_fed();
         }
         is_evicted || is_paused
+    }
+
+    fn forwards_transactions(&self) -> bool {
+        let forwarder = self.frontend.forwarder.as_ref();
+        forwarder.is_some_and(|it| it.has_transactions())
     }
 
     fn lacks_changes(&self) -> bool {
