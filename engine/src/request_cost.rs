@@ -129,21 +129,29 @@ pub fn of_translated(sql: &str, operation_bytes: usize) -> usize {
 
 fn largest_statement(mut rest: &[u8], operation_bytes: usize) -> usize {
     let (mut largest, mut cost, mut item, mut follows_operand) = (0, 0, ITEM_BYTES, false);
+    // The body of a trigger is parsed whole, and ends with `; END`.
+    let (mut previous, mut is_in_trigger) = (&b""[..], false);
     while !rest.is_empty() {
         let token;
         (token, rest) = rest.split_at(token_length(rest));
         cost += token.len() * TEXT_COPIES;
         let is_operand = is_word(token[0]) || matches!(token[0], b'\'' | b'"' | b'`' | b'[');
+        let is = |word: &[u8], token: &[u8]| token.eq_ignore_ascii_case(word);
+        is_in_trigger |= is(b"trigger", token) && is(b"create", previous);
+        is_in_trigger &= !(is(b"end", token) && previous == b";");
         match token {
+            b";" if is_in_trigger => {}
             b";" => (largest, cost, item) = (usize::max(largest, cost), 0, ITEM_BYTES),
             b"," => cost += item,
             b"(" | b"+" | b"-" | b"*" | b"/" | b"%" if follows_operand => cost += operation_bytes,
-            _ if token.eq_ignore_ascii_case(b"in") => item = IN_ITEM_BYTES,
+            _ if is(b"in", token) => item = IN_ITEM_BYTES,
             // The two halves of a string around a doubled quote are one constant.
             _ if is_operand && rest.first() != Some(&b'\'') => cost += WORD_BYTES,
             _ => {}
         }
-        if !token[0].is_ascii_whitespace() {
+        let is_comment = token.len() > 1 && matches!(token[0], b'-' | b'/');
+        if !token[0].is_ascii_whitespace() && !is_comment {
+            previous = token;
             follows_operand = is_operand || token == b")";
         }
     }
@@ -215,6 +223,11 @@ mod tests {
         assert_eq!(of_sql(&string) / string.len(), TEXT_COPIES + 1);
         let script = "INSERT INTO t VALUES (1,2);".repeat(10_000);
         assert_eq!(of_sql(&script) / script.len(), 1);
+        let trigger = format!("CREATE TRIGGER g AFTER DELETE ON t BEGIN {script} /**/ END;");
+        assert!(of_sql(&trigger) / trigger.len() > 50);
+        let dump =
+            format!("CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT 1; -- a\n END; {script}");
+        assert_eq!(of_sql(&dump) / dump.len(), 1);
         assert_eq!(of_json(br#"["{\"{"]"#), 8 + OBJECT_BYTES + 4);
     }
 }

@@ -51,7 +51,9 @@ use tidegate_node::config::ConfigFlags;
 pub use tidegate_shell::{Failure, Output};
 use tidegate_shell::{address, database, sql, terminal, text, top, write_out};
 
-pub use allocator::{fit_into, govern_memory, note_jemalloc};
+pub use allocator::fit_into;
+#[doc(hidden)]
+pub use allocator::{govern_memory, note_jemalloc};
 pub use config::Preflight;
 pub use tidegate_node::error::Exit;
 

@@ -43,6 +43,15 @@ pub(crate) async fn claim_to_decode(json: &[u8]) -> Result<Admission, WireError>
     Ok(request_cost::admit(bytes, true).await?)
 }
 
+/// Waits until the process has room for a body of this length, and for the decoded copy without which none is served.
+#[doc(hidden)]
+pub async fn room_for_body(bytes: usize) -> Result<(), WireError> {
+    if bytes > STEP_BYTES {
+        request_cost::room_for(bytes.saturating_mul(2)).await?;
+    }
+    Ok(())
+}
+
 /// Memory for bodies.
 pub struct BodyBudget {
     units: Arc<Semaphore>,
@@ -129,10 +138,7 @@ impl BodyBudget {
             return Err(self.too_large());
         }
         let announced = announced.unwrap_or(0) as usize;
-        if announced > STEP_BYTES {
-            // No body is served without a decoded copy.
-            request_cost::room_for(announced.saturating_mul(2)).await?;
-        }
+        room_for_body(announced).await?;
         match tokio::time::timeout(self.time_max, self.collect(body, announced)).await {
             Ok(read) => {
                 let body = read?;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use axum::body::Bytes;
 use axum::response::Response;
 use serde_json::{Value, json};
+use tidegate_engine::request_cost;
 use tidegate_front::error::WireError;
 use tidegate_front::json_reply;
 use tidegate_node::blocking::blocking;
@@ -111,6 +112,7 @@ pub(crate) async fn push(
         _ => Vec::new(),
     };
     pages.truncate(count);
+    let _memory = request_cost::admit(pages.len() * FRAME_BYTES, false).await?;
     let compare = move || {
         let mut own = Vec::new();
         state.files.read(&pages, head, &mut own)?;

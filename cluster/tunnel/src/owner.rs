@@ -12,7 +12,7 @@ use tidegate_access::auth::Principal;
 use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::shards::Pass;
 use tidegate_front::authentication::{Authentication, Relayed};
-use tidegate_front::body::held_until_read;
+use tidegate_front::body::{held_until_read, room_for_body};
 use tidegate_front::error::WireError;
 use tidegate_front::hrana::websocket::{Whereabouts, serve_relayed};
 use tidegate_front::listener::{Endless, Place, Places, Routes};
@@ -113,6 +113,7 @@ impl Owner {
         let reading = async {
             let length = tunnel.length().await.map_err(|_| cut_off())?;
             let held = frontend.bodies.hold_body(length)?;
+            room_for_body(length).await?;
             let bytes = tunnel.exactly(length).await.map_err(|_| cut_off())?;
             Verdict::Ok(held_until_read(bytes, Some(held)))
         };

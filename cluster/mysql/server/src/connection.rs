@@ -562,7 +562,7 @@ impl Connection {
 
     async fn prepare(&mut self, text: &[u8]) -> Result<(), Broken> {
         let mut at = 0;
-        let (statement, _held) = self.scan(text, &mut at)?;
+        let (statement, _held) = aside(text.len() / SCAN_SPEEDUP, || self.scan(text, &mut at))?;
         if !is_over(text, at) {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
             return Err(MysqlError::of(errors::PARSE_ERROR, message).into());
