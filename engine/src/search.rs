@@ -20,6 +20,7 @@ pub(crate) mod computed;
 pub(crate) mod function;
 pub(crate) mod pragmas;
 pub(crate) mod queue;
+mod room;
 pub(crate) mod schema;
 mod shadows;
 pub(crate) mod words;

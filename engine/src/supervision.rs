@@ -67,6 +67,8 @@ struct Run {
     chain_bytes: Option<usize>,
     /// Of the largest row that it has read, or of its largest parameter, if that [`is_large`].
     large_bytes: usize,
+    /// What it has read from temporary files since the kernel was last asked.
+    read_back_bytes: usize,
     /// The size of its page cache, if that can hold a large row.
     cache_bytes: usize,
 }
@@ -186,6 +188,19 @@ pub(crate) fn may_allocate(bytes: usize) -> bool {
     with_run(fits).unwrap_or(true)
 }
 
+/// Returns false if the statement must not read so many bytes of a temporary file. A sort reads the first rows of all
+/// its runs, and then copies each, within one instruction.
+pub(crate) fn may_read_back(bytes: usize) -> bool {
+    let fits = |run: &mut Run| {
+        run.read_back_bytes += bytes;
+        let next = run.read_back_bytes + bytes;
+        let is_over = |limit| next > allowance(limit) && measure(next) + next > ceiling(limit);
+        run.is_out_of_memory |= memory::limit().is_some_and(is_over);
+        !run.is_out_of_memory
+    };
+    with_run(fits).unwrap_or(true)
+}
+
 /// True while this thread runs a client's statement in a database that has a size limit.
 pub(crate) fn has_size_limit() -> bool {
     let has = |run: &mut Run| {
@@ -231,7 +246,7 @@ impl Run {
         if now < *self.due.get_or_insert(now + INTERVAL) {
             return false;
         }
-        self.due = Some(now + INTERVAL);
+        (self.due, self.read_back_bytes) = (Some(now + INTERVAL), 0);
         let is_late = self.deadline.is_some_and(|deadline| now >= deadline);
         let is_killed = self.kill.take_if(|cancel| cancel.is_killed()).is_some();
         if is_late
@@ -295,7 +310,7 @@ fn allowance(limit: usize) -> usize {
 }
 
 /// An error of the statement, so that its client is told if the transaction ended with it.
-fn out_of_memory() -> Error {
+pub(crate) fn out_of_memory() -> Error {
     Error::Sql {
         code: "TIDEGATE_TOO_LARGE",
         message: "the statement was stopped because it needs more memory than this node has free \

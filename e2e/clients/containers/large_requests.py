@@ -131,6 +131,25 @@ class LargeRequests(unittest.TestCase):
         self.assertFalse(self.mysql(text(50)))
         self.assertEqual((self.count("h"), self.count("m")), (0, 0))
 
+    def run_sql(self, sql: str, *texts: str) -> bool:
+        return self.hrana(DOORS[0], {"sql": sql, "args": [{"type": "text", "value": it} for it in texts]})
+
+    def test_a_sort_larger_than_memory_is_stopped_only_if_its_rows_are_large(self) -> None:
+        fill = "INSERT INTO h SELECT randomblob({}) FROM generate_series(1, {})"
+        sorts = ("SELECT count(*) FROM (SELECT c FROM h GROUP BY c)", "CREATE INDEX i ON h (c)")
+        for size, fits in (500_000, False), (3_000, True):
+            self.assertTrue(self.run_sql("DELETE FROM h"))
+            for _ in range(3):
+                self.assertTrue(self.run_sql(fill.format(size, 90_000_000 // size)))
+            self.assertEqual([self.run_sql(it) for it in sorts], [fits] * 2, size)
+
+    def test_a_document_is_refused_only_if_its_distinct_terms_do_not_fit(self) -> None:
+        self.assertTrue(self.run_sql("CREATE VIRTUAL TABLE f USING fts5 (c)"))
+        for terms, fits in (1_200_000, False), (200_000, True):
+            document = " ".join(f"w{it % terms:06x}" for it in range(1_200_000))
+            self.assertEqual(self.run_sql("INSERT INTO f VALUES (?)", document), fits, terms)
+        self.assertEqual((self.count("f"), self.count("f('w000007')")), (1, 1))
+
     def test_nothing_runs_behind_a_refused_begin(self) -> None:
         write: Statement = {"type": "execute", "stmt": {"sql": "INSERT INTO h VALUES (1)"}}
         # The first batch is refused before it runs, and the second before it is decoded.

@@ -1,5 +1,5 @@
-//! Shows each call of the engine on a file to the [watchdog](crate::watchdog), and bounds the temporary files of
-//! databases that have a size limit.
+//! Shows each call of the engine on a file to the [watchdog](crate::watchdog), and bounds temporary files: the
+//! memory that their reads take, and their size in databases that have a size limit.
 
 use std::io;
 use std::path::PathBuf;
@@ -21,15 +21,18 @@ type Begun = tc::Result<tc::Completion>;
 
 pub(super) struct WatchedFile {
     file: Arc<dyn tc::File>,
+    is_temporary: bool,
     unsynced_bytes: AtomicU64,
     overdraft: Option<(Overdraft, PathBuf)>,
 }
 
 impl WatchedFile {
     pub(super) fn around(file: Arc<dyn tc::File>, path: &str) -> Arc<Self> {
-        let is_bounded = path.ends_with(TEMPORARY_FILE) && supervision::has_size_limit();
+        let is_temporary = path.ends_with(TEMPORARY_FILE);
+        let is_bounded = is_temporary && supervision::has_size_limit();
         Arc::new(Self {
             file,
+            is_temporary,
             unsynced_bytes: AtomicU64::new(0),
             overdraft: is_bounded.then(|| (Overdraft::of_temporary_file(), PathBuf::from(path))),
         })
@@ -67,6 +70,9 @@ fn with_errno(error: tc::LimboError) -> tc::LimboError {
 
 impl tc::File for WatchedFile {
     fn pread(&self, pos: u64, c: tc::Completion) -> Begun {
+        if self.is_temporary && !supervision::may_read_back(c.as_read().buf().len()) {
+            return Err(tc::LimboError::TooBig);
+        }
         watch(0, || self.file.pread(pos, c))
     }
 

@@ -42,6 +42,7 @@ pub(super) fn rebuild<R: Reads>(
     writer.delete_all(shadows).map_err(from_library)?;
     shadows.each_row(|shadows, id, values| {
         let texts = shadows.index.texts(values);
+        super::room::require(&shadows.index.table.declaration, &texts)?;
         writer.insert(shadows, id, &texts).map_err(from_library)
     })
 }

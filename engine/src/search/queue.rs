@@ -8,8 +8,8 @@ use std::collections::HashSet;
 
 use tidegate_fts::{Settings, Store, Writer};
 
-use super::checks;
 use super::shadows::{Index, Shadows, setting, text_of, value};
+use super::{checks, room};
 use crate::adapter::{Connection, Reads, recording};
 use crate::error::{Error, Result};
 use crate::names;
@@ -277,6 +277,7 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
+        room::require(&self.shadows.index.table.declaration, &texts)?;
         (self.writer.insert(self.shadows, id, &texts)).map_err(from_library)
     }
 
@@ -285,6 +286,7 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
+        room::require(&self.shadows.index.table.declaration, &texts)?;
         // After a rollback, release 0.2.0 has indexed rows without their folded words.
         let deleted = match self.shadows.index.table.words_stamp() {
             Some(_) => self.writer.delete_unranked(self.shadows, id, &texts),
