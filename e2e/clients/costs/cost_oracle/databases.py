@@ -4,7 +4,7 @@ import sqlite3
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from harness.hrana import CLOSE, Client, execute, responses, rows_of
+from harness.hrana import CLOSE, execute, responses, rows_of
 from harness.mysql import MySql
 from harness.servers import Node
 from harness.sessions import Rows, SqlError
@@ -77,11 +77,13 @@ class SqliteDatabase(Database):
 
 
 class HranaDatabase(Database):
-    """Each result of a node has the rows that its statement scanned."""
+    """Each result of a node has the rows that its statement scanned.
+
+    Each request has a connection of its own, because the node would close one that idles while other tables are filled.
+    """
 
     def __init__(self, node: Node, name: str) -> None:
         self.node, self.name = node, name
-        self.client = Client(node.client_port)
         self.rows_scanned = 0
         order(node, "create", name=name)
 
@@ -95,12 +97,11 @@ class HranaDatabase(Database):
         return self.rows_scanned
 
     def close(self) -> None:
-        self.client.close()
         order(self.node, "drop", name=self.name)
 
     def _send(self, *statements: Statement) -> list[Result]:
         requests = [execute(it.sql, *it.values) for it in statements]
-        reply = self.client.call(f"/db/{self.name}/v3/pipeline", {"requests": [*requests, CLOSE]})
+        reply = self.node.call(f"/db/{self.name}/v3/pipeline", {"requests": [*requests, CLOSE]})
         results = [it["result"] for it in responses(reply, *requests)]
         self.rows_scanned += sum(it["rows_scanned"] for it in results)
         return [Result(rows_of(it), it["affected_row_count"]) for it in results]
