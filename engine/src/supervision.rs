@@ -6,13 +6,15 @@
 //! and how much of it this thread has taken. Near the limit the statements that have taken much are
 //! stopped, and the others go on. A function that can make a huge value in one instruction asks
 //! [`may_allocate`] first. A statement that meets a large row or parameter is asked before each instruction from then
-//! on, because any of them may copy it.
+//! on, because any of them may copy it. Statements [take turns](Duty::for_statement) for such steps, so that no two
+//! count on the same free memory.
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::error::{Error, Result};
+use crate::memory::duties::Duty;
 use crate::memory::pressure::{ceiling, measure};
 use crate::memory::usage::{ThreadUsage, resident_bytes};
 use crate::memory::{self, Reservation};
@@ -21,6 +23,8 @@ use crate::memory::{self, Reservation};
 const INTERVAL: Duration = Duration::from_millis(1);
 /// A value below this size is made without asking.
 const UNASKED_BYTES: usize = 1 << 20;
+/// After this time, the memory of a turn has been taken and is measured.
+const TURN_MAX: Duration = Duration::from_secs(1);
 /// The longest text or blob, as in SQLite.
 const VALUE_BYTES_MAX: usize = 1_000_000_000;
 
@@ -41,6 +45,8 @@ thread_local! {
     static RUN: RefCell<Option<Run>> = const { RefCell::new(None) };
     /// What the process had lately, and when: reading it takes as long as a short statement.
     static RESIDENT: Cell<Option<(Instant, usize)>> = const { Cell::new(None) };
+    /// This thread's turn for the memory of its next steps, and when that began.
+    static TURN: RefCell<Option<(Duty, Instant)>> = const { RefCell::new(None) };
     static TIME_SLICE: RefCell<Option<TimeSlice>> = const { RefCell::new(None) };
 }
 
@@ -87,6 +93,7 @@ pub(crate) fn supervise<T>(statement: impl FnOnce() -> Result<T>) -> Result<T> {
     impl Drop for Ends {
         fn drop(&mut self) {
             RUN.set(None);
+            end_turn();
         }
     }
     RUN.set(Some(Run::default()));
@@ -166,6 +173,11 @@ pub(crate) fn note_result(bytes: usize) {
     with_run(|run| run.result_bytes = bytes);
 }
 
+/// The thread has taken its memory, or is about to wait for a client. Nobody must wait for its turn from now on.
+pub(crate) fn end_turn() {
+    TURN.take();
+}
+
 /// The answer to the engine, between two instructions.
 pub(crate) fn should_stop() -> bool {
     with_run(Run::should_stop).unwrap_or(false)
@@ -173,19 +185,16 @@ pub(crate) fn should_stop() -> bool {
 
 /// False when a value of this size must not be made. The next instructions will copy it.
 pub(crate) fn may_allocate(bytes: usize) -> bool {
-    if bytes < UNASKED_BYTES {
-        return true;
-    }
-    if bytes > VALUE_BYTES_MAX {
-        return false;
-    }
-    let fits = |run: &mut Run| {
-        let is_over =
-            |limit| bytes > allowance(limit) && measure(4 * bytes) + 4 * bytes > ceiling(limit);
-        run.is_out_of_memory |= memory::limit().is_some_and(is_over);
-        !run.is_out_of_memory
-    };
-    with_run(fits).unwrap_or(true)
+    bytes < UNASKED_BYTES
+        || bytes <= VALUE_BYTES_MAX
+            && with_run(|run| run.make_room(bytes, 4 * bytes)).unwrap_or(true)
+}
+
+/// Returns false if this thread must not take so much memory in one step. Outside a statement, the caller must
+/// call [`end_turn`] afterwards.
+pub(crate) fn may_take(bytes: usize) -> bool {
+    let fits = |run: &mut Run| run.make_room(bytes, bytes);
+    with_run(fits).unwrap_or_else(|| fits(&mut Run::default()))
 }
 
 /// Returns false if the statement must not read so many bytes of a temporary file. A sort reads the first rows of all
@@ -194,9 +203,7 @@ pub(crate) fn may_read_back(bytes: usize) -> bool {
     let fits = |run: &mut Run| {
         run.read_back_bytes += bytes;
         let next = run.read_back_bytes + bytes;
-        let is_over = |limit| next > allowance(limit) && measure(next) + next > ceiling(limit);
-        run.is_out_of_memory |= memory::limit().is_some_and(is_over);
-        !run.is_out_of_memory
+        run.make_room(next, next)
     };
     with_run(fits).unwrap_or(true)
 }
@@ -241,21 +248,43 @@ impl Run {
         is_first
     }
 
+    /// Waits until a statement whose own use is `own` may take `next` more bytes. Returns false if it must stop.
+    fn make_room(&mut self, own: usize, next: usize) -> bool {
+        let Some(limit) = memory::limit() else {
+            return true;
+        };
+        let has_turn =
+            TURN.with_borrow(|turn| turn.as_ref().is_some_and(|it| it.0.bytes() >= next));
+        if !has_turn && (UNASKED_BYTES..=ceiling(limit)).contains(&next) {
+            // A statement that kept its turn while it waited could wait for one that waits for it.
+            end_turn();
+            let Some(turn) = Duty::for_statement(next, limit, || self.is_ended(Instant::now()))
+            else {
+                self.is_out_of_memory = true;
+                return false;
+            };
+            TURN.set(Some((turn, Instant::now())));
+        }
+        self.is_out_of_memory |= own > allowance(limit)
+            && resident_bytes() + next > ceiling(limit)
+            && measure(next) + next > ceiling(limit);
+        !self.is_out_of_memory
+    }
+
+    fn is_ended(&self, now: Instant) -> bool {
+        self.deadline.is_some_and(|deadline| now >= deadline)
+            || self.cancel.as_ref().is_some_and(|it| it.is_cancelled())
+    }
+
     fn should_stop(&mut self) -> bool {
         let now = Instant::now();
         if now < *self.due.get_or_insert(now + INTERVAL) {
             return false;
         }
         (self.due, self.read_back_bytes) = (Some(now + INTERVAL), 0);
-        let is_late = self.deadline.is_some_and(|deadline| now >= deadline);
+        TURN.with_borrow_mut(|turn| turn.take_if(|(_, began)| now - *began > TURN_MAX));
         let is_killed = self.kill.take_if(|cancel| cancel.is_killed()).is_some();
-        if is_late
-            || is_killed
-            || self
-                .cancel
-                .as_ref()
-                .is_some_and(|cancel| cancel.is_cancelled())
-        {
+        if is_killed || self.is_ended(now) {
             return true;
         }
         let start = self.start.get_or_insert_with(Start::now);
@@ -279,9 +308,9 @@ impl Run {
                 // One instruction copies the value once more, or puts all copies so far into a record.
                 large => large.max(own.saturating_sub(large)),
             });
-            self.is_out_of_memory |= own > allowance(limit)
-                && resident + next > ceiling(limit)
-                && measure(next) + next > ceiling(limit);
+            if own > allowance(limit) && !self.make_room(own, next) {
+                return true;
+            }
         }
         let is_over = |slice: &mut Option<TimeSlice>| {
             slice.as_mut().is_some_and(|goes_on| !goes_on(cpu, elapsed))

@@ -5,6 +5,7 @@ import sqlite3
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from functools import partial
 
 from harness.hrana import CLOSE, Hrana, execute, responses, rows_of
 from harness.servers import Node
@@ -107,6 +108,21 @@ class OpenDatabases(unittest.TestCase):
             self.assertEqual(run(nodes[2], name, COUNT), [(1 + is_stored,)])
         nodes[0].converge()
         wait_for("memory to be returned", lambda: all(memory_mib(it.process.pid, "RssAnon") < 80 for it in nodes))
+
+    def test_statements_of_many_databases_do_not_count_on_the_same_free_memory(self):
+        (node,) = self.cluster(256)
+        names = self.create(node, 24)
+        for name in names:
+            run(node, name, "CREATE VIRTUAL TABLE f USING fts5 (c)")
+        for sql, clients in (
+            ("INSERT INTO t(b) VALUES (randomblob(3900000))", 24),
+            ("INSERT INTO t(b) VALUES (zeroblob(20000000))", 8),
+            ("UPDATE t SET a = 1", 8),
+            ("SELECT length(group_concat(printf('%01000d', value))) FROM generate_series(1, 20000)", 24),
+            ("INSERT INTO f SELECT group_concat('w' || value, ' ') FROM generate_series(1, 200000)", 12),
+        ):
+            with self.subTest(sql), ThreadPoolExecutor(clients) as pool:
+                self.assertIn(True, list(pool.map(partial(is_served, node, sql=sql), names[:clients])))
 
     def test_a_spilled_transaction_goes_on_after_its_commit_has_failed(self):
         primary, _ = self.cluster(256, 256)

@@ -2,7 +2,8 @@
 //! checks and backups.
 //!
 //! Such work is delayed, and never refused. It does not wait for the claims of clients, because they may be waiting for
-//! it, but further clients wait for its claim.
+//! it, but further clients wait for its claim. A running statement takes the same turns for the memory that it did not
+//! claim beforehand, and holds one only while it computes.
 
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -40,6 +41,45 @@ impl Duty {
         let bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
         let limit = pressure::limit().filter(|_| bytes > UNCLAIMED_BYTES)?;
         let bytes = bytes.saturating_mul(ROW_COPIES).min(limit / 3);
+        Self::wait(bytes, limit, |is_alone, waited| {
+            let wait_max = if is_alone {
+                ROOM_WAIT_MAX
+            } else {
+                TURN_WAIT_MAX
+            };
+            (waited > wait_max).then_some(true)
+        })
+    }
+
+    /// Blocks while other work may take the memory that a running statement needs next. Returns `None` if that lasts too
+    /// long, or the statement has been stopped. A statement that is alone gets its turn even if there is no room.
+    pub(crate) fn for_statement(
+        bytes: usize,
+        limit: usize,
+        is_stopped: impl Fn() -> bool,
+    ) -> Option<Self> {
+        // The memory of the others is free only a moment after their turn.
+        let mut room_due = Duration::ZERO;
+        Self::wait(bytes, limit, |is_alone, waited| {
+            if is_alone {
+                return (waited >= room_due).then_some(true);
+            }
+            room_due = waited + ROOM_WAIT_MAX;
+            (waited > TURN_WAIT_MAX || is_stopped()).then_some(false)
+        })
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.0.bytes()
+    }
+
+    /// While the bytes do not fit, `ends_wait` is told whether the work is alone and how long it has waited. It answers
+    /// whether the work goes on regardless, or `None` to wait further.
+    fn wait(
+        bytes: usize,
+        limit: usize,
+        mut ends_wait: impl FnMut(bool, Duration) -> Option<bool>,
+    ) -> Option<Self> {
         let (claim, began) = (Claim::force(bytes, limit), Instant::now());
         let running = if bytes <= limit / 16 {
             &SMALL_BYTES
@@ -47,19 +87,29 @@ impl Duty {
             &LARGE_BYTES
         };
         loop {
-            let (held, waited) = (pressure::measure(bytes), began.elapsed());
-            let enter = |others: usize| {
-                let fits = match others {
-                    0 => held + bytes <= ceiling(limit) || waited > ROOM_WAIT_MAX,
-                    _ => held + others + bytes <= limit / 4 * 3 || waited > TURN_WAIT_MAX,
-                };
-                fits.then_some(others + bytes)
+            let others = running.load(Relaxed);
+            let mark = match others {
+                0 => ceiling(limit),
+                _ => limit / 4 * 3,
             };
-            if running.fetch_update(Relaxed, Relaxed, enter).is_ok() {
-                return Some(Self(claim, running));
+            let fits = pressure::measure(bytes) + others + bytes <= mark;
+            match fits
+                .then_some(true)
+                .or_else(|| ends_wait(others == 0, began.elapsed()))
+            {
+                Some(true) => {
+                    let entered =
+                        running.compare_exchange(others, others + bytes, Relaxed, Relaxed);
+                    if entered.is_ok() {
+                        return Some(Self(claim, running));
+                    }
+                }
+                Some(false) => return None,
+                None => {
+                    super::note_shortage();
+                    std::thread::sleep(POLL);
+                }
             }
-            super::note_shortage();
-            std::thread::sleep(POLL);
         }
     }
 }

@@ -39,10 +39,11 @@ pub(super) fn rebuild<R: Reads>(
     shadows: &mut Shadows<'_, R>,
     writer: &mut Writer<'_>,
 ) -> Result<()> {
+    let room = super::room::Room;
     writer.delete_all(shadows).map_err(from_library)?;
     shadows.each_row(|shadows, id, values| {
         let texts = shadows.index.texts(values);
-        super::room::require(&shadows.index.table.declaration, &texts)?;
+        room.require(&shadows.index.table.declaration, &texts)?;
         writer.insert(shadows, id, &texts).map_err(from_library)
     })
 }

@@ -8,8 +8,9 @@ use std::collections::HashSet;
 
 use tidegate_fts::{Settings, Store, Writer};
 
+use super::checks;
+use super::room::Room;
 use super::shadows::{Index, Shadows, setting, text_of, value};
-use super::{checks, room};
 use crate::adapter::{Connection, Reads, recording};
 use crate::error::{Error, Result};
 use crate::names;
@@ -38,6 +39,7 @@ struct Queued<'r> {
 struct Pass<'s, 'a, R> {
     shadows: &'s mut Shadows<'a, R>,
     writer: Writer<'a>,
+    room: Room,
     settings: Settings,
     /// The rows of the content table that are done.
     seen: HashSet<i64>,
@@ -130,6 +132,7 @@ pub(super) fn apply<R: Reads>(shadows: &mut Shadows<'_, R>) -> Result<Option<i64
     let settings = shadows.settings()?;
     let mut pass = Pass {
         writer: Writer::open(&table.declaration, &settings, shadows).map_err(from_library)?,
+        room: Room,
         shadows,
         settings,
         seen: HashSet::new(),
@@ -277,7 +280,8 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
-        room::require(&self.shadows.index.table.declaration, &texts)?;
+        self.room
+            .require(&self.shadows.index.table.declaration, &texts)?;
         (self.writer.insert(self.shadows, id, &texts)).map_err(from_library)
     }
 
@@ -286,7 +290,8 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
-        room::require(&self.shadows.index.table.declaration, &texts)?;
+        self.room
+            .require(&self.shadows.index.table.declaration, &texts)?;
         // After a rollback, release 0.2.0 has indexed rows without their folded words.
         let deleted = match self.shadows.index.table.words_stamp() {
             Some(_) => self.writer.delete_unranked(self.shadows, id, &texts),
