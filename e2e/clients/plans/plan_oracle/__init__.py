@@ -1,0 +1,1 @@
+"""An oracle of plans. It finds the statements whose answer the planner changes."""
