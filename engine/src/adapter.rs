@@ -332,7 +332,21 @@ impl Connection {
         self.run(sql, params.iter().map(Value::as_ref), each)
     }
 
-    /// The same with borrowed parameters; text must be UTF-8.
+    /// Runs a query of the node until `each` breaks, and does not keep its program.
+    pub(crate) fn query_once(
+        &mut self,
+        sql: &str,
+        params: &[Value],
+        each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
+    ) -> Result<()> {
+        let mut statement = self.take_statement(sql)?;
+        let counted = self.counted;
+        let outcome = self.drive(&mut statement, params.iter().map(Value::as_ref), each);
+        self.counted = counted;
+        outcome.map(drop)
+    }
+
+    /// The same as [`Self::query`] with borrowed parameters; text must be UTF-8.
     pub fn run<'p>(
         &mut self,
         sql: &str,

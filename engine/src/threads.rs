@@ -38,6 +38,7 @@ pub(crate) mod members;
 mod named;
 pub(crate) mod outlet;
 mod passing;
+mod plans;
 pub(crate) mod queue;
 pub(crate) mod read_queue;
 pub(crate) mod reader;

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use turso_parser::ast::*;
 
 use super::facts_of::{inputs, key_terms, table_facts};
-use super::index_facts::{Indexed, key_parts, leading, without_nulls};
+use super::index_facts::{Indexed, leading, without_nulls};
+use super::index_shapes::Shape;
 use super::object_traits::Guards;
 use super::schema_facts::{
     Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, Trait, key,
@@ -62,8 +63,7 @@ impl Definition {
                     default: tidegate_sql::markers::default(statement),
                     duty: tidegate_sql::duties::Marker::of(statement),
                     without_nulls: without_nulls(columns, where_clause),
-                    key_parts: key_parts(idx_name.name.as_str(), columns)
-                        .filter(|_| where_clause.is_none()),
+                    shape: Shape::of_index(columns, where_clause.as_deref(), *unique),
                 });
                 let order = where_clause.is_none().then(|| leading(columns));
                 (idx_name, Object::Index { facts, order })

@@ -1,8 +1,8 @@
 //! Which columns are indexed and which are NOT NULL, for the rewrites that depend on that.
 
-use tidegate_sql::{forms, names};
 use turso_parser::ast::*;
 
+use super::index_shapes::Shape;
 use super::schema_facts::{SchemaFacts, TableFacts, key};
 use super::walk::{self, Reach};
 
@@ -14,44 +14,8 @@ pub(super) struct Indexed {
     indexes: Vec<Vec<String>>,
     /// Which of these columns descend.
     descending: Vec<Vec<bool>>,
-}
-
-/// A column of the hidden index of the keys of MySQL's columns.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Part {
-    pub column: String,
-    /// The mark of its key, in quotes. Without one the index has the column itself.
-    pub mark: Option<String>,
-}
-
-/// The column and the mark, if this is a key as an index has it.
-pub(super) fn keyed_column(expr: &Expr) -> Option<(&Expr, &Expr)> {
-    match expr {
-        Expr::FunctionCall { name, args, .. } if name.as_str() == forms::KEY_FUNCTION => {
-            match args.as_slice() {
-                [column, mark] => Some((column, mark)),
-                _ => None,
-            }
-        }
-        _ => None,
-    }
-}
-
-/// The parts of an index, if it is such a one.
-pub(super) fn key_parts(index: &str, columns: &[SortedColumn]) -> Option<Vec<Part>> {
-    names::is_auxiliary(index).then(|| columns.iter().map(part).collect())?
-}
-
-fn part(sorted: &SortedColumn) -> Option<Part> {
-    let keyed = keyed_column(&sorted.expr);
-    let (Expr::Id(name) | Expr::Name(name)) = keyed.map_or(&*sorted.expr, |(column, _)| column)
-    else {
-        return None;
-    };
-    Some(Part {
-        column: key(name.as_str()),
-        mark: keyed.map(|(_, mark)| mark.to_string()),
-    })
+    /// The indexes of its PRIMARY KEY and UNIQUE constraints.
+    pub(super) constraints: Vec<Shape>,
 }
 
 impl Indexed {
@@ -66,6 +30,7 @@ impl Indexed {
         else {
             return table;
         };
+        table.constraints = Shape::of_constraints(columns, constraints);
         for column in columns {
             let name = key(column.col_name.as_str());
             for constraint in &column.constraints {
@@ -118,6 +83,14 @@ impl SchemaFacts {
                 .any(|index| index.starts_with(&wanted) && (keyed.is_none() || *index == wanted))
     }
 
+    /// True when an index has this column behind some of the `equal` ones, or in front.
+    pub(super) fn is_ordered_behind(&self, table: &str, equal: &[String], column: &str) -> bool {
+        let follows = |(index, _): (&Vec<String>, _)| {
+            index.iter().find(|it| !equal.contains(it)) == Some(&key(column))
+        };
+        self.is_ordered_by(table, &[column]) || self.index_orders(table).any(follows)
+    }
+
     /// The leading columns of each index of a table, and which of them descend.
     pub(super) fn index_orders(
         &self,
@@ -125,21 +98,6 @@ impl SchemaFacts {
     ) -> impl Iterator<Item = (&Vec<String>, &Vec<bool>)> {
         let indexed = self.indexed.get(&key(table)).into_iter();
         indexed.flat_map(|table| table.indexes.iter().zip(&table.descending))
-    }
-
-    /// The folded columns of each unique key that holds all rows and has only plain columns.
-    pub(super) fn unique_keys(&self, table: &str) -> Vec<Vec<String>> {
-        let declared = self.table(table).into_iter().flat_map(|it| &it.keys);
-        let created = self
-            .indexes_of(table)
-            .filter(|it| !it.has_expression && matches!(it.unique_terms, Some((_, None))))
-            .map(|it| &it.unique_inputs);
-        let is_plain = |names: &&Vec<String>| {
-            self.index_orders(table).any(|(index, _)| {
-                index.len() == names.len() && index.iter().all(|it| names.contains(it))
-            })
-        };
-        declared.chain(created).filter(is_plain).cloned().collect()
     }
 
     /// The first column of each index. `None` unless all indexes hold all rows and begin with a plain column.
@@ -154,13 +112,6 @@ impl SchemaFacts {
             index.first().or(collated).map(|name| key(name))
         };
         (known.len() == count).then(|| known.iter().enumerate().map(first).collect())?
-    }
-
-    /// The indexes that a table has of the keys of MySQL's columns.
-    pub(super) fn key_indexes(&self, table: &str) -> Vec<(&String, &Vec<Part>)> {
-        let own = self.named_indexes_of(table);
-        own.filter_map(|(name, index)| Some((name, index.key_parts.as_ref()?)))
-            .collect()
     }
 
     /// The folded names of the columns that a table's generated columns and the expressions of its indexes read.

@@ -51,6 +51,7 @@ mod foreign_keys;
 mod functions;
 mod generated;
 mod index_facts;
+mod index_shapes;
 mod inspected;
 mod instead_of;
 mod joined_upserts;
@@ -81,6 +82,7 @@ mod refusals;
 mod replace_cycles;
 mod rewrite;
 mod row_id_targets;
+mod samples;
 mod scan;
 mod schema_changes;
 mod schema_facts;
@@ -144,6 +146,8 @@ pub use traced::Tracing;
 pub use without_rowid::is_without_rowid;
 pub use workarounds::exact_indexes::ExactIndex;
 pub use workarounds::local_times::query_in_zone;
+#[doc(hidden)]
+pub use workarounds::planner::Plan;
 pub use workarounds::planner::set_query_rewrites;
 pub use workarounds::row_by_row::KeyedWrite;
 pub use workarounds::upsert_subqueries::inner_queries;
@@ -193,12 +197,14 @@ pub fn inspect_with_outline(
             "the text holds more than one statement".into(),
         ));
     }
-    let (inspected, command) = match exact {
+    let (inspected, mut command) = match exact {
         Some(_) => inspect_with_exact_like(&piece, facts, limits)?,
         None => inspect_piece(&piece, facts, limits)?,
     };
     let outline = command.as_ref().map(|c| Outline::of(c, &inspected, facts));
     let mut outline = outline.unwrap_or_default();
+    outline.has_choices = (command.as_mut().map(rewrite::statement_of))
+        .is_some_and(|it| workarounds::planner::has_choices(it));
     if matches!(inspected.kind, Kind::Ddl(_)) && sql.contains('"') {
         let (mut declared, _) = parse_piece(&piece)?;
         let declared = rewrite::statement_of(&mut declared);

@@ -55,6 +55,9 @@ pub struct Outline {
     /// The tables with a stored expression that it can change, and whether it can store rows there or only delete them.
     #[doc(hidden)]
     pub computing: BTreeSet<(String, bool)>,
+    /// It reads tables, so a [`Plan`](crate::Plan) may make it faster.
+    #[doc(hidden)]
+    pub has_choices: bool,
     /// Each row after its first would get a wrong `last_insert_rowid()`.
     pub(super) is_for_one_row: bool,
     /// What only the MySQL listener could do for it.
@@ -210,6 +213,7 @@ impl Outline {
             resolution: write.resolution,
             count,
             changes_more,
+            has_choices: false,
             uncounted_deletes: uncounted.into_iter().cloned().collect(),
             may_keep_rows,
             may_miss_orphans: may_miss_orphans(steps, facts),

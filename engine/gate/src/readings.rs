@@ -165,7 +165,10 @@ impl SchemaFacts {
     /// The facts of a whole schema.
     fn followed_by<'t>(&self, texts: impl Iterator<Item = (&'t str, &'t str)>) -> Self {
         let tables = self.stored.keys().filter(|table| *table != OTHERS);
-        let mut facts = Self::default();
+        let mut facts = Self {
+            samples: self.samples.clone(),
+            ..Self::default()
+        };
         facts.add_texts(
             texts,
             &tables.flat_map(|table| self.stored_under(table)).collect(),

@@ -61,6 +61,7 @@ pub struct SchemaFacts {
     pub(super) has_exact_forms: bool,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
+    pub(super) samples: super::samples::Samples,
 }
 
 /// What tables are found by.
@@ -221,8 +222,7 @@ pub(super) struct IndexFacts {
     pub default: Option<(String, Expr)>,
     /// What it says, if it marks a duty of the MySQL listener.
     pub duty: Option<tidegate_sql::duties::Marker>,
-    /// Its parts, if it is the hidden index of the keys of MySQL's columns.
-    pub key_parts: Option<Vec<super::index_facts::Part>>,
+    pub shape: super::index_shapes::Shape,
     /// The folded names of its columns for which its condition says IS NOT NULL.
     pub without_nulls: Vec<String>,
 }

@@ -21,6 +21,8 @@ pub mod defaults;
 pub mod duties;
 pub mod error;
 pub mod forms;
+#[doc(hidden)]
+pub mod hints;
 pub mod markers;
 pub mod names;
 pub mod rules;

@@ -11,15 +11,16 @@ use crate::supervision;
 use crate::value::Value;
 
 impl Connection {
-    /// The further parameters of each step. `None` where the write can run as a whole.
+    /// The further parameters of each step, which `rows` finds. `None` where the write can run as a whole.
     pub(crate) fn steps_of(
         &mut self,
         write: &KeyedWrite,
+        rows: &str,
         bindings: Bindings<'_>,
         written: Option<&Parameters>,
     ) -> Result<Option<Vec<Vec<Value>>>> {
         let (mut steps, mut last, mut ascend) = (Vec::new(), None, true);
-        self.run_rewritten(&write.rows, bindings, written, None, None, |row| {
+        self.run_rewritten(rows, bindings, written, None, None, |row| {
             let id = row.get(0).as_integer();
             if id == last {
                 steps.pop();

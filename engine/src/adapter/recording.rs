@@ -1,11 +1,13 @@
-//! The time, random values and row ids of a statement, kept so that it can run again with the same ones.
+//! The time, random values, row ids and plans of a statement, kept so that it can run again with the same ones.
 //!
 //! The engine asks for them on the thread that runs the statement, also for defaults and triggers. The salts of the
 //! write-ahead log are drawn as `random()` is, but do not pass the dialect, which is where `random()` is recorded.
 
 use std::cell::RefCell;
+use std::sync::Arc;
 
 use turso_core as tc;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The function that gives the row id of an INSERT: its argument, or the next reserved id if that is NULL.
 pub(crate) const ROW_ID: &str = "_tidegate_row_id";
@@ -20,6 +22,8 @@ pub(crate) struct Recording {
     first_id: Option<i64>,
     /// In order. Once the first run is [settled](Self::settle_ids), only those that became no row's.
     ids: Vec<i64>,
+    /// The digest of each text that has run, with the text of its plan.
+    plans: Vec<(u64, Option<Arc<str>>)>,
     is_settled: bool,
     is_incomplete: bool,
 }
@@ -77,7 +81,8 @@ impl Recording {
     }
 
     pub(crate) fn size_bytes(&self) -> usize {
-        self.random.capacity() + self.ids.capacity() * size_of::<i64>()
+        let plans = self.plans.iter().flat_map(|it| &it.1).map(|it| it.len());
+        self.random.capacity() + self.ids.capacity() * size_of::<i64>() + plans.sum::<usize>()
     }
 }
 
@@ -93,6 +98,22 @@ pub(crate) fn at_one_time<T>(run: impl FnOnce() -> T) -> T {
         Some(()) => run(),
         None => Recording::default().play(run),
     }
+}
+
+/// Returns the planned text that is recorded for a statement, or records the fresh one.
+pub(crate) fn planned(sql: &str, fresh: Option<&Arc<str>>) -> Option<Arc<str>> {
+    let recorded = playing(|playing| {
+        let (plans, digest) = (&mut playing.recording.plans, xxh3_64(sql.as_bytes()));
+        let recorded = plans
+            .iter()
+            .find(|it| it.0 == digest)
+            .map(|it| it.1.clone());
+        if recorded.is_none() {
+            plans.push((digest, fresh.cloned()));
+        }
+        recorded
+    });
+    recorded.flatten().unwrap_or_else(|| fresh.cloned())
 }
 
 /// The time for a statement.

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
 use tidegate_sql::duties::Marker;
+use tidegate_sql::hints::Hint;
 use tidegate_sql::shared_map::SharedMap;
 
 use crate::adapter::Connection;
@@ -20,6 +21,7 @@ use crate::schema::texts;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
+use crate::threads::plans::Plans;
 
 /// Statements remembered. When full, the memory starts anew: rare, and cheaper than order.
 const REMEMBERED_MAX: usize = 2_048;
@@ -34,7 +36,7 @@ const REMEMBERED_SQL_BYTES_MAX: usize = 64 << 10;
 /// The facts of one version of the schema.
 pub(crate) struct Facts {
     version: i64,
-    facts: Opaque<SchemaFacts>,
+    facts: Arc<Opaque<SchemaFacts>>,
     remembered: Mutex<Remembered>,
     pub(super) catalog: Catalog,
     /// Of tables and columns, in lower case, with how many have each.
@@ -94,7 +96,7 @@ impl Facts {
     fn new(facts: SchemaFacts, names: SharedMap<String, i64>, share: PlanShare) -> Self {
         Self {
             version: facts.version(),
-            facts: Opaque::new(facts),
+            facts: Arc::new(Opaque::new(facts)),
             remembered: Mutex::new(Remembered {
                 share,
                 ..Remembered::default()
@@ -127,6 +129,11 @@ impl Facts {
         &self.facts
     }
 
+    /// Returns the place for the plans of a statement under this schema.
+    pub(super) fn plans(&self, hints: Vec<Hint>) -> Plans {
+        Plans::new(&self.facts, hints)
+    }
+
     /// What in the schema would not replicate.
     pub(crate) fn objections(&self) -> &[Objection] {
         self.facts.objections()
@@ -142,13 +149,13 @@ impl Facts {
     pub(crate) fn inspect(&self, sql: &str, limits: &Limits) -> Result<Arc<Known>> {
         if sql.len() > REMEMBERED_SQL_BYTES_MAX {
             return statement_gate::inspect_with_outline(sql, &self.facts, limits)
-                .map(|inspected| Arc::new(Known::of_text(inspected, sql)));
+                .map(|inspected| Arc::new(Known::of_text(inspected, sql, self)));
         }
         if let Some(known) = self.remembered(sql) {
             return Ok(known);
         }
         let inspected = statement_gate::inspect_with_outline(sql, &self.facts, limits)?;
-        let known = Arc::new(Known::of_text(inspected, sql));
+        let known = Arc::new(Known::of_text(inspected, sql, self));
         let mut remembered = self.lock();
         if remembered.texts.len() >= REMEMBERED_MAX
             || remembered.bytes >= REMEMBERED_BYTES_MAX

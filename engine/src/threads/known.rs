@@ -5,12 +5,16 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use tidegate_sql::hints::Hint;
+
 use crate::adapter::Interval;
 use crate::foreign_key_switch::foreign_keys_of;
 use crate::mysql_report::request_of;
 use crate::statement_gate::{Inspected, KeyedWrite, Outline, Parameters};
 use crate::threads::access::{Access, ReservingInsert};
+use crate::threads::facts::Facts;
 use crate::threads::named::Naming;
+use crate::threads::plans::Plans;
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
 /// away), so it is few at first, and more each time that the next try is slow as well.
@@ -47,6 +51,8 @@ pub(crate) struct Known {
     pub(super) is_strict: Option<bool>,
     /// The column that it lacks if double quotes make only names.
     pub(super) missing_column: OnceLock<Option<String>>,
+    /// It is `None` for a statement that reads no table.
+    pub(super) plans: Option<Plans>,
     /// What its tree says.
     pub(crate) outline: Outline,
     /// As the client's text numbers and names them. `None` for a text of our own.
@@ -91,6 +97,7 @@ impl Known {
             emptied: OnceLock::new(),
             naming: OnceLock::new(),
             missing_column: OnceLock::new(),
+            plans: None,
             foreign_keys: None,
             is_strict: None,
             parameters: None,
@@ -100,8 +107,13 @@ impl Known {
     }
 
     /// The same with what the client's own text says beside the statement.
-    pub(crate) fn of_text((inspected, outline): (Inspected, Outline), sql: &str) -> Self {
+    pub(super) fn of_text(
+        (inspected, outline): (Inspected, Outline),
+        sql: &str,
+        facts: &Facts,
+    ) -> Self {
         Self {
+            plans: outline.has_choices.then(|| facts.plans(Hint::all_in(sql))),
             outline,
             foreign_keys: foreign_keys_of(sql),
             is_strict: request_of(sql),
@@ -137,7 +149,7 @@ impl Known {
 
     /// True when this run may be tried where it arrives. Counts the runs until that is so.
     pub(crate) fn may_run_here(&self) -> bool {
-        if self.is_light.get() != Some(&true) {
+        if self.is_light.get() != Some(&true) || !self.plans.as_ref().is_none_or(Plans::is_ready) {
             return false;
         }
         let one_less = |runs: u32| runs.checked_sub(1);

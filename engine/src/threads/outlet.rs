@@ -80,12 +80,14 @@ impl<'a> Outlet<'a> {
         statement::supervised(connection, statement, of_piece.time_max, |connection| {
             // The engine's own limit would count the waits for the client.
             connection.set_query_timeout(Duration::ZERO);
-            let columns = connection.describe(statement.sql())?.columns;
-            pieces.piece.columns.clone_from(&columns);
-            let bindings = statement::watch(connection, statement)?;
-            let written = statement.inspected.parameters.as_ref();
-            let each = |row: &Row<'_>| pieces.push(row);
-            connection.run_rewritten(statement.sql(), bindings, written, None, None, each)?;
+            let columns = statement.run_planned(connection, |connection, sql, bindings| {
+                let columns = connection.describe(sql)?.columns;
+                pieces.piece.columns.clone_from(&columns);
+                let written = statement.inspected.parameters.as_ref();
+                let each = |row: &Row<'_>| pieces.push(row);
+                connection.run_rewritten(sql, bindings, written, None, None, each)?;
+                Ok(columns)
+            })?;
             if !pieces.piece.rows.is_empty() {
                 pieces.memory.resize(pieces.cost);
                 pieces.send()?;
@@ -123,6 +125,7 @@ impl Pieces<'_> {
     fn reserve(&mut self) -> Result<()> {
         let since = Instant::now();
         while !self.memory.try_resize(self.cost) {
+            supervision::end_turn();
             self.check()?;
             if since.elapsed() >= self.of_piece.time_max {
                 return Err(Error::Overloaded(NO_RESULT_MEMORY.into()));
@@ -135,6 +138,7 @@ impl Pieces<'_> {
 
     /// Waits until the session asks for the piece.
     fn send(&mut self) -> Result<()> {
+        supervision::end_turn();
         let (since, idle_max) = (Instant::now(), self.limits.idle_max);
         let ask = loop {
             self.check()?;

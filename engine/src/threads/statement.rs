@@ -22,6 +22,7 @@ use crate::streaming::NO_RESULT_MEMORY;
 use crate::supervision::{stop_at, supervise};
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::known::Known;
+use crate::threads::plans::{Plans, Text};
 use crate::threads::rows::Rows;
 
 /// How often an idle thread looks whether memory was released, while a read waits for that.
@@ -68,6 +69,24 @@ impl Statement {
     /// The text to run.
     pub(crate) fn sql(&self) -> &str {
         self.rewritten.as_deref().unwrap_or(&self.inspected.sql)
+    }
+
+    /// Calls `run` with the text of its plan, and with its parameters.
+    pub(super) fn run_planned<T>(
+        &self,
+        connection: &mut Connection,
+        mut run: impl FnMut(&mut Connection, &str, Bindings<'_>) -> Result<T>,
+    ) -> Result<T> {
+        let text = (self.rewritten.as_deref()).map_or(Text::Inspected(self.sql()), Text::Rewritten);
+        Plans::run(
+            self.inspected.plans.as_ref(),
+            connection,
+            text,
+            |connection, sql| {
+                let bindings = watch(connection, self, sql)?;
+                run(connection, sql, bindings)
+            },
+        )
     }
 
     /// Bytes it occupies while it waits.
@@ -245,21 +264,22 @@ pub(crate) fn run_waiting(
 }
 
 /// Sets how often the statement is checked, and returns its parameters.
-pub(super) fn watch<'s>(
+fn watch<'s>(
     connection: &mut Connection,
     statement: &'s Statement,
+    sql: &str,
 ) -> Result<Bindings<'s>> {
     let known = &statement.inspected.interval;
     let interval = match known.get() {
         Some(interval) => *interval,
-        None => connection.interval_for(statement.sql())?,
+        None => connection.interval_for(sql)?,
     };
     connection.supervise(*known.get_or_init(|| interval));
     let bindings = Bindings {
         positional: &statement.params.positional,
         named: &statement.params.named,
     };
-    connection.supervise_parameters(statement.sql(), bindings);
+    connection.supervise_parameters(sql, bindings);
     Ok(bindings)
 }
 
@@ -269,11 +289,10 @@ fn collect(
     keyed: Option<&KeyedWrite>,
     bytes_max: usize,
 ) -> Result<ResultSet> {
-    let bindings = watch(connection, statement)?;
     let mut result = ResultSet::default();
     let mut rows = Rows::new(bytes_max, statement.cancel.take_memory());
     let rows_read = &mut result.rows_read;
-    let each = |row: &Row<'_>| {
+    let mut each = |row: &Row<'_>| {
         // The one way for a test to have a panic in the middle of a statement.
         #[cfg(test)]
         assert!(!statement.sql().contains("panic here"), "wanted by a test");
@@ -290,18 +309,22 @@ fn collect(
     let columns = &mut result.columns;
     let written = statement.inspected.parameters.as_ref();
     let tracing = statement.inspected.outline.tracing.as_ref();
-    let steps = keyed.map(|write| connection.steps_of(write, bindings, written));
-    let changes = match keyed.zip(steps.transpose()?.flatten()) {
-        Some(steps) => connection.run_steps(steps, bindings, written, tracing, columns, each)?,
-        None => connection.run_rewritten(
-            statement.sql(),
-            bindings,
-            written,
-            tracing,
-            Some(columns),
-            each,
-        )?,
-    };
+    let changes = statement.run_planned(connection, |connection, sql, bindings| {
+        let steps = keyed.map(|write| {
+            let plans = statement.inspected.plans.as_ref();
+            Plans::run(plans, connection, Text::Keys(&write.rows), |it, rows| {
+                it.steps_of(write, rows, bindings, written)
+            })
+        });
+        match keyed.zip(steps.transpose()?.flatten()) {
+            Some(steps) => {
+                connection.run_steps(steps, bindings, written, tracing, columns, &mut each)
+            }
+            None => {
+                connection.run_rewritten(sql, bindings, written, tracing, Some(columns), &mut each)
+            }
+        }
+    })?;
     result.changes = u64::try_from(changes).unwrap_or(0);
     let (rows, memory) = rows.finish().map_err(|bytes| {
         statement.cancel.note_lacking(bytes);

@@ -3,11 +3,11 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::adapter::Connection;
-use tidegate_engine::statement_gate::{Limits, SchemaFacts, inspect, set_query_rewrites};
+use tidegate_engine::statement_gate::{Limits, Plan, SchemaFacts, inspect, set_query_rewrites};
 
 use crate::bed::{Bed, rows, run_all};
 
-const SCHEMA: [&str; 11] = [
+const SCHEMA: [&str; 13] = [
     "CREATE TABLE ship(id INTEGER PRIMARY KEY, name TEXT COLLATE NOCASE, built TEXT NOT NULL, tons INT)",
     "CREATE TABLE cargo(id INTEGER PRIMARY KEY, ship INT NOT NULL, port INT, weight INT)",
     "CREATE TABLE berth(port INT, quay INT, ship INT, PRIMARY KEY (port, quay))",
@@ -19,11 +19,19 @@ const SCHEMA: [&str; 11] = [
     "CREATE VIEW large AS SELECT id, name FROM ship WHERE tons > 1000",
     "CREATE VIEW loads AS SELECT ship, sum(weight) AS weight FROM cargo GROUP BY ship",
     "INSERT INTO cargo SELECT value, value, value, 1 FROM generate_series(1, 2000)",
+    "INSERT INTO berth SELECT id % 2, id, nullif(id, 9) FROM cargo",
+    "INSERT INTO crew SELECT id, 'mate', id % 2, id FROM cargo",
 ];
 
 fn rewritten(connection: &mut Connection, sql: &str) -> String {
     let facts = SchemaFacts::read(connection).unwrap();
-    inspect(sql, &facts, &Limits::default()).unwrap().sql
+    let sql = inspect(sql, &facts, &Limits::default()).unwrap().sql;
+    let mut read = |sql: &str, values: &[Value], each: &mut dyn FnMut(Vec<Value>) -> bool| {
+        connection.query_all(sql, values)?.into_iter().all(each);
+        Ok(())
+    };
+    let plan = Plan::of(&sql, &[], &facts, &mut read).unwrap();
+    plan.sql.map_or(sql, |it| it.to_string())
 }
 
 /// What `of` says about the statement as it is written, and as it is rewritten.
@@ -65,7 +73,6 @@ fn costs(statements: &[String]) -> Vec<(u64, u64)> {
     run_all(
         &mut connection,
         &[
-            "INSERT INTO berth SELECT id % 2, id, nullif(id, 9) FROM cargo",
             "UPDATE cargo SET port = NULL WHERE id IN (3, 4)",
             "CREATE INDEX cargo_port ON cargo(port)",
         ],
@@ -270,7 +277,7 @@ fn the_range_of_a_glob_holds_all_its_matches() {
 fn a_bound_pattern_gets_a_range_unless_a_better_plan_may_exist() {
     gains("SELECT * FROM ship WHERE built GLOB ?", "(built>");
     gains("SELECT * FROM ship WHERE name LIKE ?", "(name>");
-    for rest in ["AND id > ?", "LIMIT 1", "ORDER BY id LIMIT 1"] {
+    for rest in ["AND id > ?", "ORDER BY id LIMIT 1"] {
         let sql = format!("SELECT * FROM ship WHERE built GLOB ? {rest}");
         let (_, text) = both(&sql, |_, sql| sql.to_owned());
         assert!(!text.contains("glob_start"), "{text}");
@@ -353,32 +360,64 @@ fn a_list_is_not_searched_in_the_second_column_of_a_key() {
 }
 
 #[test]
-fn a_list_of_keys_stays_where_row_ids_would_change_the_outcome_or_cost_more() {
+fn each_column_of_a_primary_key_is_taken_for_unique() {
     let bed = Bed::new();
     let mut connection = bed.plain();
     run_all(&mut connection, &SCHEMA);
-    let create = rewritten(
+    run_all(
         &mut connection,
-        "CREATE TABLE dock(port INT, quay INT, PRIMARY KEY (port, quay)) WITHOUT ROWID",
+        &["CREATE INDEX berth_port ON berth(port, ship)"],
     );
-    run_all(&mut connection, &[create.as_str()]);
-    for (start, end, is_joined) in [
-        ("SELECT * FROM berth", "ORDER BY ship LIMIT 1", true),
-        ("SELECT * FROM berth", "LIMIT 1", false),
-        ("SELECT * FROM berth", "AND rowid = 5", false),
-        ("UPDATE berth SET ship = 1", "", true),
-        (
-            "UPDATE berth SET ship = (SELECT max(ship) + 1 FROM berth b WHERE b.port = berth.port)",
-            "",
-            false,
-        ),
-        ("UPDATE dock SET quay = quay - 1", "", false),
-        ("DELETE FROM dock", "RETURNING quay", false),
-    ] {
-        let sql = format!("{start} WHERE port = 1 AND quay IN (2, 3, 4) {end}");
-        let sql = rewritten(&mut connection, &sql);
-        assert_eq!(sql.contains("~keyed"), is_joined, "{sql}");
-    }
+    let sql = "EXPLAIN QUERY PLAN SELECT * FROM berth WHERE port = 1 AND quay = 7";
+    let faster = rewritten(&mut connection, sql);
+    assert!(listed(&mut connection, sql, 3).contains("berth_port (port=?)"));
+    assert!(listed(&mut connection, &faster, 3).contains("(port=? AND quay=?)"));
+}
+
+#[test]
+fn an_index_of_a_call_serves_only_if_it_spells_the_column_as_the_table_does() {
+    let bed = Bed::new();
+    let mut connection = bed.plain();
+    run_all(
+        &mut connection,
+        &["CREATE TABLE t(Mail)", "CREATE INDEX i ON t(lower(mail))"],
+    );
+    let sql = "EXPLAIN QUERY PLAN SELECT * FROM t WHERE lower(mail) = 'a'";
+    assert_eq!(listed(&mut connection, sql, 3), "SCAN t");
+    run_all(&mut connection, &["CREATE INDEX j ON t(lower(Mail))"]);
+    let plan = listed(&mut connection, &format!("{sql} AND 1"), 3);
+    assert!(plan.starts_with("SEARCH"), "{plan}");
+}
+
+#[test]
+fn a_page_behind_a_row_value_begins_at_the_first_row_of_its_first_column() {
+    looks_up(
+        "SELECT * FROM berth WHERE",
+        &[
+            "(port, quay) > (0, 1900) ORDER BY port, quay LIMIT 3",
+            "(port, quay) <= (1, 101) ORDER BY port DESC, quay DESC LIMIT 2 OFFSET 1",
+            "port > 0 OR port = 0 AND quay > 1996 ORDER BY port, quay LIMIT 4",
+        ],
+    );
+}
+
+#[test]
+fn a_join_by_row_values_or_by_between_is_not_searched() {
+    looks_up(
+        "SELECT * FROM cargo c LEFT JOIN berth b ON",
+        &[
+            "(b.port, b.quay) = (c.weight, c.id) WHERE c.id = 7",
+            "b.port = c.weight AND b.quay BETWEEN 5 AND 9 WHERE c.id = 7",
+        ],
+    );
+}
+
+#[test]
+fn a_maximum_behind_an_equality_reads_its_whole_group() {
+    looks_up(
+        "SELECT",
+        &["coalesce(max(quay), 0) + 1 FROM berth WHERE port = 1"],
+    );
 }
 
 #[test]

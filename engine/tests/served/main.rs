@@ -15,6 +15,7 @@ mod lease;
 mod limits;
 mod locks;
 mod overlap;
+mod plans;
 mod rebuilds;
 mod replaced_tables;
 mod replays;

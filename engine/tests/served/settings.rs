@@ -82,6 +82,8 @@ async fn uses_index_on(session: &mut Session) -> char {
 
 #[tokio::test]
 async fn imported_statistics_can_be_read_and_stop_counting_when_they_are_dropped() {
+    // They count only where the engine chooses the index.
+    tidegate_engine::statement_gate::set_query_rewrites(false);
     let dir = tempfile::tempdir().unwrap();
     let (file, data) = (dir.path().join("file.db"), dir.path().join("data"));
     let sql = "CREATE TABLE t (a, b, c); CREATE INDEX t_a ON t (a); CREATE INDEX t_b ON t (b);

@@ -86,13 +86,7 @@ impl Translator<'_> {
         };
         if let Some((a, b)) = members.flatten().or_else(keys) {
             self.spend(left.size() + right.size())?;
-            let sought = match operator {
-                "=" => self
-                    .equality_at_end_of_key((left, &a), (right, &b))
-                    .or_else(|| self.equality_at_end_of_key((right, &b), (left, &a))),
-                _ => None,
-            };
-            let mut sql = sought.unwrap_or_else(|| compose("{} {} {}", &[&a, &operator, &b]));
+            let mut sql = compose("{} {} {}", &[&a, &operator, &b]);
             let names = self.range_of_names(left, operator, right);
             for range in self
                 .padded_ranges(left, operator, right)

@@ -30,10 +30,10 @@ impl Translator<'_> {
                 partitions,
                 json_path: None,
                 sample: None,
-                // Hints choose an index; the engine chooses its own.
-                index_directives: _,
                 ..
-            } if with_hints.is_empty() && partitions.is_empty() => self.named(name, alias.as_ref()),
+            } if with_hints.is_empty() && partitions.is_empty() => {
+                self.named(factor, name, alias.as_ref())
+            }
             TableFactor::Derived {
                 lateral: false,
                 subquery,
@@ -85,7 +85,12 @@ impl Translator<'_> {
         done
     }
 
-    fn named(&mut self, name: &ObjectName, alias: Option<&TableAlias>) -> Result<Sql, MysqlError> {
+    fn named(
+        &mut self,
+        factor: &TableFactor,
+        name: &ObjectName,
+        alias: Option<&TableAlias>,
+    ) -> Result<Sql, MysqlError> {
         let own = bare(name);
         let alias = alias.map_or(own.as_str(), |alias| alias.name.value.as_str());
         if let Some((sql, fields)) = self.information_schema(name, alias)? {
@@ -133,7 +138,7 @@ impl Translator<'_> {
             return Ok(compose("({sql}) AS {}", &[&sql, &names::quote(alias)]));
         }
         let table = table.ok_or_else(|| unknown_table(self.context.database, &own))?;
-        let sql = Sql::table(&table.name, alias);
+        let sql = Sql::table(&table.name, alias) + super::hints_of(factor, table, alias);
         let mut source = self.source_of(table, alias);
         if let Some(known) = self
             .query

@@ -3,6 +3,7 @@
 use sqlparser::ast::Expr;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::pads;
+use tidegate_mysql_schema::keys::Key;
 use tidegate_mysql_schema::types::flags;
 use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::forms::DECIMAL;
@@ -180,6 +181,9 @@ impl Translator<'_> {
         let origin = column.origin.as_ref().filter(|_| leads_index(column))?;
         let table = self.context.definitions.table(&origin.table);
         let table = table.filter(|_| self.query.views == 0 && column.sql.as_column().is_some())?;
+        // The primary's choice of indexes searches a later column, together with those before it.
+        let leads = |key: &&Key| names::same(&key.parts[0].0, &origin.column);
+        table.keys.iter().find(leads)?;
         let other = Typed {
             sql: Sql::column("mysql_sought", &origin.column),
             ..column.clone()

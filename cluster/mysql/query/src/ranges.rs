@@ -6,7 +6,6 @@ use tidegate_mysql_functions::members::SEPARATOR;
 use tidegate_mysql_functions::prefixes::Order;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
-use tidegate_mysql_schema::keys::KeyKind;
 use tidegate_mysql_schema::types::{Content, Escape, Parameter};
 use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::{Value, names};
@@ -102,56 +101,6 @@ impl Translator<'_> {
                 ),
             }),
         )
-    }
-
-    /// Writes `column = value` with a range, if the column ends a unique key and the engine would seek only the parts
-    /// before it. The engine seeks no equality on the second of two expressions, and takes a plain first part of a
-    /// primary key for unique, unless the gate names the index, as it does for a query with a range. Beside other keys
-    /// or tables, such a range could displace a better plan.
-    pub(super) fn equality_at_end_of_key(
-        &self,
-        (column, stored): (&Typed, &Sql),
-        (value, sought): (&Typed, &Sql),
-    ) -> Option<Sql> {
-        let is_sought = self.site.is_in_condition
-            && self.query.views == 0
-            && value.is_constant()
-            && !value.sql.has(Trait::Query);
-        let declared = self.indexed_column(column).filter(|_| is_sought)?;
-        let (origin, mark) = (column.origin.as_ref()?, column.mark()?);
-        let table = self.context.definitions.table(&origin.table)?;
-        let is_own = |name: &str| names::same(name, &declared.name);
-        let is_collated = |name: &str| {
-            table
-                .find(name)
-                .is_some_and(|it| matches!(it.form, Form::Collated(_)))
-        };
-        let mut keys = table
-            .keys
-            .iter()
-            .filter(|key| key.parts.iter().any(|it| is_own(&it.0)));
-        let (Some(key), None) = (keys.next(), keys.next()) else {
-            return None;
-        };
-        let [.., (before, _), (last, _)] = key.parts.as_slice() else {
-            return None;
-        };
-        let is_missed = match key.kind {
-            KeyKind::Primary => is_collated(before) || !is_collated(&key.parts[0].0),
-            KeyKind::Unique => is_collated(before),
-            _ => false,
-        };
-        let is_alone =
-            matches!(self.scopes.last()?.sources.as_slice(), [only] if only.alias == origin.alias);
-        (is_missed && is_alone && is_own(last) && is_collated(last) && *stored == column.key(&mark))
-            .then(|| {
-                // No index has the first test, which spares a scan the other two.
-                let computed = column.clone().shaped(Shape::Made).key(&mark);
-                compose(
-                    "({} = {sought} AND {stored} >= {sought} AND {stored} <= {sought})",
-                    &[&computed, sought, stored],
-                )
-            })
     }
 
     /// For a column with RTRIM that equals one of some strings whose trailing spaces count.

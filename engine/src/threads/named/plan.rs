@@ -149,23 +149,6 @@ impl Naming {
     }
 }
 
-impl Probe {
-    fn new(sql: &str) -> Self {
-        let number = |(kind, place): (TokenType, Range<usize>)| {
-            (kind == TokenType::TK_VARIABLE).then(|| sql[place][1..].parse().ok())?
-        };
-        Self {
-            parameters: words(sql).filter_map(number).max().unwrap_or(0),
-            known: Arc::new(Known::new(Inspected {
-                kind: Kind::Read,
-                sql: format!("{sql} LIMIT {}", ROWS_MAX + 1),
-                uses_session_values: false,
-                touches_session_triggers: false,
-            })),
-        }
-    }
-}
-
 impl Source {
     fn sql(&self) -> String {
         format!(
@@ -183,6 +166,23 @@ impl Source {
 }
 
 impl Planner<'_> {
+    fn probe(&self, sql: &str) -> Probe {
+        let number = |(kind, place): (TokenType, Range<usize>)| {
+            (kind == TokenType::TK_VARIABLE).then(|| sql[place][1..].parse().ok())?
+        };
+        let mut known = Known::new(Inspected {
+            kind: Kind::Read,
+            sql: format!("{sql} LIMIT {}", ROWS_MAX + 1),
+            uses_session_values: false,
+            touches_session_triggers: false,
+        });
+        known.plans = Some(self.facts.plans(Vec::new()));
+        Probe {
+            parameters: words(sql).filter_map(number).max().unwrap_or(0),
+            known: Arc::new(known),
+        }
+    }
+
     fn statement(&mut self, statement: &Stmt) -> Result<()> {
         match statement {
             Stmt::Select(select) => self.select(select),
@@ -258,7 +258,7 @@ impl Planner<'_> {
             self.naming.sought.push(Sought {
                 table: source.table.clone(),
                 is_source: false,
-                rows: Probe::new(&sql),
+                rows: self.probe(&sql),
                 is_covered: false,
                 is_single: false,
                 keys: None,
@@ -361,7 +361,7 @@ impl Planner<'_> {
         let names = Vec::from_iter(columns.iter().map(|name| names::quote(name)).chain(flags));
         let with = with.map_or_else(|| "WITH".to_owned(), |with| format!("{with},"));
         let (names, list) = (names.join(", "), list.join(", "));
-        let probe = Probe::new(&format!(
+        let probe = self.probe(&format!(
             "{with} {NEW}({names}) AS ({rows}) SELECT {list} FROM {NEW}"
         ));
         self.naming.offered = Some(Offered { probe, keys });
@@ -444,7 +444,7 @@ impl Planner<'_> {
             return false;
         };
         let of_key = Vec::from_iter(named.iter().map(|it| it.condition));
-        let rows = Probe::new(&format!("{} WHERE {}", source.ids(), all_of(&of_key)));
+        let rows = self.probe(&format!("{} WHERE {}", source.ids(), all_of(&of_key)));
         let values = named.iter().map(|it| {
             let rows = Vec::from_iter(it.values.iter().map(|value| format!("({value})")));
             format!("(VALUES {})", rows.join(", "))
@@ -463,7 +463,7 @@ impl Planner<'_> {
             rows,
             is_single: place != Place::Among && has_one,
             is_covered: place == Place::Alone && of_key.len() == conditions.len(),
-            keys: Some((number, Probe::new(&keys))),
+            keys: Some((number, self.probe(&keys))),
         });
         true
     }

@@ -5,6 +5,7 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::aggregates::is_descending;
+use tidegate_mysql_query::hints_of;
 use tidegate_mysql_query::order::Sorted;
 use tidegate_mysql_query::scope::{Scope, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
@@ -117,7 +118,7 @@ impl Writer<'_> {
         if let Some(key) = key {
             return Ok(self.update_in_order((table, alias), key, sets, condition, &order));
         }
-        let target = aliased(&table.name, alias);
+        let target = aliased(&table.name, alias) + &hints_of(&update.table.relation, table, alias);
         let (id, mut chosen) = (id_of(table, alias), None);
         if self.statement.chosen_id.is_some() {
             // The sum keeps the engine from reading the table in this order instead of using an index.

@@ -1,11 +1,10 @@
 //! The next page by key: `(a, b) < (?, ?)`, or `a < ? OR a = ? AND b < ?`. The engine finds no range in either, so the
-//! bound on `a` that follows from the condition is added. So are the equalities that `(a, b) = (?, ?)` stands for.
+//! bound on `a` that follows from the condition is added.
 
 use turso_parser::ast::*;
 
 use super::terms::{
-    Own, bracketed, comparison, conjuncts, is_constant, operands, prepend, prepend_text,
-    unbracketed,
+    Own, comparison, conjuncts, hide, is_constant, operands, prepend, prepend_text, unbracketed,
 };
 use crate::builtins::{AS_NUMBER, AS_TEXT};
 use crate::error::Result;
@@ -24,11 +23,7 @@ pub(super) fn apply(where_clause: &mut Option<Box<Expr>>, scope: &Scope<'_>) -> 
             bounds.push(bound);
         } else if let Some(bound) = of_alternatives(term, scope) {
             // Otherwise the engine searches the index for each alternative, and sorts all that it finds.
-            *term = Expr::binary(
-                bracketed(std::mem::take(term)),
-                Operator::Is,
-                Expr::Literal(Literal::True),
-            );
+            hide(term);
             bounds.push(bound);
         }
     }
@@ -50,20 +45,6 @@ fn of_row_value(term: &Expr, scope: &Scope<'_>) -> Option<String> {
     let Expr::Binary(left, operator, right) = unbracketed(term) else {
         return None;
     };
-    if *operator == Operator::Equals {
-        let equality = |(column, value): (&Expr, &Expr)| {
-            let column =
-                Own::of(column, scope).filter(|it| it.table.is_some() && is_constant(value))?;
-            Some(format!("{} = ({value})", column.text(scope)))
-        };
-        let pairs = pair(left)?
-            .iter()
-            .zip(pair(right)?)
-            .map(|(column, value)| (&**column, &**value));
-        return pairs
-            .filter_map(equality)
-            .reduce(|all, next| format!("{all} AND {next}"));
-    }
     let (first, value) = (pair(left)?.first()?, pair(right)?.first()?);
     let column =
         Own::of(first, scope).filter(|column| column.table.is_some() && is_constant(value))?;

@@ -12,35 +12,29 @@
 //! | [`brackets`] | scans for `(a) = ?` | `a = ?` |
 //! | [`partial_indexes`] | does not infer `a IS NOT NULL` from `a = ?` | that condition too |
 //! | [`known_members`] | reads a whole subquery to test one value | the subquery for that value |
-//! | [`key_lists`] | searches by a list only in the first column of a key | a join of the list to the key |
 //! | [`keyset`] | scans for `(a, b) < (?, ?)` | a bound on `a` too |
 //! | [`pages`] | sorts all rows unless an index gives the whole order | a bound on the first term |
-//! | [`prefixes`] | scans for `LIKE 'a%'` and `GLOB 'a*'` | a range too |
-//! | [`row_ids`] | prefers two equalities on an index to a list of row ids | `IS TRUE` behind them |
-//! | [`key_indexes`] | sorts the index of a MySQL column by its keys | INDEXED BY the index of those |
-//! | [`joins`] | joins towards an indexed range, and groups a whole table for a subquery | CROSS JOIN, and `+` |
+//! | [`correlated`] | groups a whole table for a subquery | `+` before the outer column |
 //!
 //! [`before`] gives statements that mean the same in SQLite, and the workarounds for wrong results run on them. [`after`]
 //! depends on the engine, and runs last. Only a SELECT is restructured: a subquery of a write may be there to read the
-//! rows before they change. The setting `sql.query_rewrites` turns all rules off.
+//! rows before they change. Indexes and the order of joins are chosen later, by [`paths`], when the statement is about to run.
+//! The setting `sql.query_rewrites` turns all of this off.
 //!
 //! A rule can go when its test in `engine/tests/facts/planner.rs` fails.
 
 mod brackets;
+mod correlated;
 mod extremes;
 mod flatten;
-mod joins;
-mod key_indexes;
-mod key_lists;
 mod keyset;
 mod known_members;
 mod membership;
 mod names_used;
 mod pages;
 mod partial_indexes;
-mod prefixes;
+mod paths;
 mod pushdown;
-mod row_ids;
 mod signs;
 mod terms;
 mod unions;
@@ -59,6 +53,8 @@ use crate::walk::{self, Reach, Visitor};
 use crate::{copies, rewrite, scan};
 
 pub(crate) use flatten::merge_one;
+pub use paths::Plan;
+pub(crate) use paths::has_choices;
 pub(crate) use signs::Signs;
 pub(crate) use terms::{conjuncts, prepend, result_meant, summarizes, values};
 
@@ -99,6 +95,11 @@ pub(crate) fn rewritten(
     if !(after(statement, facts).ok()? | changed) {
         return None;
     }
+    checked_text(command, &parameters, facts)
+}
+
+/// Returns the text of a rewritten command, unless it is beyond a limit or has other parameters than before.
+fn checked_text(command: &mut Cmd, parameters: &Numbered, facts: &SchemaFacts) -> Option<String> {
     let sql = rewrite::print(command).ok()?;
     // The engine bears only what the gate would take from a client. A name is numbered where it first appears.
     let limits = Limits::default();
@@ -110,7 +111,7 @@ pub(crate) fn rewritten(
     let mut printed = parse_command(&sql).ok()?;
     let printed = rewrite::statement_of(&mut printed);
     copies::check(printed, facts).ok()?;
-    (parameters_of(printed) == parameters).then_some(sql)
+    (parameters_of(printed) == *parameters).then_some(sql)
 }
 
 fn before(statement: &mut Stmt, bytes: usize, facts: &SchemaFacts) -> Result<bool> {
@@ -154,7 +155,6 @@ impl<'f> Pass<'f> {
     }
 
     fn statement(mut self, statement: &mut Stmt) -> Result<bool> {
-        let by_row_ids = key_lists::may_write(statement, &self.scope);
         let (with, target, from, filter, is_free) = match statement {
             Stmt::Select(select) => return walk::select(select, &mut self).map(|()| self.changed),
             Stmt::Insert {
@@ -197,18 +197,17 @@ impl<'f> Pass<'f> {
         self.scope.push(sources);
         walk::optional(filter, &mut self)?;
         if self.phase == Phase::Before && is_free && from.is_none() {
-            self.search(filter, by_row_ids)?;
+            self.search(filter)?;
         }
         self.filter(filter.as_deref_mut())?;
         Ok(self.changed)
     }
 
-    /// Lets indexes serve a WHERE clause. `by_row_ids`: it is that of one table, which may be read by row ids.
-    fn search(&mut self, filter: &mut Option<Box<Expr>>, by_row_ids: bool) -> Result<()> {
+    /// Lets indexes serve a WHERE clause.
+    fn search(&mut self, filter: &mut Option<Box<Expr>>) -> Result<()> {
         let scope = &mut self.scope;
         self.changed |= partial_indexes::apply(filter, scope)?;
         self.changed |= known_members::apply(filter, scope)?;
-        self.changed |= by_row_ids && key_lists::apply(filter, scope)?;
         self.changed |= keyset::apply(filter, scope)?;
         Ok(())
     }
@@ -277,25 +276,18 @@ impl<'f> InScope<'f> for Pass<'f> {
 
     fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
         if self.budget > 0 {
-            self.changed |= row_ids::apply(core, &self.scope);
             if let OneSelect::Select {
-                from: Some(from),
+                from: Some(_),
                 where_clause,
                 ..
             } = core
             {
-                let limit = self.limits.last().and_then(Option::as_ref);
-                let by_row_ids = key_lists::may_read(from, order_by, limit, &self.scope);
-                self.search(where_clause, by_row_ids)?;
+                self.search(where_clause)?;
             }
             let (scope, limit) = (&mut self.scope, self.limits.last().and_then(Option::as_ref));
-            self.changed |= prefixes::apply(core, order_by, limit.is_some(), scope)?;
             self.changed |= pages::apply(core, order_by, limit, scope)?;
-            self.changed |= joins::start_at_range(core, limit.is_some(), scope);
-            self.changed |= joins::keep_correlated(core, scope);
-        }
-        if self.phase == Phase::After {
-            self.changed |= key_indexes::apply(core, order_by, &self.scope);
+            self.changed |= extremes::skip_nulls(core, scope)?;
+            self.changed |= correlated::apply(core, scope);
         }
         let OneSelect::Select {
             columns,
@@ -325,7 +317,9 @@ impl<'f> InScope<'f> for Pass<'f> {
 }
 
 /// The number and the name of each parameter.
-fn parameters_of(statement: &Stmt) -> BTreeSet<(u32, Option<Box<str>>)> {
+type Numbered = BTreeSet<(u32, Option<Box<str>>)>;
+
+fn parameters_of(statement: &Stmt) -> Numbered {
     let mut found = BTreeSet::new();
     walk::each(statement, Reach::Subqueries, |expr| {
         if let Expr::Variable(parameter) = expr {

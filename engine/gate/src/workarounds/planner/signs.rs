@@ -4,7 +4,6 @@ use turso_parser::ast::*;
 
 use super::membership::LONG_LIST;
 use super::terms::unbracketed;
-use crate::index_facts::keyed_column;
 use crate::schema_facts::SchemaFacts;
 use crate::workarounds::forms::{is_extreme, pair};
 
@@ -22,24 +21,12 @@ impl Signs {
 
     pub fn expr(&mut self, expr: &Expr) {
         self.seen |= match expr {
-            Expr::InSelect { .. }
-            | Expr::Like {
-                op: LikeOperator::Like | LikeOperator::Glob,
-                not: false,
-                ..
-            } => true,
+            Expr::InSelect { .. } => true,
             Expr::InList { lhs, rhs, .. } => rhs.len() >= LONG_LIST || pair(lhs).is_some(),
             Expr::Parenthesized(_) => matches!(
                 unbracketed(expr),
                 Expr::Id(_) | Expr::Qualified(..) | Expr::DoublyQualified(..)
             ),
-            Expr::Binary(left, Operator::And, right) => is_list(left) || is_list(right),
-            Expr::Binary(left, operator, right)
-                if *operator != Operator::Equals
-                    && keyed_column(left).or(keyed_column(right)).is_some() =>
-            {
-                true
-            }
             Expr::Binary(left, operator, _) => *operator == Operator::Or || pair(left).is_some(),
             Expr::FunctionCall { name, args, .. } => is_extreme(name, args.len()),
             _ => false,
@@ -48,19 +35,7 @@ impl Signs {
 
     pub fn select(&mut self, select: &Select) {
         let is_page = select.limit.is_some() && !select.order_by.is_empty();
-        let has_joins = matches!(&select.body.select, OneSelect::Select { from: Some(from), .. } if !from.joins.is_empty());
-        let grouped = match &select.body.select {
-            OneSelect::Select {
-                group_by: Some(group),
-                ..
-            } => group.exprs.as_slice(),
-            _ => &[],
-        };
-        let mut sorted = grouped
-            .iter()
-            .chain(select.order_by.iter().map(|it| &it.expr));
-        self.seen |= sorted.any(|term| keyed_column(term).is_some());
-        self.seen |= std::mem::replace(&mut self.has_select, true) || is_page || has_joins;
+        self.seen |= std::mem::replace(&mut self.has_select, true) || is_page;
     }
 
     pub fn table(&mut self, name: &str, facts: &SchemaFacts) {
@@ -69,8 +44,4 @@ impl Signs {
                 .indexes_of(name)
                 .any(|it| !it.without_nulls.is_empty());
     }
-}
-
-fn is_list(expr: &Expr) -> bool {
-    matches!(unbracketed(expr), Expr::InList { not: false, .. })
 }

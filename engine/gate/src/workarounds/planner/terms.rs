@@ -122,6 +122,12 @@ pub(super) fn bracketed(expr: Expr) -> Expr {
     Expr::Parenthesized(vec![Box::new(expr)])
 }
 
+/// Puts a term behind `IS TRUE`, where the engine searches no index by it.
+pub(super) fn hide(term: &mut Expr) {
+    let inner = bracketed(std::mem::take(term));
+    *term = Expr::binary(inner, Operator::Is, Expr::Literal(Literal::True));
+}
+
 /// Puts a condition in front of the others.
 pub(crate) fn prepend(condition: &mut Option<Box<Expr>>, first: Expr) {
     *condition = Some(Box::new(match condition.take() {

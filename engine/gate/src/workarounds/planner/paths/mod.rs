@@ -1,0 +1,304 @@
+//! Chooses the index of each table and the order of each join, and writes the choice into the statement (ADR 453).
+//!
+//! The engine's planner takes each column of a primary key for unique, cannot tell a flag from a selective column, and
+//! searches by a list only in the first column of an index. So the choice is made here, just before a statement runs.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`query`] | takes one SELECT or write apart into its sources and terms |
+//! | [`bounds`], [`lists`], [`prefixes`] | find what each term lets an index search |
+//! | [`wishes`] | finds the order and the number of the rows that are wanted |
+//! | [`routes`] | gives the ways to read one table, with their costs |
+//! | [`order`] | puts the tables of a join in order |
+//! | [`writing`] | expresses the choice by INDEXED BY, CROSS JOIN and implied terms |
+//! | [`pages`], [`computed_keys`] | restructure two kinds of SELECT for which no name of an index is enough |
+//!
+//! Each step gives up where it is not certain, and the engine then plans that SELECT alone.
+
+mod bounds;
+mod computed_keys;
+mod lists;
+mod order;
+mod pages;
+mod prefixes;
+mod query;
+mod routes;
+mod wishes;
+mod writing;
+
+use std::sync::Arc;
+
+use tidegate_sql::hints::Hint;
+use turso_parser::ast::*;
+
+use super::{checked_text, is_on, parameters_of};
+use crate::error::Result;
+use crate::index_shapes::Part;
+use crate::parsing::parse_command;
+use crate::samples::{ReadRows, Sample, Samples};
+use crate::schema_facts::SchemaFacts;
+use crate::walk::{self, Node, Reach, Visitor};
+use crate::workarounds::forms::is_volatile;
+use crate::workarounds::parsed::{clause, expr_of, select_of};
+use crate::workarounds::scope::{self, InScope, Scope};
+use crate::{parameters, rewrite};
+use order::Choice;
+use query::{Query, Role};
+use wishes::Wish;
+
+/// A statement may scan so many rows without bringing the next sample nearer.
+const FREE_ROWS: u64 = 16;
+/// Deeper SELECTs are not split into several searches, each of which could be split again.
+const PAGE_DEPTH_MAX: usize = 5;
+
+/// How a statement runs while its tables stay as they were sampled.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Plan {
+    /// The text to run, unless it is that of the statement.
+    pub sql: Option<Arc<str>>,
+    basis: Vec<Arc<Sample>>,
+}
+
+impl Plan {
+    /// Plans the text of an inspected statement. It fails only if `read` does.
+    pub fn of(
+        sql: &str,
+        hints: &[Hint],
+        facts: &SchemaFacts,
+        read: &mut ReadRows<'_>,
+    ) -> Result<Self> {
+        let Some(mut command) = is_on().then(|| parse_command(sql).ok()).flatten() else {
+            return Ok(Self::default());
+        };
+        let statement = rewrite::statement_of(&mut command);
+        parameters::drop_names(statement)?;
+        let parameters = parameters_of(statement);
+        let mut pass = Pass {
+            scope: Scope::new(facts),
+            hints,
+            read,
+            basis: Vec::new(),
+            limits: Vec::new(),
+            leading_order: None,
+            changed: false,
+            failure: None,
+        };
+        let is_planned = pass.statement(statement).is_ok() && pass.changed;
+        if let Some(error) = pass.failure {
+            return Err(error);
+        }
+        let sql = is_planned.then(|| checked_text(&mut command, &parameters, facts));
+        Ok(Self {
+            sql: sql.flatten().map(Arc::from),
+            basis: pass.basis,
+        })
+    }
+
+    /// Returns false once the statement should be planned again.
+    pub fn is_current(&self) -> bool {
+        !self.basis.iter().any(|it| it.is_due())
+    }
+
+    /// A run of the statement has scanned so many rows.
+    pub fn note_scanned(&self, rows: u64) {
+        for sample in self.basis.iter().filter(|_| rows > FREE_ROWS) {
+            sample.charge(rows - FREE_ROWS);
+        }
+    }
+}
+
+/// Returns false for a statement that reads no table, and so needs no [`Plan`].
+pub(crate) fn has_choices(statement: &Stmt) -> bool {
+    matches!(statement, Stmt::Update(_) | Stmt::Delete { .. })
+        || matches!(statement, Stmt::Select(_) | Stmt::Insert { .. })
+            && walk::any_node(statement, Reach::Subqueries, |it| {
+                matches!(it, Node::From(_))
+            })
+}
+
+struct Pass<'a, 'f, 'r> {
+    scope: Scope<'f>,
+    hints: &'a [Hint],
+    read: &'a mut ReadRows<'r>,
+    basis: Vec<Arc<Sample>>,
+    /// The LIMIT of each enclosing SELECT, unless that is a compound.
+    limits: Vec<Option<Limit>>,
+    /// The term with which the ORDER BY of the SELECT that was planned last must begin.
+    leading_order: Option<SortedColumn>,
+    changed: bool,
+    /// Why a sample could not be read.
+    failure: Option<crate::error::Error>,
+}
+
+impl<'f> Pass<'_, 'f, '_> {
+    fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
+        let (with, name, indexed, sets, mut from, filter) = match statement {
+            Stmt::Select(select) => return walk::select(select, self),
+            Stmt::Insert {
+                with,
+                body: InsertBody::Select(select, _),
+                ..
+            } => return walk::with(with, self).and_then(|()| walk::select(select, self)),
+            Stmt::Update(it) => (
+                &mut it.with,
+                &it.tbl_name,
+                &mut it.indexed,
+                it.sets.as_mut_slice(),
+                it.from.as_mut(),
+                &mut it.where_clause,
+            ),
+            Stmt::Delete {
+                with,
+                tbl_name,
+                indexed,
+                where_clause,
+                ..
+            } => (with, &*tbl_name, indexed, &mut [][..], None, where_clause),
+            _ => return Ok(()),
+        };
+        walk::with(with, self)?;
+        if self.scope.is_with_table(name.name.as_str()) {
+            return Ok(());
+        }
+        let (table, alias) = (QualifiedName::single(name.name.clone()), name.alias.clone());
+        let target = SelectTable::Table(table, alias.map(As::As), indexed.take());
+        let sources = self
+            .scope
+            .sources_of(&writing::with_target(target.clone(), from.as_deref()));
+        self.scope.push(sources);
+        walk::sets(sets, self)?;
+        walk::optional(filter, self)?;
+        if let Some(from) = from.as_deref_mut() {
+            walk::from(from, None, self)?;
+        }
+        let mut all = writing::with_target(target, from.as_deref());
+        let is_moved = self.write(&mut all, filter)?;
+        writing::return_names(all, indexed, from);
+        if is_moved {
+            rewrite::fold_target(statement);
+        }
+        Ok(())
+    }
+
+    /// Plans an UPDATE or DELETE, whose target is the first of `all`. Returns true if its condition has moved into a
+    /// subquery: only a SELECT can be joined with a list.
+    fn write(&mut self, all: &mut FromClause, filter: &mut Option<Box<Expr>>) -> Result<bool> {
+        let may_move = !is_volatile(&*filter);
+        let Some((query, choice)) =
+            self.choose(all, filter, Role::Write { may_move }, &Wish::default())?
+        else {
+            return Ok(false);
+        };
+        let target = &query.members[0];
+        let Some(table) = target
+            .table
+            .as_ref()
+            .filter(|_| choice.joins_list() && all.joins.is_empty())
+        else {
+            self.changed |= writing::write_names(query, &choice, all, filter)?;
+            return Ok(false);
+        };
+        let id = Part::ROW_ID.sql(table.facts, &target.alias);
+        let found = format!(
+            "SELECT {id} FROM {all} {}",
+            clause("WHERE", filter.as_ref())
+        );
+        let mut found = select_of(&found)?;
+        writing::write_select(query, &choice, &mut found.body.select)?;
+        *filter = Some(Box::new(Expr::in_select(expr_of(&id)?, false, found)));
+        if let SelectTable::Table(_, _, indexed) = &mut *all.select {
+            *indexed = None;
+        }
+        self.changed = true;
+        Ok(true)
+    }
+
+    /// Takes a query apart and chooses its plan. The tables are sampled only if the guesses leave a doubt.
+    fn choose(
+        &mut self,
+        from: &FromClause,
+        filter: &Option<Box<Expr>>,
+        role: Role<'_>,
+        wish: &Wish,
+    ) -> Result<Option<(Query<'f>, Choice)>> {
+        let Some(mut query) = Query::of(from, filter, role, self.hints, &mut self.scope) else {
+            return Ok(None);
+        };
+        let mut choice = order::choose(&query, wish);
+        if choice
+            .as_ref()
+            .is_some_and(|it| !it.is_certain || pages::is_possible(&query, wish))
+        {
+            for table in query.members.iter_mut().filter_map(|it| it.table.as_mut()) {
+                match Samples::of(self.scope.facts, table.facts, &table.indexes, self.read) {
+                    Ok(sample) => table.sample = sample,
+                    Err(error) => {
+                        self.failure = Some(error.clone());
+                        return Err(error);
+                    }
+                }
+                if !self.basis.iter().any(|it| Arc::ptr_eq(it, &table.sample)) {
+                    self.basis.push(table.sample.clone());
+                }
+            }
+            choice = order::choose(&query, wish);
+        }
+        Ok(choice.map(|choice| (query, choice)))
+    }
+}
+
+impl Visitor for Pass<'_, '_, '_> {
+    fn select(&mut self, select: &mut Select) -> Result<()> {
+        let is_single = select.body.compounds.is_empty();
+        self.limits.push(select.limit.clone().filter(|_| is_single));
+        let outer = self.leading_order.take();
+        scope::select(select, self)?;
+        let leading = std::mem::replace(&mut self.leading_order, outer);
+        select.order_by.splice(..0, leading);
+        self.limits.pop();
+        Ok(())
+    }
+
+    fn with_tables(&mut self) -> Option<&mut dyn walk::WithTables> {
+        Some(&mut self.scope)
+    }
+}
+
+impl<'f> InScope<'f> for Pass<'_, 'f, '_> {
+    fn scope(&mut self) -> &mut Scope<'f> {
+        &mut self.scope
+    }
+
+    fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
+        let limit = self.limits.last().and_then(Option::as_ref);
+        let wish = Wish::of(core, order_by, limit, &self.scope);
+        let OneSelect::Select {
+            from: Some(from),
+            where_clause,
+            ..
+        } = &*core
+        else {
+            return Ok(());
+        };
+        if let Some((query, choice)) =
+            self.choose(from, where_clause, Role::Read(core, order_by), &wish)?
+        {
+            if self.limits.len() <= PAGE_DEPTH_MAX
+                && let Some(page) = pages::condition(&query, &choice, &wish, from, &mut self.scope)
+            {
+                let mut page = expr_of(&page)?;
+                walk::expr(&mut page, self)?;
+                if let OneSelect::Select { where_clause, .. } = core {
+                    (*where_clause, self.changed) = (Some(Box::new(page)), true);
+                }
+                return self.finish(core, order_by);
+            }
+            self.leading_order = writing::leading_order(&query, &choice);
+            self.changed |= writing::write_select(query, &choice, core)?;
+        }
+        self.changed |= computed_keys::apply(core)?;
+        Ok(())
+    }
+}

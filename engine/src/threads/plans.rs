@@ -1,0 +1,134 @@
+//! The plan under which a statement runs: its text with the indexes and the order of joins that the gate has chosen.
+//!
+//! A plan is made on the thread that is about to run the statement, because it may need a sample of the tables. All
+//! other code sees the inspected text, which gives the same rows and remains the fallback.
+
+use std::ops::ControlFlow;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use tidegate_sql::hints::Hint;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::adapter::{Connection, recording};
+use crate::error::{Error, Result};
+use crate::opaque::Opaque;
+use crate::statement_gate::{Plan, SchemaFacts};
+use crate::value::Value;
+
+/// The plans of one inspected statement.
+pub(crate) struct Plans {
+    facts: Arc<Opaque<SchemaFacts>>,
+    hints: Vec<Hint>,
+    /// The last plan of the statement, and that of the query for its keys.
+    kept: Mutex<[Option<Kept>; 2]>,
+}
+
+/// A plan, with the digest of its text unless that is the inspected one.
+type Kept = (Option<u64>, Arc<Plan>);
+
+/// What is to run.
+#[derive(Clone, Copy)]
+pub(super) enum Text<'s> {
+    Inspected(&'s str),
+    /// Something was put into the statement's text.
+    Rewritten(&'s str),
+    /// It finds the rows of a write that goes row by row.
+    Keys(&'s str),
+}
+
+impl std::fmt::Debug for Plans {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("Plans")
+    }
+}
+
+impl Plans {
+    pub(super) fn new(facts: &Arc<Opaque<SchemaFacts>>, hints: Vec<Hint>) -> Self {
+        Self {
+            facts: facts.clone(),
+            hints,
+            kept: Mutex::default(),
+        }
+    }
+
+    /// Returns true if the inspected text can run without being planned first.
+    pub(super) fn is_ready(&self) -> bool {
+        self.current(0, None).is_some()
+    }
+
+    /// Calls `run` with the planned text.
+    pub(super) fn run<T>(
+        plans: Option<&Self>,
+        connection: &mut Connection,
+        text: Text<'_>,
+        mut run: impl FnMut(&mut Connection, &str) -> Result<T>,
+    ) -> Result<T> {
+        let (Text::Inspected(sql) | Text::Rewritten(sql) | Text::Keys(sql)) = text;
+        let Some(plans) = plans else {
+            return run(connection, sql);
+        };
+        let plan = plans.plan(connection, text)?;
+        // A replay must give its rows in the order of the first run.
+        let planned = recording::planned(sql, plan.sql.as_ref());
+        let before = connection.rows_scanned;
+        let outcome = match run(connection, planned.as_deref().unwrap_or(sql)) {
+            // The index was dropped after the statement had been inspected. Nothing has run yet.
+            Err(Error::Sql { message, .. })
+                if planned.is_some() && message.starts_with("no such index") =>
+            {
+                run(connection, sql)
+            }
+            outcome => outcome,
+        };
+        plan.note_scanned(connection.rows_scanned.saturating_sub(before));
+        outcome
+    }
+
+    fn current(&self, slot: usize, digest: Option<u64>) -> Option<Arc<Plan>> {
+        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let (of, plan) = kept[slot].as_ref()?;
+        (*of == digest && plan.is_current()).then(|| plan.clone())
+    }
+
+    fn plan(&self, connection: &mut Connection, text: Text<'_>) -> Result<Arc<Plan>> {
+        let (sql, slot, digest) = match text {
+            Text::Inspected(sql) => (sql, 0, None),
+            Text::Rewritten(sql) => (sql, 0, Some(xxh3_64(sql.as_bytes()))),
+            Text::Keys(sql) => (sql, 1, Some(xxh3_64(sql.as_bytes()))),
+        };
+        if let Some(plan) = self.current(slot, digest) {
+            return Ok(plan);
+        }
+        let (scanned, was_autocommit) = (connection.rows_scanned, connection.is_autocommit());
+        let mut read = |sql: &str, values: &[Value], each: &mut dyn FnMut(Vec<Value>) -> bool| {
+            connection.query_once(sql, values, |row| {
+                Ok(match each(row.to_values()?) {
+                    true => ControlFlow::Continue(()),
+                    false => ControlFlow::Break(()),
+                })
+            })
+        };
+        let planned = Plan::of(sql, &self.hints, &self.facts, &mut read);
+        connection.rows_scanned = scanned;
+        let is_harmless = |connection: &Connection, error: &Error| {
+            matches!(error, Error::Sql { .. }) && connection.is_autocommit() == was_autocommit
+        };
+        let mut plan = match planned {
+            // The schema may have changed. The statement's own run will tell.
+            Err(error) if is_harmless(connection, &error) => return Ok(Arc::default()),
+            planned => planned?,
+        };
+        if let (Some(planned), Some(digest)) = (&mut plan.sql, digest) {
+            // A comment may have kept the text apart from one that is compiled under other triggers.
+            *planned = format!("{planned} /*{digest:x}*/").into();
+        }
+        match plan.sql.as_deref().map(|it| connection.prepare(it)) {
+            Some(Err(error)) if is_harmless(connection, &error) => plan.sql = None,
+            prepared => prepared.unwrap_or(Ok(()))?,
+        }
+        let plan = Arc::new(plan);
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)[slot] =
+            Some((digest, plan.clone()));
+        Ok(plan)
+    }
+}
