@@ -66,7 +66,7 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
     let schema = connection.schema_rows()?;
     let rows = Vec::from_iter(schema.of_table(table));
     let marks = marks(&rows)?;
-    let mark_of = |part: &Part| marks.iter().find(|(column, _)| *column == part.column);
+    let mark_of = |part: &Part| marks.iter().find(|(column, _)| fold(column) == part.column);
     let has_key = |part: &Part| mark_of(part).is_some_and(|(_, mark)| forms::has_key(mark));
     let all = indexes(connection, &rows)?.into_iter();
     let (existing, declared): (Vec<_>, Vec<_>) =
@@ -95,8 +95,11 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
         (schema.last_companion().map_or(0, u64::from) + 1..).zip(missing)
     {
         let parts = content.parts.iter().map(|part| {
-            let mark = mark_of(part).map(|(_, mark)| mark.as_str());
-            let value = forms::part_sql(&part.column, part.length, mark);
+            // The engine uses the index of a key only if that spells its column as the table does.
+            let (column, mark) = mark_of(part)
+                .map(|(column, mark)| (column, mark.as_str()))
+                .unzip();
+            let value = forms::part_sql(column.unwrap_or(&part.column), part.length, mark);
             value + if part.is_descending { " DESC" } else { "" }
         });
         statements.push(format!(
@@ -110,7 +113,7 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
     Ok(statements)
 }
 
-/// The columns that have a key or ignore trailing spaces, in lower case, with their marks.
+/// The columns that have a key or ignore trailing spaces, with their marks.
 fn marks(rows: &[&SchemaRow]) -> Result<Vec<(String, String)>> {
     let table = rows.iter().find(|row| row.kind == "table");
     let text = table.and_then(|row| row.sql.as_deref());
@@ -126,7 +129,7 @@ fn marks(rows: &[&SchemaRow]) -> Result<Vec<(String, String)>> {
     let marks = columns.iter().filter_map(|column| {
         let mark = forms::mark_of(column).filter(|mark| forms::has_key(mark));
         let mark = mark.or_else(|| columns::trims(column).then_some(forms::TRIMMED))?;
-        Some((fold(column.col_name.as_str()), mark.to_owned()))
+        Some((column.col_name.as_str().to_owned(), mark.to_owned()))
     });
     Ok(marks.collect())
 }

@@ -465,6 +465,67 @@ async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index()
 }
 
 #[tokio::test]
+async fn keys_of_texts_serve_whatever_the_spelling_of_their_columns() {
+    let mut server = Server::start();
+    let table = "CREATE TABLE t (ID int PRIMARY KEY, postType varchar(9), Status varchar(9), at int, \
+                 KEY k (posttype, status, at))";
+    server.ok(table).await;
+    let page = "SELECT * FROM t WHERE postType = 'a' AND status = 'b' ORDER BY at DESC LIMIT 5";
+    let explained = server.explained(page).await;
+    assert!(
+        explained.contains("SEARCH t ") && explained.contains("<=?"),
+        "{explained}"
+    );
+    assert!(!explained.contains("SORTER"), "{explained}");
+}
+
+#[tokio::test]
+async fn an_index_hint_is_obeyed_where_its_index_can_serve() {
+    let mut server = Server::start();
+    let table = "CREATE TABLE t (id int PRIMARY KEY, a int, b varchar(9), c int, KEY ka (a), KEY kb (b), KEY kc (c))";
+    server.ok(table).await;
+    for (sql, key) in [
+        (
+            "SELECT * FROM t FORCE INDEX (ka) WHERE a = 1 AND b = 'x'",
+            "t.ka",
+        ),
+        (
+            "SELECT * FROM t AS u USE INDEX (kb) WHERE a = 1 AND b = 'x'",
+            "t.kb",
+        ),
+        (
+            "SELECT * FROM t IGNORE INDEX (ka) WHERE a = 1 AND c > 1",
+            "t.kc",
+        ),
+        (
+            "SELECT * FROM t FORCE INDEX (kc) WHERE a = 1 ORDER BY c LIMIT 5",
+            "t.kc",
+        ),
+        ("SELECT * FROM t FORCE INDEX (kc) WHERE a = 1", "t.ka"),
+        (
+            "UPDATE t FORCE INDEX (kc) SET a = 2 WHERE a = 1 AND c > 1",
+            "t.kc",
+        ),
+    ] {
+        let explained = server.explained(sql).await;
+        assert!(explained.contains(key), "{sql}: {explained}");
+    }
+}
+
+#[tokio::test]
+async fn a_join_of_catalogue_tables_builds_an_index() {
+    let mut server = Server::start();
+    for join in ["JOIN", "LEFT JOIN"] {
+        let sql = format!(
+            "SELECT c.COLUMN_NAME FROM information_schema.COLUMNS c {join} information_schema.TABLES t \
+             ON t.TABLE_NAME = c.TABLE_NAME AND t.TABLE_SCHEMA = 'a' AND t.TABLE_TYPE = 'b' WHERE c.TABLE_SCHEMA = 'a'"
+        );
+        let explained = server.explained(&sql).await;
+        assert!(explained.contains("SEARCH"), "{explained}");
+    }
+}
+
+#[tokio::test]
 async fn an_alter_of_names_defaults_and_limits_copies_no_table_and_no_index() {
     let mut server = Server::start();
     let table = "CREATE TABLE t (id int PRIMARY KEY, s varchar(5), e enum('a'), n int NOT NULL DEFAULT 1, \
