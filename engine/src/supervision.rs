@@ -69,6 +69,8 @@ struct Run {
     /// What it had taken beside its result when the kernel was last asked.
     own_bytes: usize,
     is_out_of_memory: bool,
+    /// It was stopped while it waited for a turn.
+    is_interrupted: bool,
     /// Of the overflow pages that were read last in a row. `None` unless rows are watched.
     chain_bytes: Option<usize>,
     /// Of the largest row that it has read, or of its largest parameter, if that [`is_large`].
@@ -98,9 +100,13 @@ pub(crate) fn supervise<T>(statement: impl FnOnce() -> Result<T>) -> Result<T> {
     }
     RUN.set(Some(Run::default()));
     let _ends = Ends;
-    statement().map_err(|error| match with_run(|run| run.is_out_of_memory) {
-        Some(true) if matches!(error, Error::Interrupted | Error::TooLarge(_)) => out_of_memory(),
-        _ => error,
+    statement().map_err(|error| {
+        let why = with_run(|run| (run.is_out_of_memory, run.is_interrupted));
+        match why.filter(|_| matches!(error, Error::Interrupted | Error::TooLarge(_))) {
+            Some((true, _)) => out_of_memory(),
+            Some((_, true)) => Error::Interrupted,
+            _ => error,
+        }
     })
 }
 
@@ -258,9 +264,13 @@ impl Run {
         if !has_turn && (UNASKED_BYTES..=ceiling(limit)).contains(&next) {
             // A statement that kept its turn while it waited could wait for one that waits for it.
             end_turn();
-            let Some(turn) = Duty::for_statement(next, limit, || self.is_ended(Instant::now()))
-            else {
-                self.is_out_of_memory = true;
+            let is_stopped = || {
+                self.is_ended(Instant::now()) || self.kill.as_ref().is_some_and(|it| it.is_killed())
+            };
+            let Some(turn) = Duty::for_statement(next, limit, is_stopped) else {
+                self.is_interrupted = is_stopped();
+                self.is_out_of_memory = !self.is_interrupted;
+                self.kill.take_if(|it| it.is_killed());
                 return false;
             };
             TURN.set(Some((turn, Instant::now())));
@@ -282,7 +292,10 @@ impl Run {
             return false;
         }
         (self.due, self.read_back_bytes) = (Some(now + INTERVAL), 0);
-        TURN.with_borrow_mut(|turn| turn.take_if(|(_, began)| now - *began > TURN_MAX));
+        let expired = TURN.with_borrow_mut(|turn| turn.take_if(|it| now - it.1 > TURN_MAX));
+        if let Some((turn, _)) = expired {
+            turn.make_way();
+        }
         let is_killed = self.kill.take_if(|cancel| cancel.is_killed()).is_some();
         if is_killed || self.is_ended(now) {
             return true;

@@ -23,6 +23,8 @@ const ROW_COPIES: usize = 4;
 /// Small duties take turns apart from large ones, so that an ordinary batch does not wait for a check of large rows.
 static SMALL_BYTES: AtomicUsize = AtomicUsize::new(0);
 static LARGE_BYTES: AtomicUsize = AtomicUsize::new(0);
+/// The threads that sleep before they ask for a turn again.
+static SLEEPERS: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
     /// The bytes of the overflow pages that were read last in a row. It is `None` unless rows are watched.
@@ -61,12 +63,23 @@ impl Duty {
         // The memory of the others is free only a moment after their turn.
         let mut room_due = Duration::ZERO;
         Self::wait(bytes, limit, |is_alone, waited| {
+            if is_stopped() {
+                return Some(false);
+            }
             if is_alone {
                 return (waited >= room_due).then_some(true);
             }
             room_due = waited + ROOM_WAIT_MAX;
-            (waited > TURN_WAIT_MAX || is_stopped()).then_some(false)
+            (waited > TURN_WAIT_MAX).then_some(false)
         })
+    }
+
+    /// Ends it, and lets those that wait take their turn before this thread can ask for another.
+    pub(crate) fn make_way(self) {
+        drop(self);
+        if SLEEPERS.load(Relaxed) > 0 {
+            std::thread::sleep(2 * POLL);
+        }
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -107,7 +120,9 @@ impl Duty {
                 Some(false) => return None,
                 None => {
                     super::note_shortage();
+                    SLEEPERS.fetch_add(1, Relaxed);
                     std::thread::sleep(POLL);
+                    SLEEPERS.fetch_sub(1, Relaxed);
                 }
             }
         }
