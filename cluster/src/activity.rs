@@ -30,7 +30,7 @@ const SHAPES_USUAL: usize = 100;
 /// What shapes are sorted by, the greatest first.
 type Measure = fn(&Totals) -> u128;
 
-const MEASURES: [(&str, Measure); 6] = [
+const MEASURES: [(&str, Measure); 7] = [
     ("total", |totals| totals.total.as_nanos()),
     ("calls", |totals| totals.calls.into()),
     ("mean", |totals| {
@@ -39,6 +39,9 @@ const MEASURES: [(&str, Measure); 6] = [
     ("p99", |totals| totals.p99.as_nanos()),
     ("rows", |totals| totals.rows.into()),
     ("errors", |totals| totals.errors.into()),
+    ("scanned", |totals| {
+        (totals.rows_scanned / totals.rows.max(totals.calls)).into()
+    }),
 ];
 
 #[derive(Deserialize)]
@@ -274,6 +277,7 @@ fn totals(totals: &Totals) -> Value {
         "calls": totals.calls,
         "errors": totals.errors,
         "rows": totals.rows,
+        "rows_scanned": totals.rows_scanned,
         "total_ms": millis(totals.total),
         "mean_ms": millis(totals.total.div_f64(totals.calls as f64)),
         "p99_ms": millis(totals.p99),

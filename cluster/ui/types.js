@@ -120,7 +120,7 @@
 
 /**
  * @typedef {{id: string, source: string, shape: string, calls: number, errors: number, rows: number, total_ms: number,
- *   mean_ms: number, p99_ms: number}} Shape
+ *   mean_ms: number, p99_ms: number, rows_scanned?: number}} Shape
  */
 
 /**

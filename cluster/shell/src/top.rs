@@ -54,6 +54,7 @@ enum Sort {
     P99,
     Rows,
     Errors,
+    Scanned,
 }
 
 /// What a node has answered.
@@ -116,6 +117,9 @@ struct Shape {
     calls: u64,
     errors: u64,
     rows: u64,
+    /// Nodes before 0.5.0 do not count them.
+    #[serde(default)]
+    rows_scanned: u64,
     total_ms: f64,
     mean_ms: f64,
     p99_ms: f64,
@@ -188,7 +192,7 @@ fn interval(text: &str) -> Result<Duration, String> {
 
 impl Sort {
     fn name(self) -> &'static str {
-        ["total", "calls", "mean", "p99", "rows", "errors"][self as usize]
+        ["total", "calls", "mean", "p99", "rows", "errors", "scanned"][self as usize]
     }
 
     fn next(self) -> Self {

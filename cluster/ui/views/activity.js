@@ -17,7 +17,15 @@ const SHAPES_SHOWN = 50;
 const STATISTICS_EVERY = 3;
 const SESSIONS_SHOWN = 100;
 /** The columns of the statistics, by what the server calls their order. */
-const ORDERS = { calls: "Calls", total: "Total", mean: "Mean", p99: "p99", rows: "Rows", errors: "Errors" };
+const ORDERS = {
+  calls: "Calls",
+  total: "Total",
+  mean: "Mean",
+  p99: "p99",
+  rows: "Rows",
+  scanned: "Scanned per row",
+  errors: "Errors",
+};
 
 export class ActivityView {
   /** The primary until another node is chosen. @type {string | null} */
@@ -168,7 +176,9 @@ export class ActivityView {
         h("button", { onclick: order }, name),
       );
     });
-    const row = (/** @type {Shape} */ { id, source, shape, calls, total_ms, mean_ms, p99_ms, rows, errors }) => {
+    const row = (/** @type {Shape} */ totals) => {
+      const { id, source, shape, calls, total_ms, mean_ms, p99_ms, rows, errors } = totals;
+      const scanned = Math.floor((totals.rows_scanned ?? 0) / Math.max(rows, calls, 1));
       const times = [total_ms, mean_ms, p99_ms].map((ms) => duration(ms / 1000));
       return h(
         "tr",
@@ -180,7 +190,7 @@ export class ActivityView {
           bar(total_ms / (longest || 1), "Share of the longest total time", "info"),
         ),
         h("td.muted", null, source),
-        [count(calls), ...times, count(rows), count(errors)].map((text) => h("td.number", null, text)),
+        [count(calls), ...times, count(rows), count(scanned), count(errors)].map((text) => h("td.number", null, text)),
       );
     };
     const all = table("Statement statistics", ["Statement", "Source", ...heads], statements.map(row));

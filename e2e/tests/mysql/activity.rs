@@ -518,3 +518,33 @@ async fn statistics_and_the_log_have_shapes_and_no_values() -> Result<()> {
     ensure!(get(&client, "/admin/v1/statements").await?["calls"] == 1);
     Ok(())
 }
+
+#[tokio::test]
+async fn statistics_show_which_statement_lacks_an_index() -> Result<()> {
+    let server = Server::start(&[]).await?;
+    let (client, mut wire) = (server.node.client(), server.login().await?);
+    let table = "CREATE TABLE t AS SELECT value AS n FROM generate_series(1, 5000)";
+    run(&server.node, table).await?;
+    client
+        .post("/admin/v1/statements/reset", &json!({}))
+        .await?;
+    run(&server.node, "SELECT n FROM t").await?;
+    run(&server.node, "SELECT n FROM t WHERE n = 7").await?;
+    wire.ask("SELECT n FROM t WHERE n IN (7, 8)").await?;
+    let statistics = get(&client, "/admin/v1/statements?sort=scanned").await?;
+    for (at, (source, rows)) in [("hrana", 1), ("mysql", 2), ("hrana", 5000)]
+        .iter()
+        .enumerate()
+    {
+        let totals = &statistics["statements"][at];
+        ensure!(
+            totals["source"] == *source && totals["rows"] == *rows,
+            "{statistics}"
+        );
+        ensure!(
+            (5000..5200).contains(&totals["rows_scanned"].as_u64().unwrap_or(0)),
+            "{totals}"
+        );
+    }
+    Ok(())
+}

@@ -142,6 +142,8 @@ struct State {
     /// Its first [`TEXT_BYTES_MAX`] bytes.
     text: Vec<u8>,
     is_truncated: bool,
+    /// The rows that the running statement has visited on this node.
+    rows_scanned: u64,
     /// Of the last statement that has ended.
     shape: Option<Arc<statistics::Entry>>,
     /// While this is `Running`, `cancel` knows more.

@@ -113,7 +113,7 @@ impl Activity {
         let began = Instant::now();
         let mut state = self.lock();
         state.statement += 1;
-        state.stop.cause = None;
+        (state.stop.cause, state.rows_scanned) = (None, 0);
         (state.is_running, state.since, state.phase) = (true, Some(began), Phase::Running);
         state.is_truncated = text.len() > TEXT_BYTES_MAX;
         state.text.clear();
@@ -129,6 +129,13 @@ impl Activity {
             elapsed: None,
             shape: Some(Shape::of(&group, (sql, dialect), is_name)),
         }
+    }
+}
+
+impl Activity {
+    /// A step of the running statement has visited so many rows.
+    pub(crate) fn note_scanned(&self, rows: u64) {
+        self.lock().rows_scanned += rows;
     }
 }
 
@@ -205,6 +212,9 @@ impl Running {
         now: Instant,
     ) {
         let mut state = self.activity.lock();
+        if let Some(entry) = entry.as_ref().filter(|_| state.rows_scanned > 0) {
+            entry.add_scanned(state.rows_scanned);
+        }
         (state.is_running, state.since, state.shape) = (false, Some(now), entry);
         state.cancel = Weak::new();
         let statement = state.statement;

@@ -80,6 +80,8 @@ pub struct Totals {
     pub errors: u64,
     /// Rows returned or changed.
     pub rows: u64,
+    /// Rows and index entries that this node has visited for them.
+    pub rows_scanned: u64,
     /// Time of all, waits included.
     pub total: Duration,
     /// 99 in 100 took no longer.
@@ -108,6 +110,7 @@ pub(super) struct Entry {
     is_dropped: AtomicBool,
     errors: AtomicU64,
     rows: AtomicU64,
+    rows_scanned: AtomicU64,
     total_ns: AtomicU64,
     max_ns: AtomicU64,
     buckets: [AtomicU64; BUCKETS],
@@ -300,6 +303,7 @@ impl Entry {
             is_dropped: AtomicBool::new(false),
             errors: AtomicU64::new(0),
             rows: AtomicU64::new(0),
+            rows_scanned: AtomicU64::new(0),
             total_ns: AtomicU64::new(0),
             max_ns: AtomicU64::new(0),
             buckets: [const { AtomicU64::new(0) }; BUCKETS],
@@ -328,6 +332,10 @@ impl Entry {
         self.buckets[bucket(nanos / 1_000)].fetch_add(1, Ordering::Relaxed);
     }
 
+    pub(super) fn add_scanned(&self, rows: u64) {
+        self.rows_scanned.fetch_add(rows, Ordering::Relaxed);
+    }
+
     fn totals(&self) -> Totals {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let counts = self.buckets.each_ref().map(read);
@@ -347,6 +355,7 @@ impl Entry {
             calls,
             errors: read(&self.errors),
             rows: read(&self.rows),
+            rows_scanned: read(&self.rows_scanned),
             total: Duration::from_nanos(read(&self.total_ns)),
             p99: p99.map_or(max, |bucket| bucket_end(bucket).min(max)),
             max,

@@ -71,6 +71,9 @@ impl Session {
             scanned = 0;
         }
         self.rows_scanned += scanned;
+        if let Some(activity) = self.activity.as_ref().filter(|_| scanned > 0) {
+            activity.note_scanned(scanned);
+        }
         if let Some(meter) = self
             .meter()
             .filter(|_| !result.replayed && sql != PROBE && sql != LOST_PRAGMA)

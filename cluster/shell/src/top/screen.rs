@@ -27,13 +27,17 @@ const SESSIONS: [Column; 9] = [
     Column::text("STATEMENT", 0),
 ];
 
-const SHAPES: [Column; 9] = [
+/// A statement that scans so many rows for each that it returns probably lacks an index.
+const MANY_SCANNED: u64 = 1_000;
+
+const SHAPES: [Column; 10] = [
     Column::number("TOTAL", 0),
     Column::text("SHARE", 100),
     Column::number("CALLS", 0),
     Column::number("MEAN", 70),
     Column::number("P99", 0),
     Column::number("ROWS", 70),
+    Column::number("SCAN/ROW", 70),
     Column::number("ERRORS", 70),
     Column::text("SOURCE", 120),
     Column::text("SHAPE", 0),
@@ -322,7 +326,8 @@ fn in_database(database: Option<&str>, text: &str) -> String {
     }
 }
 
-fn shape_row(shape: &Shape, all: &Statistics) -> [Span; 9] {
+fn shape_row(shape: &Shape, all: &Statistics) -> [Span; 10] {
+    let scanned = shape.rows_scanned / shape.rows.max(shape.calls).max(1);
     let number = |number: u64, style| Span::new(count(number as f64), style);
     let share = shape.total_ms / all.total_ms.max(f64::MIN_POSITIVE);
     [
@@ -339,6 +344,14 @@ fn shape_row(shape: &Shape, all: &Statistics) -> [Span; 9] {
             },
         ),
         number(shape.rows, PLAIN),
+        number(
+            scanned,
+            if scanned >= MANY_SCANNED {
+                YELLOW
+            } else {
+                PLAIN
+            },
+        ),
         number(shape.errors, if shape.errors > 0 { RED } else { DIM }),
         Span::new(&shape.source, DIM),
         Span::new(in_database(shape.database.as_deref(), &shape.shape), PLAIN),
