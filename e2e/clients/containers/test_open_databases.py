@@ -124,6 +124,27 @@ class OpenDatabases(unittest.TestCase):
             with self.subTest(sql), ThreadPoolExecutor(clients) as pool:
                 self.assertIn(True, list(pool.map(partial(is_served, node, sql=sql), names[:clients])))
 
+    def test_transactions_in_many_databases_wait_before_they_begin(self):
+        (node,) = self.cluster(256)
+
+        def is_committed(name):
+            with closing(Hrana(node.client_port, f"/db/{name}")) as session:
+                try:
+                    session.run("BEGIN IMMEDIATE")
+                except SqlError as error:
+                    self.assertEqual(error.code, "TIDEGATE_OVERLOADED")
+                    return False
+                for sql in *[FILL.format(1500)] * 4, "COMMIT":
+                    session.run(sql)
+                return True
+
+        names = self.create(node, 110)
+        with ThreadPoolExecutor(len(names)) as pool:
+            committed = list(pool.map(is_committed, names))
+        self.assertGreater(sum(committed), 20)
+        for name, is_stored in zip(names, committed, strict=True):
+            self.assertEqual(run(node, name, COUNT), [(6000 * is_stored,)])
+
     def test_a_spilled_transaction_goes_on_after_its_commit_has_failed(self):
         primary, _ = self.cluster(256, 256)
         fill = (

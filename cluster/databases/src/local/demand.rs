@@ -1,11 +1,15 @@
 //! Who wants a database open.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use tidegate_engine::Engine;
 use tidegate_engine::memory::claims::Claim;
 use tidegate_node::mounted::{EngineSlot, Unavailable};
 use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+
+/// The memory that requests take shows in the measurements after this time, and is no longer claimed.
+const UNMEASURED_MAX: Duration = Duration::from_secs(3);
 
 /// Shared by a database's task and those who wait for it.
 pub(crate) struct Demand {
@@ -34,7 +38,7 @@ pub(crate) enum Purpose {
 
 pub(crate) struct Wants {
     holds: [usize; 5],
-    /// The memory for the requests that it is serving, and when they began.
+    /// The memory for the requests and transactions that it is serving, and when they began.
     pub work: Option<(Claim, Instant)>,
     /// On a replica: when the primary last reported a change.
     pub fed: Instant,
@@ -119,6 +123,18 @@ impl Demand {
             .is_some_and(|engine| engine.must_stay_open())
     }
 
+    /// Gives up an old claim, unless a transaction is open. Its later statements and its commit cannot wait for memory.
+    pub fn end_old_claim(&self) {
+        let is_old = |(_, since): &(Claim, Instant)| since.elapsed() > UNMEASURED_MAX;
+        let has_transaction = |engine: Arc<Engine>| {
+            engine.has_work_under_way() && engine.stats().open_transactions > 0
+        };
+        let is_due = self.lock().work.as_ref().is_some_and(is_old);
+        if is_due && !self.engine.get().is_some_and(has_transaction) {
+            self.lock().work.take_if(|work| is_old(work));
+        }
+    }
+
     /// Lets a replica close it although the primary has it open. Returns false if nothing has changed.
     pub fn pause_following(&self) -> bool {
         let mut wants = self.lock();
@@ -167,7 +183,13 @@ impl Drop for Hold {
         match self.purpose {
             Purpose::Client => {
                 wants.used = Instant::now();
-                if !wants.has_requests() {
+                let goes_on = || {
+                    self.demand
+                        .engine
+                        .get()
+                        .is_some_and(|it| it.has_work_under_way())
+                };
+                if wants.work.is_some() && !wants.has_requests() && !goes_on() {
                     wants.work = None;
                 }
             }

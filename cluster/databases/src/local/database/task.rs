@@ -26,8 +26,6 @@ const RESTING_TICK: Duration = Duration::from_secs(3);
 const RETRY: Duration = Duration::from_millis(250);
 /// A database that stays open for the node's own work frees its place after this time.
 const PARTING_MAX: Duration = Duration::from_secs(2);
-/// The memory that its requests take shows in the measurements after this time, and is no longer claimed.
-const UNMEASURED_MAX: Duration = Duration::from_secs(3);
 
 impl Database {
     /// Has its task look at what is wanted.
@@ -130,10 +128,8 @@ impl Database {
         if self.demand.lock().used.elapsed() > self.host.parts().extra.databases.idle {
             self.demand.evict();
         }
+        self.demand.end_old_claim();
         let mut wants = self.demand.lock();
-        wants
-            .work
-            .take_if(|(_, since)| since.elapsed() > UNMEASURED_MAX);
         // A stream keeps it open, and has its own share of the budget.
         let stays = wants.streams();
         wants
