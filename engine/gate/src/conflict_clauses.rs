@@ -7,8 +7,7 @@
 use turso_parser::ast::*;
 
 use super::constraints::Violation;
-use super::facts_of::inputs;
-use super::schema_facts::{Command, Event, SchemaFacts, TableFacts, key};
+use super::schema_facts::{Command, Event, SchemaFacts, TableFacts, inputs, key};
 use super::steps::{self, Cause, Step};
 use super::{instead_of, parse, refusals};
 use crate::error::Error;

@@ -6,12 +6,11 @@ use turso_parser::ast::*;
 use super::object_traits::TriggerBody;
 use super::schema_facts::{
     Action, Command, Event, ForeignKey, Generated, KeyOrder, NullConflict, TableFacts,
-    TriggerFacts, key,
+    TriggerFacts, inputs, key,
 };
 use super::types::ColumnType;
 use super::{check, instead_of, legacy_renames, without_rowid};
 use crate::names;
-use crate::stored_text::{unquoted, words};
 
 const FAIL: Option<ResolveType> = Some(ResolveType::Fail);
 const REPLACE: Option<ResolveType> = Some(ResolveType::Replace);
@@ -218,13 +217,6 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
     table.null_conflicts.extend(NullConflict::of(column));
     table.columns.push(name);
     table.types.push(ColumnType::of(column));
-}
-
-/// The words of an expression, folded and without quotes. The columns that it reads are among them.
-pub(super) fn inputs(expr: &Expr) -> Vec<String> {
-    let text = expr.to_string();
-    let words = words(&text).map(|(_, place)| key(&unquoted(&text[place])));
-    words.collect()
 }
 
 fn indexed_names(columns: &[IndexedColumn]) -> Vec<String> {

@@ -10,9 +10,8 @@ use tidegate_sql::affinity::Affinity;
 use turso_parser::ast::*;
 
 use super::calls::is_among;
-use super::facts_of::inputs;
 use super::refusals;
-use super::schema_facts::{Event, SchemaFacts, TableFacts, key};
+use super::schema_facts::{Event, SchemaFacts, TableFacts, inputs, key};
 use super::steps::{Cause, Step};
 use super::walk::{self, Reach};
 use super::workarounds::parsed::expr_of;

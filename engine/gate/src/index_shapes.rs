@@ -3,9 +3,8 @@
 use tidegate_sql::forms;
 use turso_parser::ast::*;
 
-use crate::facts_of::inputs;
 use crate::names;
-use crate::schema_facts::{SchemaFacts, TableFacts, key};
+use crate::schema_facts::{SchemaFacts, TableFacts, inputs, key};
 use crate::types::Collation;
 
 /// A column, or the key by which MySQL clients compare it (ADR 205).

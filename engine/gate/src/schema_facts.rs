@@ -17,6 +17,7 @@ use super::object_traits::{Guards, TriggerBody};
 use super::types::ColumnType;
 use super::view_facts::ViewFacts;
 use crate::names;
+use crate::stored_text::{unquoted, words};
 
 /// The schema as far as the gate needs it. Cheap to share in an `Arc`.
 #[derive(Debug, Clone, Default)]
@@ -454,6 +455,13 @@ impl TableFacts {
 /// Names compare without regard to ASCII case.
 pub(super) fn key(name: &str) -> String {
     name.to_ascii_lowercase()
+}
+
+/// The words of an expression, folded and without quotes. The columns that it reads are among them.
+pub(super) fn inputs(expr: &Expr) -> Vec<String> {
+    let text = expr.to_string();
+    let words = words(&text).map(|(_, place)| key(&unquoted(&text[place])));
+    words.collect()
 }
 
 /// Tables that foreign keys reach from `table`, with the event they suffer.

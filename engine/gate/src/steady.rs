@@ -9,10 +9,9 @@ use std::collections::BTreeSet;
 use turso_parser::ast::*;
 
 use super::calls::{call, is_among};
-use super::facts_of::inputs;
 use super::generated::{generated_column, is_date_function, unconverted};
 use super::object_traits::{Guards, Unsteady};
-use super::schema_facts::{SchemaFacts, TableFacts, key};
+use super::schema_facts::{SchemaFacts, TableFacts, inputs, key};
 use super::syntax::{shorten, sql_error};
 use super::walk::{self, Reach};
 use super::workarounds::parsed::expr_of;
