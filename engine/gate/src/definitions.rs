@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use turso_parser::ast::*;
 
-use super::facts_of::{inputs, key_terms, table_facts};
+use super::facts_of::{key_terms, table_facts};
 use super::index_facts::{Indexed, leading, without_nulls};
 use super::index_shapes::Shape;
 use super::object_traits::Guards;
 use super::schema_facts::{
-    Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, Trait, key,
+    Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, Trait, inputs, key,
 };
 use super::search::SearchTable;
 use super::vectors;
