@@ -222,7 +222,7 @@ conflict. These forms are rejected:
 - `PRAGMA data_version` is the node's position in the log. It also changes with the session's own commits.
   TinyBase polls it to load automatically. Such a load overwrites the edits made while it runs, and a network makes that
   likely: do not combine `startAutoLoad` with frequent edits of the same store.
-- An imported file keeps the statistics of its last ANALYZE. They are never updated, and can make joins much slower.
+- An imported file keeps the statistics of its last ANALYZE. They are never updated, and can slow the joins that the engine plans alone.
   `SELECT * FROM sqlite_stat1` shows them, and `DROP TABLE sqlite_stat1` removes them from all nodes.
 - PRAGMAs that change results, such as `ignore_check_constraints`, accept only their default. A Hrana stream can switch
   `recursive_triggers` on; statements whose result that could change are then rejected.
