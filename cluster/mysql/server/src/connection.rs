@@ -19,31 +19,34 @@ use tidegate_engine::memory::claims::Claim;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{SCAN_SPEEDUP, STEP_BYTES};
 use tidegate_engine::{Value, streaming};
-use tidegate_mysql_functions::errors;
-
-use tokio::time::{Instant, Sleep};
-
-use super::MysqlServer;
-use super::counts::COUNTS;
-use super::crossing::{KILL, Visit};
-use super::error::ends_connection;
-use super::handshake::{Broken, Proof, Wire, client, note_denial};
-use super::prepared::given;
-use super::session::{Client, Session};
-use super::statement_memory;
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::MysqlError;
-use tidegate_mysql_wire::bulk;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::charsets::sent_in_latin1;
 use tidegate_mysql_wire::command::Command;
 use tidegate_mysql_wire::literals::{Statement, is_comment, is_over, next_within};
 use tidegate_mysql_wire::load_data::Load;
 use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
 use tidegate_mysql_wire::packet::Packets;
-use tidegate_mysql_wire::reply::{self, Answer, Form, Manner};
+use tidegate_mysql_wire::reply::{Answer, Form, Manner};
 use tidegate_mysql_wire::sql_mode::check_dates;
 use tidegate_mysql_wire::value::{ANY_TEXT, column};
+use tidegate_mysql_wire::{bulk, reply};
+use tokio::time::{Instant, Sleep};
+
+use super::MysqlServer;
+use super::counts::COUNTS;
+use super::crossing::{KILL, Visit};
+use super::environment::Environment;
+use super::error::ends_connection;
+use super::handshake::{Broken, Proof, Wire, client, note_denial};
+use super::prepared::given;
+use super::session::{Client, Session};
+use super::statement::Execution;
+use super::transaction::Transaction;
+use crate::session::routing::Router;
+use crate::statement_memory;
 
 /// Rows leave when there are so many bytes of them.
 const PIECE_BYTES: usize = 1 << 20;
@@ -66,6 +69,7 @@ pub struct Connection {
     server: Arc<MysqlServer>,
     pub(super) wire: Wire,
     pub(super) session: Session,
+    pub(super) transaction: Transaction,
     /// The answer under construction.
     pub(super) packets: Packets,
     /// A text may hold several statements.
@@ -89,6 +93,7 @@ impl Connection {
         Self {
             takes_several: client.can & tidegate_mysql_wire::login::can::MULTI_STATEMENTS != 0,
             session: Session::new(server.clone(), client),
+            transaction: Transaction::default(),
             packets: Packets::default(),
             visit: None,
             resume_at: 0,
@@ -103,7 +108,7 @@ impl Connection {
         let mut served = self.welcome(database).await;
         // These stay registered from one command to the next.
         let (activity, stopping) = (
-            self.session.activity.clone(),
+            self.session.activity().clone(),
             self.server.front.stopping.clone(),
         );
         // A client that connects to a removed node is told so by its first statement.
@@ -128,7 +133,7 @@ impl Connection {
                 false => Err(Broken::Gone),
             };
         }
-        self.session.leave().await;
+        self.transaction.leave(&self.session).await;
         if let Some(visit) = self.visit.take() {
             visit.close().await;
         }
@@ -137,20 +142,31 @@ impl Connection {
         }
     }
 
-    /// The client has asked for its end, or it was killed.
+    /// The client has asked for its end, or it was killed, or it has lost its locks.
     pub(super) fn is_over(&self) -> bool {
-        self.session.is_released
-            || self.session.has_lost_locks()
-            || self.session.activity.is_terminated()
+        self.session.is_over() || self.transaction.has_lost_locks()
+    }
+
+    pub(super) fn router(&mut self) -> Router<'_> {
+        Router::new(&mut self.session, &mut self.transaction)
+    }
+
+    fn execution<'s>(&'s mut self, environment: &'s Environment) -> Execution<'s> {
+        Execution::new(&mut self.session, &mut self.transaction, environment)
     }
 
     async fn welcome(&mut self, database: Option<String>) -> Result<(), Broken> {
-        self.session.admit()?;
+        self.router().admit()?;
         if let Some(name) = database {
-            Box::pin(self.session.choose(&name)).await?;
+            Box::pin(self.router().choose(&name)).await?;
         }
         self.packets = Packets::from(self.wire.sequence);
-        reply::ok(&mut self.packets, 0, 0, self.session.status());
+        reply::ok(
+            &mut self.packets,
+            0,
+            0,
+            self.transaction.status(&self.session),
+        );
         self.flush().await
     }
 
@@ -162,10 +178,11 @@ impl Connection {
     ) -> bool {
         let patience = Duration::from_secs(self.session.wait_timeout_s()).min(WAIT_MAX);
         late.as_mut().reset(Instant::now() + patience);
-        let mut engine = self.session.server.front.engine.clone();
-        let mut may_park = engine.is_on_demand() && self.session.holds_locks();
+        let mut engine = self.session.server().front.engine.clone();
+        let mut may_park = engine.is_on_demand() && self.transaction.holds_locks();
         loop {
-            let held_for = self.session.rest();
+            self.session.drop_pass();
+            let held_for = self.transaction.rest(&self.session);
             tokio::select! {
                 () = async { tokio::time::sleep(PARK_AFTER).await }, if may_park => {
                     may_park = false;
@@ -174,13 +191,13 @@ impl Connection {
                     }
                 }
                 () = async { tokio::time::sleep(held_for.unwrap_or_default()).await }, if held_for.is_some() => {
-                    self.session.selection.hold = None;
+                    self.transaction.drop_hold();
                 }
-                begins = self.wire.begins() => return begins && !self.session.activity.is_terminated(),
+                begins = self.wire.begins() => return begins && !self.session.activity().is_terminated(),
                 () = &mut ended => return false,
-                () = engine.closed(), if self.session.holds_engine() => {
-                    self.session.release();
-                    if self.session.has_lost_locks() {
+                () = engine.closed(), if self.transaction.holds_engine() => {
+                    self.transaction.release(&self.session);
+                    if self.transaction.has_lost_locks() {
                         return false;
                     }
                 }
@@ -195,7 +212,7 @@ impl Connection {
         mut ended: Pin<&mut impl Future<Output = ()>>,
         late: Pin<&mut Sleep>,
     ) -> Option<bool> {
-        let mut parked = self.session.park()?;
+        let mut parked = self.transaction.park(&self.session)?;
         let begins = tokio::select! {
             begins = self.wire.begins() => begins,
             () = lost(&mut parked) => false,
@@ -208,7 +225,7 @@ impl Connection {
         tokio::select! {
             biased;
             () = ended => Some(false),
-            lasted = self.session.unpark(parked) => Some(lasted),
+            lasted = self.transaction.unpark(&self.session, parked) => Some(lasted),
         }
     }
 
@@ -224,7 +241,7 @@ impl Connection {
         max: usize,
     ) -> Result<(Vec<u8>, Result<Vec<Held>, MysqlError>), Broken> {
         let mut held: Vec<Held> = Vec::new();
-        let bodies = &self.session.server.front.bodies;
+        let bodies = &self.session.server().front.bodies;
         let reserve = |bytes: usize| {
             if bytes > COUNTED_BYTES {
                 let share = bodies.hold(bytes);
@@ -242,7 +259,7 @@ impl Connection {
 
     /// Refuses the command that begins with these bytes.
     async fn refuse(&mut self, beginning: &[u8], refusal: MysqlError) -> Result<(), Broken> {
-        let prepared = &mut self.session.prepared;
+        let prepared = self.session.prepared_mut();
         match Command::read(beginning) {
             Command::Prepare(_) => {}
             Command::Query(text) if statement_memory::is_refusable(text) => {}
@@ -274,15 +291,9 @@ impl Connection {
         self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
-        // Work in a database of this shard must not wait for other shards. See `Session::identify_for`.
-        let is_local = self.visit.is_none() && self.session.root.sharded().is_some();
-        let database = self.session.server.name().filter(|_| is_local);
-        self.session
-            .client
-            .credential
-            .prepare(&self.session.root, database)
-            .await?;
-        self.session.admit()?;
+        let is_here = self.visit.is_none();
+        self.router().check_credential(is_here).await?;
+        self.router().admit()?;
         self.packets = Packets::from(self.wire.sequence);
         if matches!(command, Command::LongData { .. }) {
             // From here on its statement counts it.
@@ -292,10 +303,10 @@ impl Connection {
             None => self.command(command).await,
             Some(_) => Ok(()),
         };
-        if self.visit.is_some() || self.session.selection.departure.is_some() {
+        if self.visit.is_some() || self.session.is_departing() {
             done = Box::pin(self.forward(&packet)).await;
             if let (Err(_), Command::Execute { id, .. }) = (&done, Command::read(&packet)) {
-                self.session.prepared.reset(id).ok();
+                self.session.prepared_mut().reset(id).ok();
             }
         }
         // The earlier statements of a text have run, whatever the error of this one says.
@@ -309,10 +320,10 @@ impl Connection {
 
     /// Ends a command. Its error becomes the answer, unless that ends the connection.
     pub(super) fn conclude(&mut self, done: Result<(), Broken>) -> Result<(), Broken> {
-        self.session.selection.pass = None;
-        self.session.prepared.give_back();
+        self.session.drop_pass();
+        self.session.prepared_mut().give_back();
         // Of results that were not shown.
-        drop(self.session.take_result_memory());
+        drop(self.transaction.take_result_memory());
         match done {
             Err(Broken::Told(refusal)) if !ends_connection(&refusal) => {
                 self.session.conclude(Some(&refusal));
@@ -334,23 +345,25 @@ impl Connection {
             Command::Query(text) => return self.query(text).await,
             Command::Prepare(text) => return self.prepare(text).await,
             Command::Execute { id, parameters } => {
-                let copied = self.session.prepared.bytes_of(id);
+                let copied = self.session.prepared().bytes_of(id);
                 if let Err(refusal) = statement_memory::room_for(copied).await {
-                    self.session.prepared.refuse(id, refusal);
+                    self.session.prepared_mut().refuse(id, refusal);
                 }
-                let (statement, mut given) = self.session.prepared.run(id, parameters)?;
+                let (statement, mut given) = self.session.prepared_mut().run(id, parameters)?;
                 if self.session.rules().latin1 {
                     given = given.into_iter().map(sent_in_latin1).collect();
                 }
-                let home = self.session.prepared.home(id);
-                let routed = self.session.route(&statement, &given, Some(home)).await;
-                if self.session.selection.departure.is_none() {
-                    self.session.prepared.reset(id)?;
+                let home = self.session.prepared().home(id);
+                let routed = self.router().route(&statement, &given, Some(home)).await;
+                if !self.session.is_departing() {
+                    self.session.prepared_mut().reset(id)?;
                 }
-                routed?;
+                let environment = routed?;
                 let text = statement.shape.as_bytes();
-                let answer = self.answer(text, &statement, &given, None).await?;
-                if !self.session.programs.results.is_empty() {
+                let answer = self
+                    .answer(text, (&statement, &environment), &given, None)
+                    .await?;
+                if !self.session.history().results.is_empty() {
                     Box::pin(self.show_results(Form::Binary)).await?;
                 }
                 let answer = answer?;
@@ -365,41 +378,42 @@ impl Connection {
             Command::Fields(table) => return self.fields(table).await,
             Command::Ping | Command::LongData { .. } | Command::Close(_) => {}
             Command::InitDb(name) => {
-                Box::pin(self.session.choose(&String::from_utf8_lossy(name))).await?
+                Box::pin(self.router().choose(&String::from_utf8_lossy(name))).await?
             }
             Command::Kill(id) => {
-                self.session.require_entry(false)?;
+                self.router().require_entry(false)?;
                 let id = Value::Integer(id.into());
                 Box::pin(self.session.kill(&id, Scope::Session)).await?;
             }
-            Command::Reset(id) => self.session.prepared.reset(id)?,
+            Command::Reset(id) => self.session.prepared_mut().reset(id)?,
             Command::SeveralStatements(on) => {
                 self.takes_several = on;
                 let manner = manner(&self.session);
-                manner.end(&mut self.packets, self.session.status(), 0);
+                manner.end(&mut self.packets, self.transaction.status(&self.session), 0);
                 return Ok(());
             }
             Command::ResetConnection => {
-                let (client, database) =
-                    (self.session.client.clone(), self.session.database.take());
-                let was_dropped = self.session.selection.was_dropped;
-                Box::pin(self.session.renew(client)).await;
-                self.session.selection.was_dropped = was_dropped;
-                self.session.admit()?;
-                self.session.database = database;
+                Box::pin(self.transaction.close(&self.session)).await;
+                self.session.reset();
+                self.router().admit()?;
             }
             Command::ChangeUser(body) => Box::pin(self.change_user(body)).await?,
             Command::Unknown(_) => {
                 return Err(MysqlError::of(errors::UNKNOWN_COM, "Unknown command").into());
             }
         }
-        reply::ok(&mut self.packets, 0, 0, self.session.status());
+        reply::ok(
+            &mut self.packets,
+            0,
+            0,
+            self.transaction.status(&self.session),
+        );
         Ok(())
     }
 
     /// Carries out what is not answered.
     fn is_silent(&mut self, command: &Command<'_>) -> bool {
-        let prepared = &mut self.session.prepared;
+        let prepared = self.session.prepared_mut();
         match *command {
             Command::LongData {
                 id,
@@ -425,7 +439,7 @@ impl Connection {
 
     async fn log_in_again(&mut self, body: &[u8]) -> Result<(), Broken> {
         let malformed = || MysqlError::of(errors::HANDSHAKE, "Bad handshake");
-        let before = &self.session.client;
+        let before = self.session.client();
         let login = read_change(body, before.can).ok_or_else(malformed)?;
         let ((nonce, is_secret), host) = &self.came;
         let proof = Proof {
@@ -435,29 +449,26 @@ impl Connection {
         };
         let who = proof.of(&mut self.wire, &login, host).await?;
         let client = client(&login, who, host, before.connection);
-        self.session.renew(client).await;
-        self.session.admit()?;
+        self.transaction.close(&self.session).await;
+        self.session.renew(client);
+        self.router().admit()?;
         if let Some(name) = &login.database {
-            self.session.choose(name).await?;
+            self.router().choose(name).await?;
         }
         self.packets = Packets::from(self.wire.sequence);
         Ok(())
-    }
-
-    fn may_hold_locks(&self) -> bool {
-        self.session.is_in_transaction() || self.session.is_locked
     }
 
     /// Runs a statement, for as long as its client is there.
     async fn answer(
         &mut self,
         text: &[u8],
-        statement: &Statement,
+        (statement, environment): (&Statement, &Environment),
         given: &[Value],
         turn: Option<Claim>,
     ) -> Result<Result<Answer, MysqlError>, Broken> {
         check_dates(self.session.rules(), statement, given)?;
-        let may_hold_locks = self.may_hold_locks();
+        let may_hold_locks = self.transaction.may_hold_locks();
         let _memory = match turn {
             Some(turn) => Box::pin(statement_memory::admit_in_turn(statement, turn)).await?,
             None => statement_memory::admit(statement, given, may_hold_locks).await?,
@@ -465,16 +476,17 @@ impl Connection {
         let of_guest = self
             .session
             .is_guest()
-            .then(|| self.session.activity.clone());
+            .then(|| self.session.activity().clone());
         let running = self.session.begin_statement(text, statement);
+        let execution = Execution::new(&mut self.session, &mut self.transaction, environment);
         let answer = tokio::select! {
             biased;
-            answer = self.session.answer(statement, given) => answer,
+            answer = execution.answer(statement, given) => answer,
             () = gone(&mut self.wire, of_guest.as_ref()) => return Err(Broken::Gone),
         };
-        match &mut self.session.streamed {
-            Some(streamed) => streamed.running = Some(running),
-            None => self.session.end_statement(running, &answer),
+        if let Some(running) = self.transaction.keep_running(running) {
+            self.session
+                .end_statement(&self.transaction, running, &answer);
         }
         match answer {
             Err(refusal) if ends_connection(&refusal) => Err(refusal.into()),
@@ -486,7 +498,12 @@ impl Connection {
     fn scan(&self, text: &[u8], at: &mut usize) -> Result<(Statement, Vec<Held>), MysqlError> {
         let mut held = Vec::new();
         let statement = next_within(text, at, self.session.rules(), |values| {
-            let share = self.session.server.front.bodies.hold(values * VALUE_BYTES);
+            let share = self
+                .session
+                .server()
+                .front
+                .bodies
+                .hold(values * VALUE_BYTES);
             let full = "Out of memory; this statement has more values than http.request_memory allows now: send \
                         fewer rows at once";
             held.push(share.map_err(|_| MysqlError::of(errors::OUT_OF_RESOURCES, full))?);
@@ -507,7 +524,7 @@ impl Connection {
             let start = at;
             self.resume_at = at;
             let first_bytes = if start == 0 { text.len() } else { 0 };
-            let turn = match first_bytes > STEP_BYTES && !self.may_hold_locks() {
+            let turn = match first_bytes > STEP_BYTES && !self.transaction.may_hold_locks() {
                 true => Box::pin(statement_memory::turn(text)).await?,
                 false => None,
             };
@@ -531,19 +548,22 @@ impl Connection {
                 }
                 return Ok(());
             }
-            self.session.route(&statement, &[], None).await?;
+            let environment = self.router().route(&statement, &[], None).await?;
             if start == 0
                 && has_more
                 && !self.session.checks_safety()
-                && let Some(whole) = Box::pin(self.plan_whole(&statement, text, at)).await
+                && let Some(whole) =
+                    Box::pin(self.plan_whole((&statement, &environment), text, at)).await
             {
-                if Box::pin(self.run_whole(own, &statement, whole)).await? {
+                if Box::pin(self.run_whole(own, (&statement, &environment), whole)).await? {
                     return Ok(());
                 }
                 continue;
             }
-            let answer = self.answer(own, &statement, &[], turn).await?;
-            if !self.session.programs.results.is_empty() {
+            let answer = self
+                .answer(own, (&statement, &environment), &[], turn)
+                .await?;
+            if !self.session.history().results.is_empty() {
                 Box::pin(self.show_results(Form::Text)).await?;
             }
             let answer = answer?;
@@ -567,17 +587,20 @@ impl Connection {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
             return Err(MysqlError::of(errors::PARSE_ERROR, message).into());
         }
-        self.session.route(&statement, &[], None).await?;
+        let environment = self.router().route(&statement, &[], None).await?;
         let first = bulk::first_piece(&statement);
-        let (checked, may_hold_locks) =
-            (first.as_ref().unwrap_or(&statement), self.may_hold_locks());
+        let (checked, may_hold_locks) = (
+            first.as_ref().unwrap_or(&statement),
+            self.transaction.may_hold_locks(),
+        );
         let _memory = statement_memory::admit(checked, &[], may_hold_locks).await?;
-        let columns = self.session.columns(checked).await?;
+        let columns = self.execution(&environment).describe(checked).await?;
         let parameters = vec![column("?", ANY_TEXT); given(&statement)];
-        let id = self.session.prepared.add(statement)?;
-        self.session.prepared.set_home(id, self.session.home());
+        let id = self.session.prepared_mut().add(statement)?;
+        let home = self.session.home();
+        self.session.prepared_mut().set_home(id, home);
         let manner = manner(&self.session);
-        let status = self.session.status();
+        let status = self.transaction.status(&self.session);
         manner.prepared(&mut self.packets, id, (&parameters, &columns), status);
         Ok(())
     }
@@ -589,10 +612,14 @@ impl Connection {
             shape: format!("SELECT * FROM `{table}` LIMIT 0"),
             ..Statement::default()
         };
-        self.session.route(&statement, &[], None).await?;
-        let columns = self.session.columns(&statement).await?;
+        let environment = self.router().route(&statement, &[], None).await?;
+        let columns = self.execution(&environment).describe(&statement).await?;
         let manner = manner(&self.session);
-        manner.fields(&mut self.packets, &columns, self.session.status());
+        manner.fields(
+            &mut self.packets,
+            &columns,
+            self.transaction.status(&self.session),
+        );
         Ok(())
     }
 
@@ -616,15 +643,11 @@ impl Connection {
         if let Poll::Ready(written) = first.await {
             return Ok(written?);
         }
-        let mut engine = self.session.server.front.engine.clone();
+        let mut engine = self.session.server().front.engine.clone();
         let patience = WRITE_MAX.max(streaming::limits().idle_max);
         let mut writing = pin!(tokio::time::timeout(patience, writing));
-        let may_pause = self
-            .session
-            .streamed
-            .as_ref()
-            .is_some_and(|it| it.may_pause);
-        let activity = self.session.activity.clone();
+        let may_pause = self.transaction.may_pause();
+        let activity = self.session.activity().clone();
         loop {
             tokio::select! {
                 biased;
@@ -634,7 +657,7 @@ impl Connection {
                 },
                 () = stalled(), if !may_pause => return Err(Broken::Gone),
                 () = activity.terminated() => return Err(Broken::Gone),
-                () = engine.closed(), if self.session.holds_engine() => self.session.release(),
+                () = engine.closed(), if self.transaction.holds_engine() => self.transaction.release(&self.session),
             }
         }
     }
@@ -655,9 +678,9 @@ async fn gone(wire: &mut Wire, of_guest: Option<&Activity>) {
 
 fn manner(session: &Session) -> Manner<'_> {
     Manner {
-        is_latin1: session.variables.usual().reads_latin1,
-        can: session.client.can,
-        database: &session.server.config.database,
+        is_latin1: session.variables().usual().reads_latin1,
+        can: session.client().can,
+        database: &session.server().config.database,
     }
 }
 

@@ -9,10 +9,9 @@
 
 use tidegate_engine::Cause;
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
-use tidegate_mysql_functions::errors;
-
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, called};
+use tidegate_mysql_functions::errors;
 
 const READ_ONLY: &str = "Cannot execute statement in a READ ONLY transaction.";
 
@@ -259,6 +258,21 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
         return MysqlError::of(errors::PARSE_ERROR, message);
     }
     MysqlError::of(errors::UNKNOWN_ERROR, ours)
+}
+
+/// What it hears until it says ROLLBACK.
+pub(crate) fn lost() -> MysqlError {
+    let message = "Deadlock found when trying to get lock; try restarting transaction (the transaction was rolled \
+                   back, after an earlier error, a time limit, or because this node closed its database)";
+    MysqlError::of(errors::LOCK_DEADLOCK, message)
+}
+
+/// A name of a savepoint as the engine reads it.
+pub(crate) fn no_savepoint(name: &str) -> MysqlError {
+    MysqlError::of(
+        errors::SP_DOES_NOT_EXIST,
+        format!("SAVEPOINT {name} does not exist"),
+    )
 }
 
 #[cfg(test)]

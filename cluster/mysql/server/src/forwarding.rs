@@ -4,30 +4,23 @@
 //! node routes the rest of the command. Only what an owner has given back is sent again.
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_access::auth::{Principal, Who};
-use tidegate_databases::DEFAULT;
-use tidegate_databases::shards::Route;
 use tidegate_engine::activity::{Dialect, Outcome};
-use tidegate_engine::log::meta::ClusterId;
-use tidegate_engine::tenant::Tenant;
 use tidegate_front::retry::{Repeat, Retry, Setback};
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::command::Command;
-use tidegate_mysql_wire::pack::FORMAT;
-use tidegate_mysql_wire::packet::{HEAD, Packets};
-use tidegate_tunnel::Protocol;
+use tidegate_mysql_wire::packet::Packets;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::connection::Connection;
-use super::crossing::{Frame, Head, State, Visit};
+use super::crossing::{Frame, State, Visit};
 use super::error::{closing, ends_connection};
 use super::handshake::Broken;
-use super::selection::Departure;
-use super::session::Session;
+use crate::session::routing::Router;
+use crate::session::selection::Departure;
+use crate::session::visiting::unknown_outcome;
 
 /// A statement looks so long for a node that takes it.
 const SEARCH_MAX: Duration = Duration::from_secs(10);
@@ -46,11 +39,12 @@ impl Connection {
         let (mut retry, mut pause, mut reached) = (attempts(), Duration::ZERO, 0);
         loop {
             let mut state = None;
-            if let Some(Departure::To(route, name)) = self.session.selection.departure.take() {
-                match self.session.visit(route).await {
+            if let Some(Departure::To(route, name)) = self.session.take_departure() {
+                let visited = self.router().visit(route).await;
+                match visited {
                     Ok(visit) => {
                         (state, self.visit) = (Some(self.pack()), Some(Box::new(visit)));
-                        self.session.vacate().await;
+                        self.router().vacate().await;
                         self.session.list_in(&name);
                     }
                     Err(error) if ends_connection(&error) => {
@@ -73,12 +67,14 @@ impl Connection {
                 }
             }
             if !pause.is_zero() {
-                self.session.meanwhile(sleep(pause)).await;
+                self.transaction
+                    .meanwhile(&self.session, sleep(pause))
+                    .await;
             }
-            self.session.selection.doubts_routes = true;
+            self.session.doubt_routes(true);
             let done = Box::pin(self.command(Command::read(packet))).await;
-            self.session.selection.doubts_routes = false;
-            if self.session.selection.departure.is_none() {
+            self.session.doubt_routes(false);
+            if !self.session.is_departing() {
                 return done;
             }
             if self.resume_at > reached {
@@ -116,7 +112,7 @@ impl Connection {
         }
         let mut running = self
             .session
-            .activity
+            .activity()
             .begin_as(text, (SHAPE, Dialect::Mysql), &|_| true);
         running.set_slow_threshold(Duration::MAX);
         visit
@@ -133,7 +129,7 @@ impl Connection {
                 }
                 () = sleep_until(check), if outcome != Outcome::Killed => {
                     check = Instant::now() + KILL_CHECK_EVERY;
-                    if self.session.activity.must_stop() && visit.kill().await.is_ok() {
+                    if self.session.activity().must_stop() && visit.kill().await.is_ok() {
                         outcome = Outcome::Killed;
                     }
                     continue;
@@ -196,7 +192,8 @@ impl Connection {
                 frame = visit.next() => break frame,
                 begins = self.wire.begins() => return Some(begins),
                 () = sleep(TOKEN_CHECK_EVERY) => {
-                    if self.session.identify_anew().await.is_err() || visit.principal != self.session.principal() {
+                    let identified = Router::new(&mut self.session, &mut self.transaction).identify_anew().await;
+                    if identified.is_err() || visit.principal != self.session.principal() {
                         return Some(false);
                     }
                 }
@@ -208,86 +205,4 @@ impl Connection {
         };
         Box::pin(self.unpack(state)).await.is_err().then_some(false)
     }
-}
-
-impl Session {
-    fn principal(&self) -> Principal {
-        let who = Who {
-            role: self.selection.role,
-            ..self.client.who.clone()
-        };
-        Principal::new(
-            &who,
-            self.selection.scope.clone(),
-            self.client.listed().address,
-        )
-    }
-
-    /// Opens a session for its client on another shard.
-    async fn visit(&mut self, route: Route) -> Result<Visit, MysqlError> {
-        self.identify_for(None).await?;
-        let root = self.root.clone();
-        let (databases, tunnels) = root
-            .enabled()
-            .zip(root.tunnels.as_ref())
-            .ok_or_else(|| MysqlError::unsupported("shards"))?;
-        let head = Head {
-            format: FORMAT,
-            principal: self.principal(),
-            user: self.client.user.clone(),
-            can: self.client.can,
-            connection: self.client.connection,
-        };
-        let bytes = serde_json::to_vec(&head).expect("it has no map");
-        match self
-            .meanwhile(tunnels.open(&route, Protocol::Mysql, bytes))
-            .await
-        {
-            Ok(tunnel) => Ok(Visit::new(route, head.principal, tunnel)),
-            Err(error) => {
-                databases.distrust(&route);
-                Err(self.refusal(&error))
-            }
-        }
-    }
-
-    /// Lists it under a database of another shard. That decides who may see and kill it.
-    fn list_in(&self, name: &str) {
-        let tenant = Tenant::new(ClusterId::from_bytes([0xff; 16]), Default::default());
-        tenant.set_name(name);
-        self.activity
-            .set_database((name != DEFAULT).then(|| Arc::new(tenant)));
-        let mut listed = self.client.listed();
-        listed.rights = self.selection.role.rights();
-        self.activity.set_client(listed);
-    }
-
-    /// Runs a statement without rows in a fresh session on another shard.
-    pub(super) async fn run_at(&mut self, route: Route, sql: &str) -> Result<(), MysqlError> {
-        const QUERY: &[u8] = &[3];
-        let mut visit = self.visit(route).await?;
-        visit
-            .send(((0, 1), None), &[QUERY, sql.as_bytes()].concat())
-            .await;
-        let Some(Frame::Data(answer)) = self.meanwhile(visit.next()).await else {
-            return Err(unknown_outcome(&visit.route));
-        };
-        visit.close().await;
-        match answer.0.get(HEAD..) {
-            // Its number and its state come first.
-            Some([0xff, error @ ..]) => Err(MysqlError::of(
-                errors::UNKNOWN_ERROR,
-                String::from_utf8_lossy(error.get(8..).unwrap_or_default()),
-            )),
-            _ => Ok(()),
-        }
-    }
-}
-
-fn unknown_outcome(route: &Route) -> MysqlError {
-    let message = format!(
-        "indeterminate: the connection to shard {} was lost, and this statement may or may not have taken effect",
-        route.shard
-    );
-    MysqlError::of(errors::UNKNOWN_ERROR, message)
 }

@@ -12,21 +12,21 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tidegate_access::auth::tenants::database_of_user;
-use tidegate_access::auth::tokens::Hash;
-use tidegate_access::auth::{Scope, Unknown, Who};
+use tidegate_access::auth::{Unknown, Who};
 use tidegate_access::enforcement::Enforcement;
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_engine::request_cost::STEP_BYTES;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_wire::login::{self, Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
+use tidegate_mysql_wire::login::{Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
 use tidegate_mysql_wire::packet::{HEAD, PIECE_MAX, Packets, read_head};
-use tidegate_mysql_wire::{charsets, reply};
+use tidegate_mysql_wire::{charsets, login, reply};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
 use super::MysqlServer;
 use super::connection::Connection;
 use super::counts::COUNTS;
+use super::credential::{Credential, check_prepared};
 use super::listener::Place;
 use super::session::Client;
 use super::statement_memory::room_for;
@@ -78,22 +78,6 @@ impl From<MysqlError> for Broken {
     fn from(refusal: MysqlError) -> Self {
         Self::Told(refusal)
     }
-}
-
-/// A client's credential. It is checked with each command: a token ends, or is revoked, while its
-/// connection stands.
-#[derive(Debug, Clone)]
-pub enum Credential {
-    /// Authentication was not required.
-    Nothing,
-    /// The token itself.
-    Said(String),
-    /// The hash of the client's token.
-    Proven(Hash),
-    /// The database of a tenant's token, and the token's hash.
-    Tenant(String, Hash),
-    /// A node of another shard has it, and checks it.
-    Vouched(Who, Scope),
 }
 
 /// Proves who a client is: at the beginning of a connection, and again when it changes the user.
@@ -293,55 +277,6 @@ impl Proof<'_> {
 fn is_called(who: &Who, user: &str) -> bool {
     let name = who.name.as_deref();
     name.is_some_and(|name| name == user || name.strip_prefix("jwt:") == Some(user))
-}
-
-fn check_prepared(is_prepared: bool) -> Result<(), MysqlError> {
-    match is_prepared {
-        true => Ok(()),
-        false => Err(super::error::closing(
-            "the token cannot be checked, because its database has no primary that answers",
-        )),
-    }
-}
-
-impl Credential {
-    /// Waits until this node can judge the credential. A JWT waits only for the database that is given, or else for all.
-    pub async fn prepare(
-        &self,
-        server: &MysqlServer,
-        database: Option<&str>,
-    ) -> Result<(), MysqlError> {
-        check_prepared(match (server.guards.desk, self) {
-            (Some(authenticator), Self::Said(token)) => {
-                authenticator.prepare(token, database).await
-            }
-            (Some(authenticator), Self::Tenant(database, hash)) => {
-                authenticator
-                    .keyrings()
-                    .prepare(database, Some(*hash))
-                    .await
-            }
-            _ => true,
-        })
-    }
-
-    /// Who has it now.
-    pub fn identify(&self, server: &MysqlServer) -> Result<(Who, Scope), MysqlError> {
-        let known = match (server.guards.desk, self) {
-            (_, Self::Vouched(who, scope)) => return Ok((who.clone(), scope.clone())),
-            (None, _) => return Ok((Who::ANYBODY, Scope::ALL)),
-            (Some(authenticator), Self::Nothing) => authenticator.identify_scoped(None),
-            (Some(authenticator), Self::Said(token)) => authenticator.identify_scoped(Some(token)),
-            (Some(authenticator), Self::Tenant(database, hash)) => authenticator
-                .identify_tenant(database, |key| key.hash == *hash)
-                .map(|(who, scope, _)| (who, scope)),
-            (Some(authenticator), Self::Proven(hash)) => authenticator
-                .identify_hash(hash)
-                .map(|who| (who, authenticator.scope_of_hash(hash))),
-        };
-        let ended = "Access denied (this token has expired, or was revoked)";
-        known.map_err(|_| MysqlError::of(errors::ACCESS_DENIED, ended))
-    }
 }
 
 impl Wire {

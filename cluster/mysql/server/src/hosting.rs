@@ -16,9 +16,10 @@ use tokio::time::timeout;
 
 use super::MysqlServer;
 use super::connection::Connection;
+use super::credential::Credential;
 use super::crossing::{COMMAND, Done, Envelope, FRAME_BYTES_MAX, Frame, Head, PARTING_MAX, State};
 use super::error::closing;
-use super::handshake::{Broken, Credential, Wire};
+use super::handshake::{Broken, Wire};
 use super::session::Client;
 
 /// The entry node has no copy of a session with more bytes of prepared statements and user variables.
@@ -88,8 +89,8 @@ async fn host(server: Arc<MysqlServer>, places: Arc<Semaphore>, head: Vec<u8>, t
         }
         Frame::End
     });
-    guest.session.leave().await;
-    guest.session.vacate().await;
+    guest.transaction.leave(&guest.session).await;
+    guest.router().vacate().await;
     if guest.send_frames(Some(last)).await.is_ok() {
         timeout(PARTING_MAX, guest.wire.drain()).await.ok();
     }
@@ -98,7 +99,7 @@ async fn host(server: Arc<MysqlServer>, places: Arc<Semaphore>, head: Vec<u8>, t
 impl Connection {
     /// Serves commands, and gives the last frame.
     async fn host(&mut self, mut refusal: Option<MysqlError>) -> Result<Frame, Broken> {
-        let (activity, root) = (self.session.activity.clone(), self.session.root.clone());
+        let (activity, root) = (self.session.activity().clone(), self.session.root().clone());
         let stopping = &root.front.stopping;
         let mut ended = pin!(async {
             tokio::select! {
@@ -129,7 +130,7 @@ impl Connection {
         Ok(
             match stopping.is_cancelled()
                 && !self.is_over()
-                && self.session.anchor_or_snapshot().is_none()
+                && self.transaction.anchor_or_snapshot(&self.session).is_none()
             {
                 true => Frame::Back(self.pack(), None),
                 false => Frame::End,
@@ -145,14 +146,14 @@ impl Connection {
             Envelope::unpack(&mut Fields::new(&envelope)).ok_or(Broken::Gone)?;
         drop((envelope, held));
         (self.resume_at, self.packets) = (at, Packets::from(sequence));
-        let (packet, mut held) = self.read(self.session.root.config.packet_max).await?;
+        let (packet, mut held) = self.read(self.session.root().config.packet_max).await?;
         refusal.map_or(Ok(()), Err)?;
-        self.session.identify()?;
+        self.router().identify()?;
         if let Some(state) = state {
             Box::pin(self.unpack(state)).await?;
         }
-        if !self.session.root.enabled().is_some_and(|it| it.leads())
-            && self.session.anchor_or_snapshot().is_none()
+        if !self.session.root().enabled().is_some_and(|it| it.leads())
+            && self.transaction.anchor_or_snapshot(&self.session).is_none()
         {
             return Ok(Some(Frame::Back(self.pack(), None)));
         }
@@ -164,7 +165,7 @@ impl Connection {
             held.clear();
         }
         let done = self.command(command).await;
-        if self.session.selection.departure.is_some() {
+        if self.session.is_departing() {
             return Ok(Some(Frame::Back(
                 self.pack(),
                 Some((self.resume_at, self.packets.sequence())),
@@ -175,9 +176,9 @@ impl Connection {
 
     /// `copy` is what the entry node has of the session.
     fn report(&self, copy: &mut State) -> Done {
-        let in_transaction = self.session.is_in_transaction();
+        let in_transaction = self.transaction.is_in_transaction();
         let is_copied = !in_transaction
-            && self.session.anchor().is_none()
+            && self.transaction.anchor(&self.session).is_none()
             && self.session.kept_bytes() <= COPIED_BYTES_MAX;
         let change = |old: &mut Bytes, new: Bytes| {
             (*old != new).then(|| {

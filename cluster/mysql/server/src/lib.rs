@@ -7,88 +7,57 @@
 //! | module | contents |
 //! |---|---|
 //! | `listener`, `handshake`, `connection` | sockets, login, and the command loop |
-//! | `session`, `transaction`, `run`, `prepared`, `takeover` | one client's statements, run through the session that all protocols share |
-//! | `reading`, `locks` | the snapshot of a transaction before its first write; locking reads, table locks and named locks |
-//! | `read_lock`, `shared_snapshots` | one moment for the connections of a dump |
-//! | `restoring`, `dump_state` | the load of a dump whose rows need loose constraints |
-//! | `loading`, `spool` | the rows of a LOAD DATA; its file while that arrives |
-//! | `narrow_text` | the dump of a table whose text MySQL could not store |
-//! | `set`, `user_variables` | statements that the session answers itself |
-//! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
-//! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
-//! | `mentions`, `routing`, `selection` | the databases that a statement names, and how its session gets there |
-//! | `directory`, `holding`, `database_orders` | a server for each database; keeping one open; CREATE and DROP DATABASE |
-//! | `surveying` | the catalogue of several databases in one query |
-//! | `sharding`, `packing` | when a session goes to another shard, and what goes along |
-//! | `crossing`, `forwarding`, `hosting` | what is said in a tunnel; the entry node's side; the owner's |
-//! | `programs`, `program_state` | the bodies of stored programs; CALL, SIGNAL and PREPARE |
+//! | `session`, `history`, `prepared`, `user_variables`, `diagnostics` | what a connection keeps between statements, and the database that it is in |
+//! | `transaction` | all that a session has in the engine: its transaction, its snapshot, its locks and a streamed result |
+//! | `statement`, `environment` | one execution of a statement, with its plans, steps and stored programs; what it inherits |
+//! | `verb`, `mentions`, `locks` | what the words of a statement say about its kind, its databases and its locks |
+//! | `plans`, `bodies`, `shared_snapshots`, `temporary` | what all connections of a database share |
+//! | `directory` | a server for each database |
+//! | `spool`, `statement_memory` | the file of a LOAD DATA while that arrives; the memory of a large statement |
+//! | `written`, `dump_state` | the counts and ids of a write; the signs of a dump that is being loaded |
+//! | `crossing`, `packing`, `forwarding`, `hosting` | what is said in a tunnel to another shard; the entry node's side; the owner's |
 //! | `script` | a session without a connection, for migrations |
-//! | `processes` | PROCESSLIST, KILL and time limits |
-//! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
 //!
 //! For each statement `connection` reads a packet, `literals` extracts the string literals, `session_commands` or the dialect
-//! decides what to do, `run` executes it, and `reply` encodes the result into one buffer.
+//! decides what to do, `statement` executes it, and `reply` encodes the result into one buffer.
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
-mod by_row;
+mod bodies;
 mod connection;
 pub mod counts;
+mod credential;
 mod crossing;
-mod database_orders;
 mod diagnostics;
 mod directory;
 mod dump_state;
 mod duplicate;
+mod environment;
 mod error;
-mod explain;
-mod foreign_keys;
 mod forwarding;
-mod found_rows;
-mod function_results;
-mod functions;
 mod handshake;
-mod holding;
+mod history;
 mod hosting;
 mod listener;
-mod loading;
 mod locks;
 mod mentions;
-mod narrow_text;
-mod outcome;
+mod named_statements;
 mod packing;
-mod planning;
 mod plans;
 mod prepared;
-mod processes;
-mod program_state;
-mod programs;
-mod raised;
-mod read_lock;
-mod reading;
-mod restoring;
-mod routing;
-mod run;
-mod safe_updates;
 mod script;
-mod selection;
 mod session;
-mod set;
-mod sharding;
 mod shared_snapshots;
-mod sleep;
 mod spool;
+mod statement;
 mod statement_memory;
-mod step;
-mod streaming;
-mod surveying;
-mod takeover;
 mod temporary;
 mod transaction;
 mod user_variables;
+mod verb;
 mod written;
 
 use std::collections::HashMap;
@@ -123,9 +92,9 @@ pub struct MysqlServer {
     guards: Guards,
     config: MysqlConfig,
     plans: Plans,
-    bodies: program_state::Bodies,
+    bodies: bodies::Bodies,
     claims: Claims,
-    snapshots: reading::Snapshots,
+    snapshots: shared_snapshots::Snapshots,
     shared_snapshots: shared_snapshots::SharedSnapshots,
     started: Instant,
     serves: Serves,
@@ -155,9 +124,9 @@ impl MysqlServer {
             guards,
             config,
             plans: Plans::default(),
-            bodies: program_state::Bodies::default(),
+            bodies: bodies::Bodies::default(),
             claims: Claims::default(),
-            snapshots: reading::Snapshots::default(),
+            snapshots: shared_snapshots::Snapshots::default(),
             shared_snapshots: shared_snapshots::SharedSnapshots::default(),
             started: Instant::now(),
             serves: Serves::Default,

@@ -9,19 +9,18 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tidegate_engine::PlanShare;
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
-use tidegate_engine::{Engine, Params, Value};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-use super::counts::COUNTS;
+use tidegate_engine::{Engine, Params, PlanShare, Value};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{
     Answers, Column, Content, DEFINITIONS_TABLE, Definitions, Modes, Parameter, Plan, Step,
     Surroundings, Texts, Translation, Variant,
 };
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::counts::COUNTS;
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
 const PLANS_MAX: usize = 2_048;
@@ -398,6 +397,13 @@ async fn read_definitions(
         // A node that is overloaded or hands over has them all the same.
         Err(error) => Err(error),
     }
+}
+
+/// The tables that a statement is translated for.
+pub(crate) struct Schema {
+    pub(crate) definitions: Arc<Definitions>,
+    /// The position at which they were read; `None` for those of the session that runs it.
+    pub(crate) read_at: Option<u64>,
 }
 
 #[cfg(test)]

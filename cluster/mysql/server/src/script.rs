@@ -9,12 +9,19 @@ use tidegate_mysql_wire::login::can;
 use tidegate_mysql_wire::sql_mode::check_dates;
 use tidegate_mysql_wire::{bulk, delimiters};
 
-use super::handshake::Credential;
+use super::MysqlServer;
+use super::credential::Credential;
 use super::session::{Client, Session};
-use super::{MysqlServer, statement_memory};
+use super::statement::Execution;
+use super::transaction::Transaction;
+use crate::session::routing::Router;
+use crate::statement_memory;
 
 /// Runs statements with the rights of a caller whose token has been checked.
-pub struct Script(Box<Session>);
+pub struct Script {
+    session: Box<Session>,
+    transaction: Box<Transaction>,
+}
 
 impl Script {
     /// Splits a text into its statements. It may have DELIMITER lines.
@@ -45,31 +52,40 @@ impl Script {
             connection: 0,
         };
         let mut session = Box::new(Session::new(server, client));
-        session.selection.confined_to = Some(database.to_owned());
-        session.identify()?;
-        Box::pin(session.choose(database)).await?;
-        Ok(Self(session))
+        let mut transaction = Box::<Transaction>::default();
+        session.confine_to(database);
+        let mut router = Router::new(&mut session, &mut transaction);
+        router.identify()?;
+        Box::pin(router.choose(database)).await?;
+        Ok(Self {
+            session,
+            transaction,
+        })
     }
 
     /// Runs a statement, and discards its rows.
     pub async fn run(&mut self, sql: &str) -> Result<(), MysqlError> {
-        let (session, mut at) = (&mut *self.0, 0);
+        let (session, transaction, mut at) = (&mut *self.session, &mut *self.transaction, 0);
         while let Some(statement) = next(sql.as_bytes(), &mut at, session.rules())? {
-            bulk::check_size(&statement, || session.server.sql_bytes_max())?;
+            bulk::check_size(&statement, || session.server().sql_bytes_max())?;
             check_dates(session.rules(), &statement, &[])?;
-            let may_hold_locks = session.is_in_transaction() || session.is_locked;
-            let _memory = statement_memory::admit(&statement, &[], may_hold_locks).await?;
-            Box::pin(session.route(&statement, &[], None)).await?;
+            let _memory =
+                statement_memory::admit(&statement, &[], transaction.may_hold_locks()).await?;
+            let environment =
+                Box::pin(Router::new(session, transaction).route(&statement, &[], None)).await?;
             let running = session.begin_statement(sql.as_bytes(), &statement);
-            let answer = Box::pin(session.answer(&statement, &[])).await;
-            if session.streamed.is_some() {
-                session.end_streaming(Ok(0)).await;
+            let answer = Execution::new(session, transaction, &environment)
+                .answer(&statement, &[])
+                .await;
+            if transaction.is_streaming() {
+                transaction.end_streaming(session, Ok(0)).await;
             }
-            session.end_statement(running, &answer);
-            drop(session.take_result_memory());
-            session.programs.results.clear();
+            session.end_statement(transaction, running, &answer);
+            drop(transaction.take_result_memory());
+            session.history_mut().results.clear();
             session.conclude(answer.as_ref().err());
-            session.rest();
+            session.drop_pass();
+            transaction.rest(session);
             answer?;
         }
         Ok(())
@@ -78,19 +94,16 @@ impl Script {
     /// Returns the value of `LAST_INSERT_ID()`.
     #[doc(hidden)]
     pub fn last_id(&self) -> i64 {
-        self.0.last_id
+        self.session.history().last_id
     }
 
     /// Tells whether everything that has run is committed.
     pub fn is_committed(&self) -> bool {
-        !self.0.is_in_transaction() && !self.0.is_locked
+        !self.transaction.may_hold_locks()
     }
 
     /// Ends the session, and rolls back what is open.
     pub async fn close(mut self) {
-        Box::pin(self.0.leave()).await;
-        if let Some(rows) = self.0.rows.take() {
-            rows.close().await;
-        }
+        Box::pin(self.transaction.close(&self.session)).await;
     }
 }

@@ -5,11 +5,12 @@
 //! take turns in it.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::Definitions;
+use tokio::sync::Semaphore;
 
 /// The name of a token.
 type Token = Option<Arc<str>>;
@@ -77,4 +78,11 @@ pub(super) enum ReadLock {
     /// Nobody else writes.
     Held,
     Offered(Arc<Offer>),
+}
+
+/// The snapshots of all connections. They leave a part of `sql.transactions_max` to other transactions.
+#[derive(Default)]
+pub(crate) struct Snapshots {
+    /// Those that last between statements, and those for one statement.
+    pub slots: OnceLock<[Arc<Semaphore>; 2]>,
 }

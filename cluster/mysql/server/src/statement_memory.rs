@@ -1,9 +1,10 @@
 //! The memory of a large statement, which is claimed before the statement is translated.
 
-use tidegate_engine::memory::claims::{self, Claim};
+use tidegate_engine::memory::claims::Claim;
+use tidegate_engine::memory::{Reservation, claims};
 use tidegate_engine::parsing::aside;
-use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, UNSCANNED_BYTES};
-use tidegate_engine::{Error, Value};
+use tidegate_engine::request_cost::{Admission, SCAN_SPEEDUP, UNSCANNED_BYTES};
+use tidegate_engine::{Error, Value, request_cost};
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::bulk::pieces;
@@ -105,4 +106,20 @@ fn cost_of_shape(statement: &Statement) -> usize {
 
 fn refusal(error: Error) -> MysqlError {
     MysqlError::of(errors::OUT_OF_RESOURCES, format!("Out of memory; {error}"))
+}
+
+/// Makes a reservation cover these values. A few small ones are not counted.
+pub(crate) fn cover<'a>(
+    memory: &mut Reservation,
+    values: impl Iterator<Item = &'a Value>,
+) -> Result<(), MysqlError> {
+    const UNCOUNTED_BYTES: usize = 4 << 10;
+    let bytes: usize = values
+        .map(|it| 2 * size_of::<Value>() + it.size_bytes())
+        .sum();
+    if bytes <= UNCOUNTED_BYTES.max(memory.bytes()) || memory.try_resize(bytes) {
+        return Ok(());
+    }
+    let message = "Out of memory; the cursors, results or variables of this stored program do not fit at the moment: select fewer rows";
+    Err(MysqlError::of(errors::OUT_OF_RESOURCES, message))
 }

@@ -14,21 +14,18 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tidegate_engine::activity::{self, Activity, Protocol};
-use tidegate_engine::{Params, Value};
+use tidegate_access::auth::Who;
+use tidegate_engine::activity::{Activity, Protocol};
+use tidegate_engine::{Params, activity};
+use tidegate_front::error::WireError;
+use tidegate_mysql_dialect::{
+    DEFINITIONS_TABLE, Definitions, Mark, MysqlError, Step, Table, create_steps, drop_steps,
+};
 use tidegate_mysql_functions::errors;
 use tokio::sync::Notify;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::MysqlServer;
-use super::planning::Schema;
-use super::session::Session;
-use tidegate_access::auth::Who;
-use tidegate_front::error::WireError;
-use tidegate_mysql_dialect::{
-    DEFINITIONS_TABLE, Mark, MysqlError, Plan, Table, Temporary, create_steps, drop_steps,
-};
-use tidegate_mysql_wire::reply::Answer;
 
 /// Of one connection; one more is refused.
 const TABLES_MAX: usize = 64;
@@ -53,9 +50,93 @@ pub struct Claim {
     server: Arc<MysqlServer>,
     mark: Mark,
     /// The table's name in the engine.
-    pub stored: String,
+    stored: String,
     /// Its definition, while a rollback may have taken it.
     unsettled: Option<Table>,
+}
+
+/// The temporary tables of one session.
+#[derive(Default)]
+pub(crate) struct TemporaryTables {
+    /// Those in its present database.
+    here: Vec<Claim>,
+    elsewhere: Vec<Claim>,
+}
+
+impl TemporaryTables {
+    pub fn here(&self) -> &[Claim] {
+        &self.here
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = &Claim> {
+        self.here.iter().chain(&self.elsewhere)
+    }
+
+    /// Returns the engine's names of those in its present database.
+    pub fn names(&self) -> Vec<String> {
+        self.here.iter().map(|own| own.stored.clone()).collect()
+    }
+
+    pub fn claim(&mut self, server: &Arc<MysqlServer>, name: &str) -> Result<(), MysqlError> {
+        if self.all().count() >= TABLES_MAX {
+            let what = format!("more than {TABLES_MAX} temporary tables in a connection");
+            return Err(MysqlError::unsupported(&what));
+        }
+        self.here.push(Claim::new(server, name)?);
+        Ok(())
+    }
+
+    /// Gives up the newest claim.
+    pub fn drop_newest(&mut self) {
+        self.here.pop();
+    }
+
+    /// Gives up the claims in its present database whose stored names are meant.
+    pub fn drop_where(&mut self, is_meant: impl Fn(&String) -> bool) {
+        self.here.retain(|claim| !is_meant(&claim.stored));
+    }
+
+    /// Returns false if it had tables in an earlier database of this name. Those hid tables of the same names, which
+    /// its next statement would now change.
+    pub fn change_database(&mut self, server: &Arc<MysqlServer>) -> bool {
+        self.elsewhere.append(&mut self.here);
+        self.here = self
+            .elsewhere
+            .extract_if(.., |claim| claim.is_of(server))
+            .collect();
+        self.elsewhere
+            .iter()
+            .all(|claim| claim.database() != server.name())
+    }
+
+    /// Keeps the definition of the newest table, which a rollback may take.
+    pub fn note_unsettled(&mut self, seen: &Definitions, next_id: Option<i64>) {
+        if let Some(claim) = self.here.last_mut() {
+            let table = seen.stored(&claim.stored).cloned();
+            claim.unsettled = table.map(|table| Table { next_id, ..table });
+        }
+    }
+
+    pub fn has_unsettled(&self) -> bool {
+        self.here.iter().any(|it| it.unsettled.is_some())
+    }
+
+    pub fn note_settled(&mut self) {
+        for claim in &mut self.here {
+            claim.unsettled = None;
+        }
+    }
+
+    /// Returns the steps that make the unsettled tables which these definitions lack.
+    pub fn restoring_steps(&self, seen: &Definitions) -> Result<Vec<Step>, MysqlError> {
+        let mut steps = Vec::new();
+        for table in self.here.iter().filter_map(|it| it.unsettled.as_ref()) {
+            if seen.stored(&table.name).is_none() {
+                steps.extend(create_steps(table)?);
+            }
+        }
+        Ok(steps)
+    }
 }
 
 impl Claims {
@@ -71,7 +152,7 @@ impl Claim {
     }
 
     /// True for a table in this server's database.
-    pub fn is_of(&self, server: &Arc<MysqlServer>) -> bool {
+    fn is_of(&self, server: &Arc<MysqlServer>) -> bool {
         Arc::ptr_eq(&self.server, server)
     }
 
@@ -101,117 +182,6 @@ impl Drop for Claim {
     fn drop(&mut self) {
         self.server.claims.lock().remove(&self.mark);
         self.server.claims.released.notify_one();
-    }
-}
-
-impl Session {
-    /// Makes or drops temporary tables.
-    pub(super) async fn change_temporary(
-        &mut self,
-        change: &Temporary,
-        (schema, shape, given): (&Schema, &str, &[Value]),
-    ) -> Result<Answer, MysqlError> {
-        match change {
-            Temporary::Create(table) => {
-                // Claimed before it exists: no sweep finds it without a claim. With the claim, the plan makes it.
-                self.temporary.push(self.claim(&table.name)?);
-                let mut made = Box::pin(self.planned_for(schema, shape, given)).await;
-                if made.is_ok() && self.is_in_transaction() {
-                    made = Box::pin(self.note_unsettled(table.next_id)).await.and(made);
-                }
-                if made.is_err() {
-                    self.temporary.pop();
-                }
-                return made;
-            }
-            Temporary::Drop { stored, steps } => {
-                if !steps.is_empty() {
-                    self.take(&Plan::Run(steps.clone()).into(), &[], None)
-                        .await?;
-                }
-                self.temporary
-                    .retain(|claim| !stored.contains(&claim.stored));
-            }
-        }
-        Ok(Answer::NOTHING)
-    }
-
-    /// The open transaction has made the newest one, which only it sees. It keeps the write lock from now on.
-    async fn note_unsettled(&mut self, next_id: Option<i64>) -> Result<(), MysqlError> {
-        let seen = self.definitions_seen().await?;
-        if let Some(claim) = self.temporary.last_mut() {
-            let table = seen.stored(&claim.stored).cloned();
-            claim.unsettled = table.map(|table| Table { next_id, ..table });
-        }
-        self.transaction.definitions = Some(seen);
-        Ok(())
-    }
-
-    fn has_unsettled(&self) -> bool {
-        self.temporary.iter().any(|it| it.unsettled.is_some())
-    }
-
-    /// Between transactions: makes sure of the tables that the last one has made, however it has ended.
-    pub(super) async fn settle_temporary(&mut self) -> Result<(), MysqlError> {
-        if !self.has_unsettled()
-            || self.is_in_transaction()
-            || self.lost.is_some()
-            || self.read_lock.is_some()
-        {
-            return Ok(());
-        }
-        Box::pin(async {
-            self.begin_frame().await?;
-            let mut settled = self.restore_temporary().await;
-            if settled.is_ok() {
-                settled = self.run("COMMIT").await;
-            }
-            self.forget_transaction().await;
-            settled
-        })
-        .await?;
-        self.temporary.iter_mut().for_each(|it| it.unsettled = None);
-        Ok(())
-    }
-
-    /// Makes those again that a rollback has taken, in the open transaction.
-    pub(super) async fn restore_temporary(&mut self) -> Result<(), MysqlError> {
-        if !self.has_unsettled() {
-            return Ok(());
-        }
-        let (mut seen, mut steps) = (self.definitions_seen().await?, Vec::new());
-        for table in self.temporary.iter().filter_map(|it| it.unsettled.as_ref()) {
-            if seen.stored(&table.name).is_none() {
-                steps.extend(create_steps(table)?);
-            }
-        }
-        if !steps.is_empty() {
-            self.run_inside(steps).await?;
-            seen = self.definitions_seen().await?;
-        }
-        self.transaction.definitions = Some(seen);
-        Ok(())
-    }
-
-    /// The names of its temporary tables in the engine.
-    pub(super) fn temporary_names(&self) -> Vec<String> {
-        self.temporary
-            .iter()
-            .map(|own| own.stored.clone())
-            .collect()
-    }
-
-    fn claim(&self, name: &str) -> Result<Claim, MysqlError> {
-        // It would have to write while its lock keeps everybody from that, or in a snapshot.
-        if self.is_in_transaction() && (self.read_lock.is_some() || self.is_locked) {
-            let what = "CREATE TEMPORARY TABLE under a read lock";
-            return Err(MysqlError::unsupported(what));
-        }
-        if self.temporary.len() + self.temporary_elsewhere.len() >= TABLES_MAX {
-            let what = format!("more than {TABLES_MAX} temporary tables in a connection");
-            return Err(MysqlError::unsupported(&what));
-        }
-        Claim::new(&self.server, name)
     }
 }
 

@@ -1,4 +1,4 @@
-//! When transactions begin and end.
+//! All that a session has in the engine, and when its transactions begin and end.
 //!
 //! A serial transaction takes its turn at BEGIN: PHP reads, then writes, and does not expect to be told that its
 //! snapshot is stale. A concurrent one, and one WITH CONSISTENT SNAPSHOT, reads a snapshot (`reading`) until it writes
@@ -10,99 +10,176 @@
 //! A transaction that this server has rolled back ends with 1213. Everything up to the client's next ROLLBACK
 //! or BEGIN is then refused, because the rest of it must not run on its own.
 
-use std::sync::Arc;
+pub(crate) mod engine;
+mod foreign_keys;
+pub(crate) mod frames;
+mod holding;
+mod locks;
+mod packing;
+mod read_lock;
+mod reading;
+mod schemas;
+pub(crate) mod streaming;
+pub(crate) mod takeover;
+mod temporary;
 
-use tidegate_engine::locking::{BEGIN_WHOLE, Isolation};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate_databases::Id;
+use tidegate_engine::locking::Isolation;
+use tidegate_engine::memory::Reservation;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::streaming::LASTING_SNAPSHOT;
-use tidegate_engine::{Rights, names};
+use tidegate_engine::{Seq, names};
+use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_wire::reply::status;
 use tidegate_mysql_wire::session_commands::Begin;
+use tidegate_node::mounted::InUse;
 
-use super::error::{conflicting_read_lock, ends_transaction, read_only};
-use super::planning::Verb;
-use super::reading::Reading;
+use super::error::{conflicting_read_lock, ends_transaction, lost, no_savepoint, read_only};
 use super::session::Session;
 use super::shared_snapshots::{ReadLock, SharedSnapshot};
+use super::temporary::TemporaryTables;
+use super::verb::Verb;
+use frames::Span;
+use reading::Reading;
+use streaming::Streamed;
+
+/// See the module's head. It outlasts each transaction of its session, and so do some of its locks.
+#[derive(Default)]
+pub(crate) struct Transaction {
+    current: Current,
+    /// A transaction was rolled back behind the client's back, who has not ended it yet.
+    lost: Option<Lost>,
+    /// A transaction that begins now is free to move to another database.
+    is_movable: bool,
+    span: Span,
+    /// So many statements are taking their steps, or were broken off.
+    unfinished: usize,
+    /// A transaction stands for the locks of `LOCK TABLES`.
+    is_locked: bool,
+    read_lock: Option<ReadLock>,
+    /// It held locks when it had to let go of the engine.
+    dropped_locks: bool,
+    /// The limit that the running statement has set for its waits.
+    lock_wait: Option<Duration>,
+    temporary: TemporaryTables,
+    /// Open while the engine is, from the first statement that needs it.
+    rows: Option<RowSession>,
+    /// Keeps a named database open: for one command, or for a transaction or a lock.
+    hold: Option<InUse>,
+    /// The last error means that nothing was run, because nobody could run it.
+    nobody_could: bool,
+    /// What its last session of rows had committed, and this node had not applied.
+    awaited: Option<Seq>,
+    /// The same in other databases.
+    awaited_elsewhere: Vec<(Option<Id>, Seq)>,
+    streamed: Option<Box<Streamed>>,
+    /// Of results that are not in the care of `rows`.
+    shared_memory: Reservation,
+}
 
 /// Whether the client has heard that its transaction is gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Lost {
+enum Lost {
     Untold,
     Told,
 }
 
 /// What a session knows of its open transaction and of the next.
 #[derive(Default)]
-pub(super) struct Transaction {
+pub(crate) struct Current {
     /// How the last one began.
-    pub(super) begun: Begin,
+    begun: Begin,
     /// What it has read of the tables, where this node's definitions were outdated.
-    pub(super) definitions: Option<Arc<Definitions>>,
+    definitions: Option<Arc<Definitions>>,
     /// This node's definitions before it took its snapshot, and those in the snapshot once the two may differ.
-    pub(super) before_snapshot: Arc<Definitions>,
-    pub(super) in_snapshot: Option<Arc<Definitions>>,
+    before_snapshot: Arc<Definitions>,
+    in_snapshot: Option<Arc<Definitions>>,
     /// The snapshot of another connection, in which it reads.
-    pub(super) joined: Option<Arc<SharedSnapshot>>,
+    joined: Option<Arc<SharedSnapshot>>,
     /// The isolation level of the last one, for AND CHAIN.
-    pub(super) level: String,
+    level: String,
     /// While it may move to another database: whether it began WITH CONSISTENT SNAPSHOT.
-    pub(super) unbound: Option<bool>,
+    unbound: Option<bool>,
     /// What `SET TRANSACTION` has said.
-    pub(super) next_read_only: Option<bool>,
-    pub(super) next_isolation: Option<String>,
+    next_read_only: Option<bool>,
+    next_isolation: Option<String>,
     is_concurrent: bool,
     /// Its primary is known to honour a switch of foreign keys.
-    pub(super) can_switch_foreign_keys: bool,
+    can_switch_foreign_keys: bool,
     /// While a concurrent one has neither written nor locked.
-    pub(super) reading: Option<Reading>,
+    reading: Option<Reading>,
 }
 
-impl Session {
-    fn note_begin(&mut self, kind: Begin, is_concurrent: bool) {
-        let own = &mut self.transaction;
+impl Transaction {
+    /// Bits that each answer tells.
+    pub(crate) fn status(&self, session: &Session) -> u16 {
+        let is_open = self.lost.is_some() || self.is_in_transaction();
+        let mut bits = 0;
+        if session.variables().usual().autocommit {
+            bits |= status::AUTOCOMMIT;
+        }
+        if is_open && !self.is_locked {
+            bits |= status::IN_TRANSACTION;
+        }
+        if session.rules().no_escapes {
+            bits |= status::NO_BACKSLASH_ESCAPES;
+        }
+        bits
+    }
+
+    fn note_begin(&mut self, session: &Session, kind: Begin, is_concurrent: bool) {
+        let own = &mut self.current;
         (own.begun, own.is_concurrent, own.can_switch_foreign_keys) = (kind, is_concurrent, false);
-        self.note_new_snapshot();
+        self.note_new_snapshot(session);
     }
 
     /// Its next read sees the newest tables.
-    pub(super) fn note_new_snapshot(&mut self) {
-        let own = &mut self.transaction;
+    pub(crate) fn note_new_snapshot(&mut self, session: &Session) {
+        let own = &mut self.current;
         (own.definitions, own.in_snapshot) = (None, None);
-        own.before_snapshot = self.server.plans.known();
+        own.before_snapshot = session.server().plans.known();
     }
 
     /// The next statement must not write.
-    pub(super) fn is_read_only(&self) -> bool {
-        match self.is_in_transaction() && !self.only_locks() {
-            true => self.transaction.begun == Begin::Read,
-            false => self.is_next_read_only(),
+    pub(crate) fn is_read_only(&self, session: &Session) -> bool {
+        match self.is_in_transaction() && !self.only_locks(session) {
+            true => self.current.begun == Begin::Read,
+            false => self.is_next_read_only(session),
         }
     }
 
-    fn is_next_read_only(&self) -> bool {
-        let next = self.transaction.next_read_only;
-        next.unwrap_or(self.variables.usual().read_only)
+    fn is_next_read_only(&self, session: &Session) -> bool {
+        let next = self.current.next_read_only;
+        next.unwrap_or(session.variables().usual().read_only)
     }
 
     /// Error 1792 or 1223 for a plan that must not run now. Rows of temporary tables may be changed.
-    pub(super) async fn check_access(&mut self, verb: Verb, plan: &Plan) -> Result<(), MysqlError> {
+    pub(crate) async fn check_access(
+        &mut self,
+        session: &Session,
+        verb: Verb,
+        plan: &Plan,
+    ) -> Result<(), MysqlError> {
         let is_unread = matches!(plan, Plan::Refuse(error) if error.is(errors::PARSE_ERROR));
         let is_frozen =
             matches!(self.read_lock, Some(ReadLock::Held)) && verb != Verb::DefinesTemporary;
-        if verb == Verb::Reads || is_unread || !(is_frozen || self.is_read_only()) {
+        if verb == Verb::Reads || is_unread || !(is_frozen || self.is_read_only(session)) {
             return Ok(());
         }
         if verb == Verb::Defines && !self.is_locked && !is_frozen {
             // What is left after its commit is the session's mode.
-            self.commit_open().await?;
-            if !self.is_read_only() {
+            self.commit_open(session).await?;
+            if !self.is_read_only(session) {
                 return Ok(());
             }
         }
         if let (Verb::Writes, Plan::Run(steps)) = (verb, plan) {
-            let rows = self.rows()?;
+            let rows = self.rows(session)?;
             let mut written = steps.iter().filter_map(|s| rows.table_written_by(&s.sql));
             let is_temporary = |table: String| Mark::read(&table).is_some();
             if written.next().is_some_and(is_temporary) && written.all(is_temporary) {
@@ -117,48 +194,49 @@ impl Session {
     }
 
     /// BEGIN: commits what is open, and begins one in the mode that is said or was set.
-    pub(super) async fn start(
+    pub(crate) async fn start(
         &mut self,
+        session: &Session,
         read_only: Option<bool>,
         snapshot: bool,
     ) -> Result<(), MysqlError> {
-        let kind = match read_only.unwrap_or(self.is_next_read_only()) {
+        let kind = match read_only.unwrap_or(self.is_next_read_only(session)) {
             true => Begin::Read,
             false if snapshot => Begin::Snapshot,
             false => Begin::Write,
         };
-        self.commit_open().await?;
-        self.settle_temporary().await?;
-        self.pass_on_foreign_keys().await?;
-        self.transaction.unbound = self.selection.is_unbound.then_some(snapshot);
-        let of_session = self
-            .variables
+        self.commit_open(session).await?;
+        self.settle_temporary(session).await?;
+        self.pass_on_foreign_keys(session).await?;
+        self.current.unbound = self.is_movable.then_some(snapshot);
+        let of_session = session
+            .variables()
             .system("transaction_isolation")
             .map(str::to_owned);
-        let level = self.transaction.next_isolation.take().or(of_session);
-        self.transaction.level = level.unwrap_or_default().to_ascii_uppercase();
+        let level = self.current.next_isolation.take().or(of_session);
+        self.current.level = level.unwrap_or_default().to_ascii_uppercase();
         match kind {
-            _ if snapshot => Box::pin(self.begin_snapshot(kind)).await,
+            _ if snapshot => Box::pin(self.begin_snapshot(session, kind)).await,
             // Whoever has the turn may be waiting for this session's read lock.
             Begin::Write if matches!(self.read_lock, Some(ReadLock::Held)) => {
-                Box::pin(self.begin_snapshot(Begin::Snapshot)).await
+                Box::pin(self.begin_snapshot(session, Begin::Snapshot)).await
             }
-            Begin::Write => self.begin_at_level().await,
-            _ => self.begin(kind).await,
+            Begin::Write => self.begin_at_level(session).await,
+            _ => self.begin(session, kind).await,
         }
     }
 
     /// WITH CONSISTENT SNAPSHOT. It stays serializable when it writes.
-    async fn begin_snapshot(&mut self, kind: Begin) -> Result<(), MysqlError> {
-        let only_reads = self.client.who.role.rights() == Rights::Read;
-        let is_concurrent = self.is_concurrent() && self.transaction.level != "SERIALIZABLE";
+    async fn begin_snapshot(&mut self, session: &Session, kind: Begin) -> Result<(), MysqlError> {
+        let only_reads = session.only_reads();
+        let is_concurrent = session.is_concurrent() && self.current.level != "SERIALIZABLE";
         if only_reads {
-            self.transaction.joined = self.snapshot_to_join().await;
+            self.current.joined = self.snapshot_to_join(session).await;
         }
-        if self.transaction.joined.is_some() {
-            self.note_begin(kind, false);
+        if self.current.joined.is_some() {
+            self.note_begin(session, kind, false);
         } else {
-            self.begin_lasting(kind).await?;
+            self.begin_lasting(session, kind).await?;
             if only_reads || kind == Begin::Read {
                 return Ok(());
             }
@@ -167,154 +245,130 @@ impl Session {
             true => Isolation::SerializableLocking,
             false => Isolation::Serial,
         };
-        let memory = self.server.front.bodies.retained();
-        self.transaction.is_concurrent = is_concurrent;
-        self.transaction.reading = Some(Reading::new(isolation, memory));
+        let memory = session.server().front.bodies.retained();
+        self.current.is_concurrent = is_concurrent;
+        self.current.reading = Some(Reading::new(isolation, memory));
         Ok(())
     }
 
     /// Begins a transaction with the snapshot of a dump.
-    pub(super) async fn begin_lasting(&mut self, kind: Begin) -> Result<(), MysqlError> {
-        self.begin(kind).await?;
-        let taken = self.run(LASTING_SNAPSHOT).await;
+    async fn begin_lasting(&mut self, session: &Session, kind: Begin) -> Result<(), MysqlError> {
+        self.begin(session, kind).await?;
+        let taken = self.run(session, LASTING_SNAPSHOT).await;
         if taken.is_err() {
-            self.forget_transaction().await;
+            self.forget_transaction(session).await;
         }
         taken
     }
 
     /// Without autocommit a statement about tables begins a transaction.
-    pub(super) async fn begin_implicitly(&mut self) -> Result<(), MysqlError> {
-        match self.variables.usual().autocommit || self.is_in_transaction() {
+    pub(crate) async fn begin_implicitly(&mut self, session: &Session) -> Result<(), MysqlError> {
+        match session.variables().usual().autocommit || self.is_in_transaction() {
             true => Ok(()),
-            false => Box::pin(self.start(None, false)).await,
+            false => Box::pin(self.start(session, None, false)).await,
         }
     }
 
     /// COMMIT or ROLLBACK. A chained transaction has the mode and the level of the one before it.
-    pub(super) async fn finish(&mut self, keeps: bool, chain: bool) -> Result<(), MysqlError> {
+    pub(crate) async fn finish(
+        &mut self,
+        session: &Session,
+        keeps: bool,
+        chain: bool,
+    ) -> Result<(), MysqlError> {
         let was_open = self.lost.is_some() || (self.is_in_transaction() && !self.is_locked);
         let read_only = match was_open {
-            true => self.transaction.begun == Begin::Read,
-            false => self.is_next_read_only(),
+            true => self.current.begun == Begin::Read,
+            false => self.is_next_read_only(session),
         };
-        if keeps || !self.only_locks() || self.lost.is_some() {
-            self.end(keeps).await?;
+        if keeps || !self.only_locks(session) || self.lost.is_some() {
+            self.end(session, keeps).await?;
         }
         if chain && was_open {
-            self.transaction.next_isolation = Some(self.transaction.level.clone());
+            self.current.next_isolation = Some(self.current.level.clone());
         }
         match chain {
-            true => self.start(Some(read_only), false).await,
+            true => self.start(session, Some(read_only), false).await,
             false => Ok(()),
         }
     }
 
     /// A transaction is open for the client.
-    pub(super) fn is_in_transaction(&self) -> bool {
-        self.transaction.reading.is_some() || self.has_engine_transaction()
-    }
-
-    /// The engine has a transaction open for it, which may be only a snapshot.
-    pub(super) fn has_engine_transaction(&self) -> bool {
-        self.rows
-            .as_ref()
-            .is_some_and(|rows| !rows.is_autocommit() && !rows.streams_alone())
+    pub(crate) fn is_in_transaction(&self) -> bool {
+        self.current.reading.is_some() || self.has_engine_transaction()
     }
 
     /// It reads a state that others may have moved on from.
-    pub(super) fn has_snapshot(&self) -> bool {
-        let own = &self.transaction;
+    fn has_snapshot(&self, session: &Session) -> bool {
+        let own = &self.current;
         self.has_engine_transaction()
-            && (own.reading.is_some()
-                || own.begun != Begin::Write
-                || self.client.who.role.rights() == Rights::Read)
+            && (own.reading.is_some() || own.begun != Begin::Write || session.only_reads())
     }
 
-    pub(super) fn is_in_concurrent_transaction(&self) -> bool {
-        self.transaction.is_concurrent && self.is_in_transaction()
-    }
-
-    /// A token that only reads gets no locks, and needs none.
-    pub(super) fn is_concurrent(&self) -> bool {
-        self.variables.usual().is_concurrent && self.client.who.role.rights() != Rights::Read
+    pub(crate) fn is_in_concurrent_transaction(&self) -> bool {
+        self.current.is_concurrent && self.is_in_transaction()
     }
 
     /// Begins the client's transaction that may write.
-    async fn begin_at_level(&mut self) -> Result<(), MysqlError> {
-        if self.client.who.role.rights() == Rights::Read {
-            return self.begin(Begin::Write).await;
+    async fn begin_at_level(&mut self, session: &Session) -> Result<(), MysqlError> {
+        if session.only_reads() {
+            return self.begin(session, Begin::Write).await;
         }
-        let is_concurrent = self.is_concurrent() && self.transaction.level != "SERIALIZABLE";
-        self.note_begin(Begin::Write, is_concurrent);
+        let is_concurrent = session.is_concurrent() && self.current.level != "SERIALIZABLE";
+        self.note_begin(session, Begin::Write, is_concurrent);
         if !is_concurrent {
-            return self.run(Isolation::Serial.begin_sql()).await;
+            return self.run(session, Isolation::Serial.begin_sql()).await;
         }
-        let memory = self.server.front.bodies.retained();
-        let isolation = match self.transaction.level.starts_with("READ") {
+        let memory = session.server().front.bodies.retained();
+        let isolation = match self.current.level.starts_with("READ") {
             true => Isolation::RowsOnly,
             false => Isolation::ReadCommitted,
         };
-        self.transaction.reading = Some(Reading::new(isolation, memory));
+        self.current.reading = Some(Reading::new(isolation, memory));
         Ok(())
     }
 
-    /// Begins a concurrent transaction around the steps of one statement.
-    pub(super) async fn begin_concurrent_frame(&mut self) -> Result<(), MysqlError> {
-        self.note_begin(Begin::Write, true);
-        self.run(Isolation::ReadCommitted.begin_sql()).await
-    }
-
-    /// The same for one that holds the write lock.
-    pub(super) async fn begin_frame(&mut self) -> Result<(), MysqlError> {
-        if self.client.who.role.rights() == Rights::Read {
-            return self.begin(Begin::Write).await;
-        }
-        self.note_begin(Begin::Write, false);
-        self.run(BEGIN_WHOLE).await
-    }
-
     /// Begins a transaction where none is open.
-    pub(super) async fn begin(&mut self, kind: Begin) -> Result<(), MysqlError> {
-        self.note_begin(kind, false);
-        let only_reads = self.client.who.role.rights() == Rights::Read;
+    pub(crate) async fn begin(&mut self, session: &Session, kind: Begin) -> Result<(), MysqlError> {
+        self.note_begin(session, kind, false);
+        let only_reads = session.only_reads();
         let words = match kind {
             Begin::Read => "BEGIN READONLY",
             Begin::Write | Begin::Snapshot if only_reads => "BEGIN READONLY",
             Begin::Write => "BEGIN IMMEDIATE",
             Begin::Snapshot => {
                 // Waits while the database is closed.
-                self.local_schema().await?;
-                let state = self.rows()?.state();
+                self.local_schema(session).await?;
+                let state = self.rows(session)?.state();
                 let plain = SessionState {
                     begin_immediate: false,
                     ..state
                 };
-                self.rows()?.restore(plain);
-                let begun = self.run("BEGIN").await;
-                self.rows()?.restore(SessionState {
+                self.rows(session)?.restore(plain);
+                let begun = self.run(session, "BEGIN").await;
+                self.rows(session)?.restore(SessionState {
                     begin_immediate: true,
                     ..plain
                 });
                 return begun;
             }
         };
-        self.run(words).await
+        self.run(session, words).await
     }
 
     /// Commits what is open, as many statements do before they run.
-    pub(super) async fn commit_open(&mut self) -> Result<(), MysqlError> {
+    pub(crate) async fn commit_open(&mut self, session: &Session) -> Result<(), MysqlError> {
         // One that was told begins again; any other expects a commit.
         self.lost.take_if(|lost| *lost == Lost::Told);
-        Box::pin(self.end(true)).await
+        Box::pin(self.end(session, true)).await
     }
 
     /// Ends the transaction, if one is open.
-    pub(super) async fn end(&mut self, keeps: bool) -> Result<(), MysqlError> {
+    pub(crate) async fn end(&mut self, session: &Session, keeps: bool) -> Result<(), MysqlError> {
         self.is_locked = false;
-        (self.transaction.next_read_only, self.transaction.joined) = (None, None);
-        if let Some(_slot) = self.transaction.reading.take() {
-            self.forget_transaction().await;
+        (self.current.next_read_only, self.current.joined) = (None, None);
+        if let Some(_slot) = self.current.reading.take() {
+            self.forget_transaction(session).await;
         }
         if self.lost.take().is_some() {
             return if keeps { Err(lost()) } else { Ok(()) };
@@ -322,10 +376,12 @@ impl Session {
         if !self.is_in_transaction() {
             return Ok(());
         }
-        let ended = self.run(if keeps { "COMMIT" } else { "ROLLBACK" }).await;
+        let ended = self
+            .run(session, if keeps { "COMMIT" } else { "ROLLBACK" })
+            .await;
         if ended.as_ref().is_err_and(ends_transaction) || !keeps {
             // It is gone, and so is what was left of it.
-            self.forget_transaction().await;
+            self.forget_transaction(session).await;
         }
         match keeps {
             true => ended,
@@ -334,11 +390,11 @@ impl Session {
     }
 
     /// After this no transaction is open.
-    pub(super) async fn forget_transaction(&mut self) {
-        let _slot = self.transaction.reading.take();
-        self.transaction.joined = None;
+    pub(crate) async fn forget_transaction(&mut self, session: &Session) {
+        let _slot = self.current.reading.take();
+        self.current.joined = None;
         if self.is_in_transaction() {
-            self.run("ROLLBACK").await.ok();
+            self.run(session, "ROLLBACK").await.ok();
         }
         if self.is_in_transaction() {
             self.dropped_locks |= self.holds_locks();
@@ -346,17 +402,11 @@ impl Session {
         }
     }
 
-    /// Only `LOCK TABLES` keeps a transaction open: its client takes each statement for committed.
-    pub(super) fn only_locks(&self) -> bool {
-        self.is_locked && self.variables.usual().autocommit
-    }
-
     /// The client is gone, or begins again.
-    pub(super) async fn leave(&mut self) {
-        if self.only_locks()
-            && !self.is_half_way
-            && self.row_writes.is_empty()
-            && let Err(refusal) = self.end(true).await
+    pub(crate) async fn leave(&mut self, session: &Session) {
+        if self.only_locks(session)
+            && self.unfinished == 0
+            && let Err(refusal) = self.end(session, true).await
         {
             tracing::warn!(
                 error = refusal.number,
@@ -365,32 +415,33 @@ impl Session {
         }
     }
 
-    /// Takes the lock again behind a statement that had to commit.
-    pub(super) async fn lock_again(&mut self) -> Result<(), MysqlError> {
-        self.begin(Begin::Write).await?;
-        self.is_locked = true;
-        Ok(())
-    }
-
     /// Outside a transaction a savepoint would begin one, and ends with its statement in MySQL.
-    pub(super) async fn savepoint(&mut self, words: &str, name: &str) -> Result<(), MysqlError> {
+    pub(crate) async fn savepoint(
+        &mut self,
+        session: &Session,
+        words: &str,
+        name: &str,
+    ) -> Result<(), MysqlError> {
         if self.lost.is_some() {
             return Err(lost());
         }
         if !self.is_in_transaction() {
             match words {
-                "SAVEPOINT" if self.variables.usual().autocommit => return Ok(()),
-                "SAVEPOINT" => self.begin_implicitly().await?,
+                "SAVEPOINT" if session.variables().usual().autocommit => return Ok(()),
+                "SAVEPOINT" => self.begin_implicitly(session).await?,
                 _ => return Err(no_savepoint(name)),
             }
         }
-        if let Some(reading) = &mut self.transaction.reading
+        if let Some(reading) = &mut self.current.reading
             && reading.savepoint(words, name)?
         {
             return Ok(());
         }
-        self.leave_reading(self.has_fixed_snapshot()).await?;
-        let ran = self.run(&format!("{words} {}", names::quote(name))).await;
+        self.leave_reading(session, self.has_fixed_snapshot())
+            .await?;
+        let ran = self
+            .run(session, &format!("{words} {}", names::quote(name)))
+            .await;
         ran.map_err(
             |refusal| match refusal.message.contains("no such savepoint") {
                 true => no_savepoint(name),
@@ -399,30 +450,54 @@ impl Session {
         )?;
         match words {
             "SAVEPOINT" | "RELEASE" => Ok(()),
-            _ => Box::pin(self.restore_temporary()).await,
+            _ => Box::pin(self.restore_temporary(session)).await,
         }
     }
 
     /// The client hears that its transaction is gone. What the engine has left of it ends now.
-    pub(super) async fn lose(&mut self) {
+    pub(crate) async fn lose(&mut self, session: &Session) {
         if self.is_in_transaction() || self.lost.is_some() {
             self.lost = Some(Lost::Told);
-            self.forget_transaction().await;
+            self.forget_transaction(session).await;
         }
     }
-}
 
-/// A name of a savepoint as the engine reads it.
-pub(super) fn no_savepoint(name: &str) -> MysqlError {
-    MysqlError::of(
-        errors::SP_DOES_NOT_EXIST,
-        format!("SAVEPOINT {name} does not exist"),
-    )
-}
+    /// A transaction was rolled back behind the client's back, who has not ended it yet.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.lost.is_some()
+    }
 
-/// What it hears until it says ROLLBACK.
-pub(super) fn lost() -> MysqlError {
-    let message = "Deadlock found when trying to get lock; try restarting transaction (the transaction was rolled \
-                   back, after an earlier error, a time limit, or because this node closed its database)";
-    MysqlError::of(errors::LOCK_DEADLOCK, message)
+    /// Notes that the engine has rolled the transaction back, if none is open any more.
+    pub(crate) fn note_if_lost(&mut self) {
+        if !self.is_in_transaction() {
+            self.lost = Some(Lost::Untold);
+        }
+    }
+
+    /// Returns what `SET TRANSACTION` has said of READ ONLY.
+    pub(crate) fn next_read_only(&self) -> Option<bool> {
+        self.current.next_read_only
+    }
+
+    pub(crate) fn set_next_read_only(&mut self, read_only: Option<bool>) {
+        self.current.next_read_only = read_only;
+    }
+
+    pub(crate) fn set_next_isolation(&mut self, level: Option<String>) {
+        self.current.next_isolation = level;
+    }
+
+    /// Each read of the open transaction sees the newest commit.
+    pub(crate) fn sees_commits(&self) -> bool {
+        self.is_in_concurrent_transaction() && self.current.reading.is_none()
+    }
+
+    /// It has no state that the next BEGIN or write would have to take into account.
+    pub(crate) fn is_plain(&self, session: &Session) -> bool {
+        !(self.is_pinned() || self.is_read_only(session) || self.lost.is_some())
+            && self.current.next_read_only.is_none()
+            && self.current.next_isolation.is_none()
+            && self.temporary.here().is_empty()
+            && self.pending_foreign_keys(session).is_none()
+    }
 }

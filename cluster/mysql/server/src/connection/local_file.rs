@@ -4,6 +4,7 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::activity::Scope;
+use tidegate_front::body::Held;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::Statement;
@@ -13,12 +14,13 @@ use tidegate_mysql_wire::packet::Packets;
 use tidegate_mysql_wire::reply::Answer;
 use tokio::time::timeout;
 
-use super::{COUNTED_BYTES, Connection, Held, gone};
+use super::{COUNTED_BYTES, Connection, gone};
 use crate::crossing::{FILE, Frame, KILL, Visit};
-use crate::error::closing;
+use crate::environment::Environment;
+use crate::error::{closing, ends_transaction};
 use crate::handshake::Broken;
-use crate::loading::Loading;
 use crate::spool::Spool;
+use crate::statement::loading::{Loading, begin_load, rehearse_load};
 
 /// Begins the packet that asks a client for a file.
 const REQUEST: u8 = 0xfb;
@@ -39,7 +41,7 @@ impl Connection {
         statement: &Statement,
     ) -> Result<Answer, Broken> {
         let load = Load::read(&statement.shape)?;
-        if self.session.client.can & can::LOCAL_FILES == 0 {
+        if self.session.client().can & can::LOCAL_FILES == 0 {
             let message = "Loading local data is disabled in this client: connect with --local-infile, or the driver's option for it";
             return Err(MysqlError::of(errors::CLIENT_LOCAL_FILES_DISABLED, message).into());
         }
@@ -47,10 +49,10 @@ impl Connection {
             shape: format!("INSERT INTO {} VALUES ()", load.table),
             ..Statement::default()
         };
-        self.session.route(&insert, &[], None).await?;
+        let environment = self.router().route(&insert, &[], None).await?;
         let running = self.session.begin_statement(text, statement);
         let mut sender = Sender::Unasked;
-        let loaded = Box::pin(self.load_file(&load, &mut sender)).await;
+        let loaded = Box::pin(self.load_file(&load, &environment, &mut sender)).await;
         while sender == Sender::Sending && matches!(loaded, Err(Broken::Told(_))) {
             self.next_packet(&mut sender).await?;
         }
@@ -59,8 +61,13 @@ impl Connection {
             Err(Broken::Told(error)) => Err(error),
             Err(Broken::Gone) => return Err(Broken::Gone),
         };
-        self.session.note_load(&answer).await;
-        self.session.end_statement(running, &answer);
+        match &answer {
+            Ok(answer) => self.session.history_mut().note_row_count(answer),
+            Err(error) if ends_transaction(error) => self.transaction.lose(&self.session).await,
+            Err(_) => {}
+        }
+        self.session
+            .end_statement(&self.transaction, running, &answer);
         Ok(answer?)
     }
 
@@ -74,7 +81,7 @@ impl Connection {
         loop {
             let sequence = self.wire.sequence;
             let (packet, _held) = self.file_packet().await?;
-            if self.session.activity.must_stop() {
+            if self.session.activity().must_stop() {
                 visit.kill().await?;
             }
             visit.send_file(sequence, &packet).await?;
@@ -84,21 +91,34 @@ impl Connection {
         }
     }
 
-    async fn load_file(&mut self, load: &Load, sender: &mut Sender) -> Result<Answer, Broken> {
+    async fn load_file(
+        &mut self,
+        load: &Load,
+        environment: &Environment,
+        sender: &mut Sender,
+    ) -> Result<Answer, Broken> {
         let (mut spooled, mut columns) = ((Spool::default(), Vec::new()), None);
-        if self.session.may_spool() {
-            columns = Some(Box::pin(self.session.rehearse_load(load)).await?);
+        if self.transaction.may_spool() {
+            columns = Some(
+                Box::pin(rehearse_load(
+                    &mut self.session,
+                    &mut self.transaction,
+                    environment,
+                    load,
+                ))
+                .await?,
+            );
             spooled = Box::pin(self.spool(load, sender)).await?;
             if self.session.is_in_foreign() {
                 let why = "the database has moved to another shard during this load: connect again";
                 return Err(closing(why).into());
             }
         }
-        Box::pin(self.session.begin_load(load)).await?;
-        let loaded = Box::pin(self.write_file(load, columns, spooled, sender)).await;
-        self.session.programs.load = None;
-        let loaded = Box::pin(self.session.close_span(loaded)).await;
-        Ok(loaded?.answer(&mut self.session))
+        Box::pin(begin_load(&self.session, &mut self.transaction)).await?;
+        let loaded = Box::pin(self.write_file(load, environment, columns, spooled, sender)).await;
+
+        let loaded = Box::pin(self.transaction.close_span(&self.session, loaded)).await;
+        Ok(loaded?.answer(self.session.history_mut()))
     }
 
     /// Receives as much of the file as a spool takes. Also returns the memory of a packet that did not fit.
@@ -108,15 +128,15 @@ impl Connection {
         sender: &mut Sender,
     ) -> Result<(Spool, Vec<Held>), Broken> {
         let mut spool = Spool::default();
-        let slot = &self.session.server.front.engine;
+        let slot = &self.session.server().front.engine;
         let Some(dir) = slot.get().map(|it| it.store().dir().to_owned()) else {
             return Ok((spool, Vec::new()));
         };
         self.ask_for_file(load, sender).await?;
         while *sender == Sender::Sending {
             let (packet, held) = self.next_packet(sender).await?;
-            if self.session.activity.must_stop() {
-                self.session.check_stop()?;
+            if self.session.activity().must_stop() {
+                self.session.check_killed()?;
             }
             if let Err(error) = spool.push(&dir, packet).await {
                 tracing::warn!(%error, "a LOAD DATA holds the write lock while the rest of its file arrives");
@@ -130,11 +150,13 @@ impl Connection {
     async fn write_file<'a>(
         &mut self,
         load: &'a Load,
+        environment: &Environment,
         columns: Option<Vec<Value>>,
         (mut spool, held): (Spool, Vec<Held>),
         sender: &mut Sender,
     ) -> Result<Loading<'a>, Broken> {
-        let mut loading = Loading::new(&mut self.session, load).await?;
+        let mut loading =
+            Loading::new(&mut self.session, &mut self.transaction, environment, load).await?;
         if let Some(rehearsed) = columns {
             loading.check_columns(&rehearsed)?;
         }
@@ -143,32 +165,38 @@ impl Connection {
         }
         while let Some(piece) = spool.pop().await.map_err(unreadable)? {
             let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
-            loading.feed(&mut self.session, &piece).await?;
+            loading
+                .feed(&mut self.session, &mut self.transaction, &piece)
+                .await?;
             self.check_wanted(*sender).await?;
         }
         drop((spool, held));
         if *sender == Sender::Done {
             let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
-            loading.feed(&mut self.session, &[]).await?;
+            loading
+                .feed(&mut self.session, &mut self.transaction, &[])
+                .await?;
         }
         while *sender == Sender::Sending {
             let _line = self.hold_line(2 * loading.lines.incomplete_bytes())?;
             let (packet, _held) = self.next_packet(sender).await?;
-            loading.feed(&mut self.session, &packet).await?;
+            loading
+                .feed(&mut self.session, &mut self.transaction, &packet)
+                .await?;
         }
         Ok(loading)
     }
 
     /// Fails if the client has gone or the node stops, and takes note of a guest's kill. It does not wait.
     async fn check_wanted(&mut self, sender: Sender) -> Result<(), Broken> {
-        let activity = self.session.activity.clone();
+        let activity = self.session.activity().clone();
         let of_guest = self.session.is_guest().then_some(&activity);
         tokio::select! {
             biased;
             () = activity.terminated() => Err(Broken::Gone),
             () = self.server.front.stopping.cancelled() => Err(Broken::Gone),
             () = gone(&mut self.wire, of_guest), if sender == Sender::Done => Err(Broken::Gone),
-            () = self.session.meanwhile(std::future::ready(())) => Ok(()),
+            () = self.transaction.meanwhile(&self.session, std::future::ready(())) => Ok(()),
         }
     }
 
@@ -195,7 +223,7 @@ impl Connection {
     }
 
     fn hold_line(&self, bytes: usize) -> Result<Option<Held>, MysqlError> {
-        let held = (bytes > COUNTED_BYTES).then(|| self.session.server.front.bodies.hold(bytes));
+        let held = (bytes > COUNTED_BYTES).then(|| self.session.server().front.bodies.hold(bytes));
         let full =
             "Out of memory; a line of this file does not fit at the moment (http.request_memory)";
         held.transpose()
@@ -205,7 +233,7 @@ impl Connection {
     /// Reads the next packet of a file. Any failure ends the connection, whose next bytes would be taken for a command.
     async fn file_packet(&mut self) -> Result<(Vec<u8>, Vec<Held>), Broken> {
         let (activity, patience) = (
-            self.session.activity.clone(),
+            self.session.activity().clone(),
             self.server.front.config.body_timeout,
         );
         loop {
@@ -213,7 +241,7 @@ impl Connection {
                 biased;
                 () = activity.terminated() => false,
                 () = self.server.front.stopping.cancelled() => false,
-                begins = timeout(patience, self.session.meanwhile(self.wire.begins())) => begins == Ok(true),
+                begins = timeout(patience, self.transaction.meanwhile(&self.session, self.wire.begins())) => begins == Ok(true),
             };
             if !begins {
                 return Err(Broken::Gone);

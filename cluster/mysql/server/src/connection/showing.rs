@@ -4,7 +4,8 @@ use tidegate_engine::Value;
 use tidegate_engine::memory::Reservation;
 use tidegate_mysql_dialect::Column;
 use tidegate_mysql_wire::charsets::{to_latin1, to_own_charsets};
-use tidegate_mysql_wire::reply::{self, Answer, Form, status};
+use tidegate_mysql_wire::reply;
+use tidegate_mysql_wire::reply::{Answer, Form, status};
 
 use super::{Connection, PIECE_BYTES, gone, manner};
 use crate::handshake::Broken;
@@ -20,18 +21,18 @@ impl Connection {
         has_more: bool,
     ) -> Result<(), Broken> {
         let more = if has_more { status::MORE_RESULTS } else { 0 };
-        let status = self.session.status() | more;
+        let status = self.transaction.status(&self.session) | more;
         self.show_with(answer, form, status).await
     }
 
     /// Sends the result sets of a CALL. Its own answer follows, with its warnings.
     pub(super) async fn show_results(&mut self, form: Form) -> Result<(), Broken> {
-        let raised = std::mem::take(&mut self.session.diagnostics.raised);
-        for (answer, flags, _memory) in std::mem::take(&mut self.session.programs.results) {
-            let status = self.session.status() | status::MORE_RESULTS | flags;
+        let raised = std::mem::take(&mut self.session.history_mut().diagnostics.raised);
+        for (answer, flags, _memory) in std::mem::take(&mut self.session.history_mut().results) {
+            let status = self.transaction.status(&self.session) | status::MORE_RESULTS | flags;
             self.show_with(answer, form, status).await?;
         }
-        self.session.diagnostics.raised = raised;
+        self.session.history_mut().diagnostics.raised = raised;
         Ok(())
     }
 
@@ -44,7 +45,7 @@ impl Connection {
     ) -> Result<(), Broken> {
         let (columns, mut rows) = match answer {
             Answer::Done { changes, last_id } => {
-                drop(self.session.take_result_memory());
+                drop(self.transaction.take_result_memory());
                 let (warnings, info) = self.session.conclude(None);
                 let counts = (changes, last_id);
                 reply::done(&mut self.packets, counts, status, warnings, &info);
@@ -52,7 +53,7 @@ impl Connection {
             }
             Answer::Rows { columns, rows } => (columns, rows),
         };
-        if self.session.streamed.is_some() {
+        if self.transaction.is_streaming() {
             manner(&self.session).columns(&mut self.packets, &columns, status);
             Box::pin(self.show_streamed(&columns, rows, form)).await?;
         } else {
@@ -72,17 +73,23 @@ impl Connection {
         form: Form,
     ) -> Result<(), Broken> {
         // A move of the database must not wait for this client.
-        self.session.selection.pass = None;
+        self.session.drop_pass();
         let sent = self.show_pieces(columns, first, form).await;
         match &sent {
-            Ok(rows) => self.session.end_streaming(Ok(*rows)).await,
+            Ok(rows) => {
+                self.transaction
+                    .end_streaming(&self.session, Ok(*rows))
+                    .await
+            }
             Err(Broken::Told(refusal)) => {
-                self.session.end_streaming(Err(refusal)).await;
+                self.transaction
+                    .end_streaming(&self.session, Err(refusal))
+                    .await;
                 // An error that ends the connection is sent by itself.
                 self.flush().await?;
                 self.wire.sequence = self.packets.sequence();
             }
-            Err(Broken::Gone) => self.session.streamed = None,
+            Err(Broken::Gone) => self.transaction.drop_streamed(),
         }
         sent.map(drop)
     }
@@ -95,20 +102,19 @@ impl Connection {
         form: Form,
     ) -> Result<u64, Broken> {
         let mut sent = 0;
-        let of_guest = (self.session.is_guest()).then(|| self.session.activity.clone());
+        let of_guest = (self.session.is_guest()).then(|| self.session.activity().clone());
         while !rows.is_empty() {
             sent += rows.len() as u64;
             let memory = self.prepare_rows(columns, &mut rows)?;
-            if let Some(streamed) = &mut self.session.streamed {
-                streamed.may_pause = memory.bytes() <= MODEST_BYTES;
-            }
+            self.transaction
+                .set_may_pause(memory.bytes() <= MODEST_BYTES);
             self.show_rows(columns, rows, form).await?;
             self.flush().await?;
             drop(memory);
             rows = tokio::select! {
                 biased;
                 () = gone(&mut self.wire, of_guest.as_ref()) => return Err(Broken::Gone),
-                next = self.session.next_rows(columns) => next?,
+                next = self.transaction.next_rows(&mut self.session, columns) => next?,
             };
         }
         Ok(sent)
@@ -120,8 +126,8 @@ impl Connection {
         columns: &[Column],
         rows: &mut [Vec<Value>],
     ) -> Result<Reservation, Broken> {
-        let mut memory = self.session.take_result_memory();
-        if self.session.variables.usual().reads_bytes {
+        let mut memory = self.transaction.take_result_memory();
+        if self.session.variables().usual().reads_bytes {
             (rows.iter_mut()).try_for_each(|row| to_own_charsets(row, columns))?;
         }
         release_copy(&mut memory, rows);
@@ -135,7 +141,7 @@ impl Connection {
         form: Form,
     ) -> Result<(), Broken> {
         for mut row in rows {
-            if self.session.variables.usual().reads_latin1 {
+            if self.session.variables().usual().reads_latin1 {
                 to_latin1(&mut row, columns);
             }
             reply::row(&mut self.packets, columns, &row, form);

@@ -1,0 +1,123 @@
+//! `sql_safe_updates` and `max_join_size`, which `mysql --safe-updates` sets. Both judge a statement by its EXPLAIN.
+
+use tidegate_engine::Value;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::words::{Word, each_word};
+
+use super::Execution;
+
+// These are the places of EXPLAIN's columns.
+const ID: usize = 0;
+const TABLE: usize = 2;
+const TYPE: usize = 4;
+const ROWS: usize = 9;
+
+impl Execution<'_> {
+    /// Refuses a statement that one of the two variables forbids.
+    pub(super) async fn check_safety(
+        &mut self,
+        shape: &str,
+        given: &[Value],
+    ) -> Result<(), MysqlError> {
+        let usual = self.session.variables().usual();
+        if usual.has_safe_updates && begins_with(shape, &["UPDATE", "DELETE"]) {
+            let is_safe = has_clause(shape, "LIMIT")
+                || (has_clause(shape, "WHERE")
+                    && !scans_target(shape, &self.explained(shape, given).await?));
+            if !is_safe {
+                let message = "You are using safe update mode and you tried to update a table without a WHERE that \
+                               uses a KEY column (add one or a LIMIT, or SET sql_safe_updates = 0)";
+                return Err(MysqlError::of(
+                    errors::UPDATE_WITHOUT_KEY_IN_SAFE_MODE,
+                    message,
+                ));
+            }
+        }
+        if let Some(max) = usual.examined_rows_max
+            && reads_tables(shape)
+        {
+            let plan = match self.explained(shape, given).await {
+                // The query reports such an error itself, unless only its EXPLAIN has it.
+                Err(error)
+                    if error.is(errors::NOT_SUPPORTED_YET) || error.is(errors::PARSE_ERROR) =>
+                {
+                    return Ok(());
+                }
+                plan => plan?,
+            };
+            if examined_rows(&plan) > max {
+                let message = "The SELECT would examine more than MAX_JOIN_SIZE rows (check its WHERE, or SET \
+                               sql_big_selects = 1)";
+                return Err(MysqlError::of(errors::TOO_BIG_SELECT, message));
+            }
+        }
+        Ok(())
+    }
+
+    async fn explained(
+        &mut self,
+        shape: &str,
+        given: &[Value],
+    ) -> Result<Vec<Vec<Value>>, MysqlError> {
+        let before = (
+            self.session.history().found_rows,
+            self.session.history().diagnostics.raised.clone(),
+        );
+        let answer = self.planned(&format!("EXPLAIN {shape}"), given).await;
+        let history = self.session.history_mut();
+        (history.found_rows, history.diagnostics.raised) = before;
+        Ok(match answer? {
+            Answer::Rows { rows, .. } => rows,
+            Answer::Done { .. } => Vec::new(),
+        })
+    }
+}
+
+fn begins_with(shape: &str, verbs: &[&str]) -> bool {
+    each_word(shape)
+        .next()
+        .is_some_and(|first| verbs.iter().any(|verb| first.is(verb)))
+}
+
+fn reads_tables(shape: &str) -> bool {
+    begins_with(shape, &["SELECT", "WITH"]) && each_word(shape).any(|word| word.is("FROM"))
+}
+
+fn has_clause(shape: &str, keyword: &str) -> bool {
+    let mut depth = 0_i32;
+    each_word(shape).any(|word| {
+        depth += i32::from(word.is("(")) - i32::from(word.is(")"));
+        depth == 0 && word.is(keyword)
+    })
+}
+
+/// Tells whether a write reads all of a table, other than one that only its subqueries name.
+fn scans_target(shape: &str, plan: &[Vec<Value>]) -> bool {
+    let mut scans = plan
+        .iter()
+        .filter(|row| matches!(row[TYPE].as_text(), Some("ALL" | "index")));
+    scans.any(|row| {
+        let table = row[TABLE].as_text().unwrap_or_default();
+        let names_it = |word: Word<'_>| {
+            word.name()
+                .split('.')
+                .any(|it| it.eq_ignore_ascii_case(table))
+        };
+        let mut head = each_word(shape).take_while(|word| !word.is("SET") && !word.is("WHERE"));
+        // A stored table has an estimate, also under a name that the translation gave it.
+        head.any(names_it) || (row[ROWS].as_integer().is_some() && !each_word(shape).any(names_it))
+    })
+}
+
+/// Estimates the combinations of rows in the largest join.
+fn examined_rows(plan: &[Vec<Value>]) -> i64 {
+    let joins = plan.chunk_by(|a, b| a[ID] == b[ID]);
+    let sizes = joins.map(|join| {
+        join.iter()
+            .filter_map(|row| row[ROWS].as_integer())
+            .fold(1, i64::saturating_mul)
+    });
+    sizes.max().unwrap_or_default()
+}
