@@ -39,6 +39,14 @@ def answers(port: int, cases: list[Case], check: Callable[[], object] = lambda: 
     return found
 
 
+def admit_app(server: MySql8) -> None:
+    server.wait_ready()
+    root = MySql(server.mysql_port, user="root", password="")
+    root.run("CREATE USER app IDENTIFIED BY 'secret'")
+    root.run("GRANT ALL ON tidegate.* TO app")
+    root.close()
+
+
 def main() -> int:
     if not MYSQL8.exists():
         print("MySQL 8.4 is not installed: run .ci/install")
@@ -48,11 +56,7 @@ def main() -> int:
     print(repeat(seed))
     cases = sample(seed, sized(100, 1000, None))
     with mariadb("--character-set-server=utf8mb4", f"--collation-server={COLLATION}") as first, MySql8() as second:
-        second.wait_ready()
-        root = MySql(second.mysql_port, user="root", password="")
-        root.run("CREATE USER app IDENTIFIED BY 'secret'")
-        root.run("GRANT ALL ON tidegate.* TO app")
-        root.close()
+        admit_app(second)
         maria, mysql = answers(first.mysql_port, cases), answers(second.mysql_port, cases)
     counts: Counter[str] = Counter()
     for at in 0, 1:

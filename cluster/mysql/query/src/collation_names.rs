@@ -5,11 +5,11 @@ use std::borrow::Cow;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::pads;
 
+use super::Translator;
 use super::derivation::{Derivation, Rank};
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family};
-use super::{Translator, Within};
 
 impl Translator<'_> {
     pub(super) fn collation_name<'n>(&'n self, of: &'n Derivation) -> &'n str {
@@ -56,8 +56,7 @@ impl Translator<'_> {
     pub(super) fn with_json_collation(&self, function: &str, mut result: Typed) -> Typed {
         if matches!(function, "json_unquote" | "json_quote" | "json_pretty")
             && result.class == Class::Text
-            && !self.site.is_in_schema
-            && !matches!(self.site.clause, Within::Check | Within::GeneratedColumn)
+            && !self.site.is_in_definition()
         {
             result.derivation = Derivation::new(Rank::Constant, "utf8mb4_bin");
         }

@@ -102,7 +102,13 @@ impl Translator<'_> {
                 let parts = [hour.count(), minute.count(), seconds(second)];
                 self.timed_by(name, &parts, second)
             }
-            ("time_to_sec", [time]) => self.in_seconds(name, &[self.time_argument(time)], time),
+            ("time_to_sec", [time]) if self.site.is_in_definition() || self.site.is_key => {
+                self.in_seconds(name, &[self.time_argument(time)], time)
+            }
+            ("time_to_sec", [time]) => {
+                let seconds = compose("mysql_time_to_sec({})", &[&self.time_argument(time)]);
+                Typed::new(seconds, Integer)
+            }
             ("convert_tz", [moment, from, to]) => {
                 let parts = [self.date_argument(moment), from.text(), to.text()];
                 self.timed_like(name, &parts, Moment, (&[moment], 0))

@@ -1,4 +1,4 @@
-//! Exact numbers whose scale is known only when the statement runs, such as `TIME_TO_SEC(CONCAT('10', '.50'))`.
+//! Exact numbers whose scale is known only when the statement runs, such as `TIME(CONCAT('10', '.50')) + 1`.
 //!
 //! MySQL computes the constant to find the type, but a plan serves all constants. So the number is a double that
 //! carries one expression for its digits and one for its scale. A write fails where it would lose a scale above zero.

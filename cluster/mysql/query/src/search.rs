@@ -99,7 +99,7 @@ impl Translator<'_> {
             self.spend(column.size()).map(|()| column)
         });
         let columns = columns.collect::<Result<Vec<Typed>, _>>()?;
-        let (table, alias) = self.check_key(&columns)?;
+        let (table, alias) = self.check_key(&columns, is_boolean == 1)?;
         let mark = self
             .context
             .definitions
@@ -120,8 +120,13 @@ impl Translator<'_> {
         ))
     }
 
-    /// MySQL searches by a key over just these columns. Gives the name and the alias of its table.
-    fn check_key(&self, columns: &[Typed]) -> Result<(String, String), MysqlError> {
+    /// MySQL searches by a key over just these columns, which MyISAM does not need in boolean mode. Gives the name and the
+    /// alias of their table.
+    fn check_key(
+        &self,
+        columns: &[Typed],
+        is_boolean: bool,
+    ) -> Result<(String, String), MysqlError> {
         let origins: Option<Vec<_>> = columns.iter().map(|c| c.origin.as_ref()).collect();
         let table = origins.as_ref().and_then(|all| {
             let Origin { alias, table, .. } = all.first()?;
@@ -139,7 +144,11 @@ impl Translator<'_> {
             parts.len() == origins.len() && origins.iter().all(has)
         };
         let mut keys = table.keys.iter();
-        match keys.any(|key| key.kind == KeyKind::Fulltext && is_it(&key.parts)) {
+        let scans = is_boolean
+            && ["MyISAM", "Aria"]
+                .iter()
+                .any(|it| names::same(it, &table.engine));
+        match scans || keys.any(|key| key.kind == KeyKind::Fulltext && is_it(&key.parts)) {
             true => Ok((table.name.clone(), origins[0].alias.clone())),
             false => Err(no_key()),
         }

@@ -61,6 +61,8 @@ pub struct Site {
     pub time_checks: TimeChecks,
     /// The text goes into the engine's schema, where it has only SQLite's functions.
     pub is_in_schema: bool,
+    /// The expression is that of a key, and is read for its type.
+    pub is_key: bool,
 }
 
 impl Site {
@@ -75,7 +77,13 @@ impl Site {
         refuses_words: false,
         time_checks: TimeChecks::None,
         is_in_schema: false,
+        is_key: false,
     };
+
+    /// Returns true in a CHECK, a generated column or a key. Stored rows depend on what such an expression has meant.
+    pub(super) fn is_in_definition(&self) -> bool {
+        self.is_in_schema || matches!(self.clause, Within::Check | Within::GeneratedColumn)
+    }
 }
 
 /// Where a query stands.

@@ -13,6 +13,7 @@ mod references;
 mod rules;
 mod sqlite_checks;
 mod text;
+mod typing;
 mod zoned_defaults;
 
 use sqlparser::ast::{
@@ -35,6 +36,7 @@ pub use column::{
 pub(crate) use computed::parse_computed;
 pub use form::Form;
 pub use rules::LOOSE_ATTRIBUTE;
+pub(crate) use typing::typed;
 pub use zoned_defaults::session_zone;
 
 /// The collation that the parser gives for `VARCHAR(9) BINARY`; the table puts the character set in front of it.
@@ -72,17 +74,27 @@ pub struct Table {
 }
 
 impl Table {
-    /// Reads a CREATE TABLE of MySQL.
+    /// Reads a stored definition.
     pub fn read(create: &CreateTable) -> Result<Self, MysqlError> {
-        Self::read_with(create, &Charset::default(), Vec::new())
+        Self::without_columns(create, &Charset::default())?.filled(
+            create,
+            &create.columns,
+            Vec::new(),
+        )
     }
 
-    /// The same in a database with this `default`, and with the columns of `CREATE TABLE … SELECT`.
+    /// Reads a client's CREATE TABLE in a database with this `default`, and with the columns of `CREATE TABLE … SELECT`.
     pub fn read_with(
         create: &CreateTable,
         default: &Charset,
         selected: Vec<ColumnDefinition>,
     ) -> Result<Self, MysqlError> {
+        let table = Self::without_columns(create, default)?;
+        let columns = Vec::from_iter(create.columns.iter().map(|it| typed(it, &table.charset)));
+        table.filled(create, &columns, selected)
+    }
+
+    fn without_columns(create: &CreateTable, default: &Charset) -> Result<Self, MysqlError> {
         let mut table = Self {
             name: last_name(&create.name)?,
             engine: "InnoDB".into(),
@@ -100,19 +112,28 @@ impl Table {
         };
         (table.charset, table.collation) =
             if asked.is_given() { &asked } else { default }.resolved();
-        for column in &create.columns {
-            table.column(column)?;
-        }
-        table.add_selected(selected)?;
-        table.columns.sort_by_key(ColumnDefinition::is_hidden);
-        for constraint in &create.constraints {
-            table.constraint(constraint)?;
-        }
-        table.settle()?;
-        if rules::asks_for_loose(create) {
-            table.loosen();
-        }
         Ok(table)
+    }
+
+    fn filled(
+        mut self,
+        create: &CreateTable,
+        columns: &[ColumnDef],
+        selected: Vec<ColumnDefinition>,
+    ) -> Result<Self, MysqlError> {
+        for column in columns {
+            self.column(column)?;
+        }
+        self.add_selected(selected)?;
+        self.columns.sort_by_key(ColumnDefinition::is_hidden);
+        for constraint in &create.constraints {
+            self.constraint(constraint)?;
+        }
+        self.settle()?;
+        if rules::asks_for_loose(create) {
+            self.loosen();
+        }
+        Ok(self)
     }
 
     fn option(&mut self, option: &SqlOption) {

@@ -222,9 +222,9 @@ impl Dialect for Grammar {
         true
     }
 
-    /// `INSERT … SELECT 1 ON DUPLICATE KEY …` has no column called ON.
+    /// `INSERT … SELECT 1 ON DUPLICATE KEY …` has no column called ON, nor `SELECT 1 FOR UPDATE` one called FOR.
     fn is_column_alias(&self, kw: &Keyword, parser: &mut Parser) -> bool {
-        *kw != Keyword::ON && PARSERS_OWN.is_column_alias(kw, parser)
+        !matches!(kw, Keyword::ON | Keyword::FOR) && PARSERS_OWN.is_column_alias(kw, parser)
     }
 
     // Everything below is what the parser's own dialect says.

@@ -56,6 +56,7 @@ pub mod upgrade;
 pub mod upkeep;
 pub mod view_clauses;
 pub mod violation;
+mod with_writes;
 pub mod wording;
 
 #[doc(hidden)]

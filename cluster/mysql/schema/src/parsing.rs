@@ -11,7 +11,7 @@ use crate::catalogue::query_plan::Format;
 use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
 use crate::parentheses::Depth;
 use crate::types::{Modes, MysqlError};
-use crate::{limits, rare_forms};
+use crate::{limits, rare_forms, with_writes};
 
 /// The function that stands for DESC in GROUP BY.
 pub const DESCENDING: &str = "_descending";
@@ -57,7 +57,11 @@ pub fn expression(tokens: Vec<Token>, modes: Modes) -> Result<Expr, MysqlError> 
 
 /// The one statement that these tokens are.
 pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, MysqlError> {
-    respell_share_locks(&mut tokens);
+    if let Some(verb) = with_writes::verb_of(&tokens) {
+        let write = tokens.split_off(verb);
+        return with_writes::inlined(&tokens, write, modes);
+    }
+    respell_locks(&mut tokens);
     casts_with_charset(&mut tokens);
     joined_in_brackets(&mut tokens);
     without_modifiers(&mut tokens)?;
@@ -155,12 +159,21 @@ pub(crate) fn keyword(text: &str) -> TokenWithSpan {
     TokenWithSpan::wrap(Token::make_keyword(text))
 }
 
-/// The parser knows `LOCK IN SHARE MODE` only as `FOR SHARE`.
-fn respell_share_locks(tokens: &mut Vec<TokenWithSpan>) {
+/// The parser knows `LOCK IN SHARE MODE` only as `FOR SHARE`, and takes one table behind OF. Nothing reads that list.
+fn respell_locks(tokens: &mut Vec<TokenWithSpan>) {
     let mut kept: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len());
-    for token in tokens.drain(..) {
+    let mut all = std::mem::take(tokens).into_iter().peekable();
+    while let Some(token) = all.next() {
         kept.push(token);
         let at = kept.len().saturating_sub(4);
+        if is(&kept, at, "FOR") && is(&kept, at + 2, "OF") {
+            while all
+                .next_if(|it| matches!(it.token, Token::Comma | Token::Period))
+                .is_some()
+            {
+                all.next_if(|it| matches!(it.token, Token::Word(_) | Token::Mul));
+            }
+        }
         if (at..)
             .zip(["LOCK", "IN", "SHARE", "MODE"])
             .all(|(at, word)| is(&kept, at, word))
@@ -249,13 +262,22 @@ fn directions_of_groups(tokens: &mut Vec<TokenWithSpan>) {
     *tokens = kept;
 }
 
+/// Returns true if the token before this place is a word that a table follows.
+pub(crate) fn begins_table(tokens: &[TokenWithSpan], at: usize) -> bool {
+    let follows =
+        |back: usize, words: &[&str]| words.iter().any(|it| is(tokens, at.wrapping_sub(back), it));
+    // STRAIGHT_JOIN is also an option of SELECT.
+    follows(1, &["FROM", "JOIN"])
+        || (follows(1, &["STRAIGHT_JOIN"]) && !follows(2, &["SELECT", "ALL", "DISTINCT"]))
+}
+
 /// `FROM (a, b)` is a join.
 fn joined_in_brackets(tokens: &mut [TokenWithSpan]) {
     let mut are_tables = Vec::new();
     for at in 1..tokens.len() {
         match tokens[at].token {
             Token::LParen => are_tables.push(
-                (is(tokens, at - 1, "FROM") || is(tokens, at - 1, "JOIN"))
+                begins_table(tokens, at)
                     && matches!(
                         tokens.get(at + 1).map(|next| &next.token),
                         Some(Token::Word(_))
@@ -277,10 +299,13 @@ pub fn explained_statement(tokens: &[TokenWithSpan]) -> Option<(usize, Format)> 
     let has_format = is(tokens, 1, "FORMAT") && is_any(3, &["TRADITIONAL", "TREE", "JSON"]);
     let start = if has_format { 4 } else { 1 };
     let is_explained = is_any(0, &["EXPLAIN", "DESCRIBE", "DESC"])
-        && is_any(
-            start,
-            &["SELECT", "WITH", "INSERT", "REPLACE", "UPDATE", "DELETE"],
-        );
+        && (tokens
+            .get(start)
+            .is_some_and(|it| it.token == Token::LParen)
+            || is_any(
+                start,
+                &["SELECT", "WITH", "INSERT", "REPLACE", "UPDATE", "DELETE"],
+            ));
     let format = match has_format {
         true if is(tokens, 3, "TREE") => Format::Tree,
         true if is(tokens, 3, "JSON") => Format::Json,

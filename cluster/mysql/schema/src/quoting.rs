@@ -34,6 +34,19 @@ pub fn unquoted(text: &[u8], has_escapes: bool) -> Option<(Vec<u8>, usize)> {
     }
 }
 
+/// Returns the length that [`unquoted`] gives, without copying the text.
+pub fn quoted_length(text: &[u8], has_escapes: bool) -> Option<usize> {
+    let (quote, mut at) = (*text.first()?, 1);
+    loop {
+        let is_special = |byte: &u8| *byte == quote || (*byte == b'\\' && has_escapes);
+        at += text.get(at..)?.iter().position(is_special)?;
+        if text[at] == quote && text.get(at + 1) != Some(&quote) {
+            return Some(at + 1);
+        }
+        at += 2;
+    }
+}
+
 /// What a backslash makes of the character behind it.
 pub fn meant(escaped: u8) -> u8 {
     match escaped {

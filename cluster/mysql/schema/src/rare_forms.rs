@@ -2,7 +2,7 @@
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use crate::parsing::{is, keyword};
+use crate::parsing::{begins_table, is, keyword};
 use crate::types::MysqlError;
 
 /// Statements, by their first word.
@@ -22,11 +22,10 @@ const STATEMENTS: [&str; 13] = [
     "UNINSTALL",
 ];
 /// Parts of statements.
-const PARTS: [[&str; 2]; 4] = [
+const PARTS: [[&str; 2]; 3] = [
     ["FROM", "FIRST"],
     ["FROM", "LAST"],
     ["PROCEDURE", "ANALYSE"],
-    ["LONG", "BYTE"],
 ];
 const QUERIES: [&str; 3] = ["SELECT", "WITH", "VALUES"];
 const SETS: [&str; 3] = ["UNION", "EXCEPT", "INTERSECT"];
@@ -77,9 +76,8 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
         let follows = |mark: Token| tokens.get(before).is_some_and(|token| token.token == mark);
         match &token.token {
             Token::LParen => {
-                let is_table = is_any(before, &["FROM", "JOIN"])
-                    || follows(Token::Comma)
-                    || follows(Token::LParen);
+                let is_table =
+                    begins_table(tokens, at) || follows(Token::Comma) || follows(Token::LParen);
                 let is_tables = level.is_in_from && is_table && !is_any(at + 1, &QUERIES);
                 all.push(token.clone());
                 let inner = Level {

@@ -54,6 +54,16 @@ pub fn last_name(name: &ObjectName) -> Result<String, MysqlError> {
     Ok(last)
 }
 
+/// Returns the bytes of the longest character of a character set.
+pub(crate) fn character_bytes_max(charset: &str) -> u64 {
+    match charset.to_ascii_lowercase().as_str() {
+        "big5" | "cp932" | "euckr" | "gb2312" | "gbk" | "sjis" | "ucs2" => 2,
+        "eucjpms" | "ujis" | "utf8" | "utf8mb3" => 3,
+        "gb18030" | "uca1400" | "utf16" | "utf16le" | "utf32" | "utf8mb4" => 4,
+        _ => 1,
+    }
+}
+
 /// The collation that a character set stands for.
 pub fn default_collation(charset: &str) -> &'static str {
     match charset {

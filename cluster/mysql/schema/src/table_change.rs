@@ -1,13 +1,16 @@
 //! What ALTER TABLE does to a definition, column by column.
 
-use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
+use sqlparser::ast::{
+    AlterColumnOperation, ColumnDef, ColumnOption, ColumnOptionDef, DataType, Ident,
+    MySQLColumnPosition,
+};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_sql::names;
 
 use crate::column_type::Class;
 use crate::ddl::Options;
-use crate::definition::{ColumnDefinition, DefaultValue, Form, Table};
+use crate::definition::{ColumnDefinition, DefaultValue, Form, Table, typed};
 use crate::engine_text::{column_sql, ddl, drop_key};
 use crate::keys::{Check, ForeignKey, Key, KeyKind};
 use crate::types::{Definitions, MysqlError, Step};
@@ -35,6 +38,8 @@ pub struct Change {
     pub has_previous_member: bool,
     /// New and changed columns get the current stored forms.
     has_current_forms: bool,
+    /// The character set of declared columns that name none.
+    charset: String,
     /// Columns that have made room for others, each with its name for the time being.
     aside: Vec<(String, String)>,
 }
@@ -56,8 +61,13 @@ impl Change {
         new.comment = options.comment.clone().unwrap_or(new.comment);
         new.next_id = options.next_id;
         let from = old.columns.iter().map(|column| Some(column.name.clone()));
+        let charset = match options.convert.is_given() {
+            true => options.convert.resolved().0,
+            false => new.charset.clone(),
+        };
         Ok(Self {
             new,
+            charset,
             from: from.collect(),
             steps: Vec::new(),
             rebuild: false,
@@ -157,7 +167,7 @@ impl Change {
     ) -> Result<(), MysqlError> {
         let keys = |table: &Table| table.keys.len() + table.foreign_keys.len();
         let before = keys(&self.new);
-        self.new.column(column)?;
+        self.new.column(&typed(column, &self.charset))?;
         self.from.push(None);
         let at = self.new.columns.len() - 1;
         self.new.columns[at].form = self.form_for(&self.new.columns[at]);
@@ -308,7 +318,28 @@ impl Change {
         Ok(())
     }
 
-    /// MODIFY and CHANGE.
+    /// Reads the new column of a MODIFY or a CHANGE, and puts it in the place of `name`.
+    pub fn redeclare(
+        &mut self,
+        name: &str,
+        (new_name, data_type, options): (&Ident, &DataType, &[ColumnOption]),
+        to: Option<&MySQLColumnPosition>,
+    ) -> Result<(), MysqlError> {
+        let options = options.iter().cloned();
+        let column = ColumnDef {
+            name: new_name.clone(),
+            data_type: data_type.clone(),
+            options: options
+                .map(|option| ColumnOptionDef { name: None, option })
+                .collect(),
+        };
+        let column = typed(&column, &self.charset);
+        let options = column.options.iter().map(|it| &it.option);
+        let read = ColumnDefinition::read(new_name, &column.data_type, options)?;
+        self.replace(name, read, to)
+    }
+
+    /// Does the same for a column that was read already.
     pub fn replace(
         &mut self,
         name: &str,

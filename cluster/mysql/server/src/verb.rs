@@ -1,6 +1,6 @@
 //! The kinds of statements that transactions and locks tell apart.
 
-use tidegate_mysql_wire::words::{each_word, words};
+use tidegate_mysql_wire::words::{each_word, verb_of, words};
 
 /// What a statement does, by its first words.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +28,9 @@ impl Verb {
             () if defines && is(1, &["TEMPORARY"]) => Self::DefinesTemporary,
             () if defines => Self::Defines,
             () if is(0, &["INSERT", "UPDATE", "DELETE", "REPLACE"]) => Self::Writes,
+            () if is(0, &["WITH"]) && verb_of(shape).is_some_and(|it| !it.is("WITH")) => {
+                Self::Writes
+            }
             () => Self::Reads,
         }
     }

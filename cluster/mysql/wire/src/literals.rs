@@ -29,6 +29,7 @@ use tidegate_sql::Value;
 use super::bodies;
 use super::scanner::{Scanner, Verb};
 use super::words::each_word;
+use tidegate_mysql_schema::quoting::unquoted;
 
 /// Memory is asked for once for so many values.
 const VALUES_AT_ONCE: usize = 16 << 10;
@@ -85,7 +86,14 @@ pub struct Statement {
 /// The name of a user variable without `@` and quotes, in lower case.
 pub fn variable_key(written: &str) -> String {
     let name = written.trim_start_matches('@');
-    name.trim_matches(['`', '\'', '"']).to_lowercase()
+    match name.as_bytes() {
+        quoted @ [quote @ (b'`' | b'\'' | b'"'), ..]
+            if let Some((inner, _)) = unquoted(quoted, *quote != b'`') =>
+        {
+            String::from_utf8_lossy(&inner).to_lowercase()
+        }
+        _ => name.to_lowercase(),
+    }
 }
 
 /// Reads the next statement from `at` on, which then is behind it. `None` when there is no more.

@@ -189,7 +189,10 @@ impl<'a> Scanner<'a> {
             return Ok(false);
         };
         // The parser takes any character behind `@@` for part of a name, also one that opens a string.
-        if matches!(byte, b'\'' | b'"' | b'`') && self.shape.ends_with(b"@@") {
+        if matches!(byte, b'\'' | b'"' | b'`')
+            && self.shape.ends_with(b"@@")
+            && self.verb != Verb::Set
+        {
             self.separate();
         }
         match byte {
@@ -598,23 +601,19 @@ impl<'a> Scanner<'a> {
     /// With its `@` or `@@`.
     fn variable_name(&mut self) -> Result<String, MysqlError> {
         let start = self.at;
-        while self.peek(0) == b'@' {
+        while is_word(self.peek(0)) || matches!(self.peek(0), b'@' | b'.') {
             self.at += 1;
         }
+        let takes_quotes = matches!(self.text[self.at - 1], b'@' | b'.');
         let name = match self.peek(0) {
-            quote @ (b'`' | b'\'' | b'"') => {
+            quote @ (b'`' | b'\'' | b'"') if takes_quotes => {
                 let is_name = quote == b'`' || (quote == b'"' && self.rules.ansi_quotes);
                 let mut name = self.text[start..self.at].to_vec();
                 let inner = self.quoted("name", !is_name && !self.rules.no_escapes)?;
                 put_name(&mut name, &inner);
                 name
             }
-            _ => {
-                while is_word(self.peek(0)) || self.peek(0) == b'.' {
-                    self.at += 1;
-                }
-                self.text[start..self.at].to_vec()
-            }
+            _ => self.text[start..self.at].to_vec(),
         };
         String::from_utf8(name).map_err(|_| not_utf8())
     }

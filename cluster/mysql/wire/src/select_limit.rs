@@ -1,6 +1,6 @@
 //! `sql_select_limit`: the LIMIT of a query that has none.
 
-use super::words::words;
+use super::words::{verb_of, words};
 
 /// Cuts the rows of a SHOW or DESCRIBE that MySQL runs as a query of its catalogue.
 pub fn limit_listing<T>(shape: &str, limit: i64, rows: &mut Vec<T>) {
@@ -18,8 +18,8 @@ pub fn limit_listing<T>(shape: &str, limit: i64, rows: &mut Vec<T>) {
 
 /// The shape with this LIMIT. `None` for a query with its own, and for any other statement.
 pub fn with_select_limit(shape: &str, limit: i64) -> Option<String> {
-    let is_query = |first: &str| words(shape, 1).iter().any(|word| word.is(first));
-    if !["SELECT", "WITH", "("].into_iter().any(is_query) {
+    let verb = verb_of(shape)?;
+    if !["SELECT", "WITH", "("].iter().any(|it| verb.is(it)) {
         return None;
     }
     let (mut depth, mut end) = (0_i32, shape.len());

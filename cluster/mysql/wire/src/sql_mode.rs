@@ -92,10 +92,8 @@ impl SqlMode {
 /// ALLOW_INVALID_DATES promises to store February 31, and a column would take the zero date for it. So a write with
 /// such a value is refused in that mode; all others mean the same with it and without.
 pub fn check_dates(rules: Rules, statement: &Statement, given: &[Value]) -> Result<(), MysqlError> {
-    let begins = |verb: &&str| {
-        let first = statement.shape.get(..verb.len());
-        first.is_some_and(|first| first.eq_ignore_ascii_case(verb))
-    };
+    let begins =
+        |verb: &&str| super::words::verb_of(&statement.shape).is_some_and(|it| it.is(verb));
     if !rules.invalid_dates || !["INSERT", "REPLACE", "UPDATE"].iter().any(begins) {
         return Ok(());
     }

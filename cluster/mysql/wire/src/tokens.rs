@@ -1,6 +1,6 @@
-//! The tokens of a text that has not been scanned, such as the body of a stored program.
+//! The tokens of a client's text, of a stored program's body or of a shape. [`super::words`] joins those of a name.
 
-use tidegate_mysql_schema::quoting::{is_blank, is_word, unquoted};
+use tidegate_mysql_schema::quoting::{is_blank, is_word, quoted_length, unquoted};
 
 use super::literals::Rules;
 use super::scanner::VERSION;
@@ -14,7 +14,7 @@ pub enum Kind {
     Name,
     /// A string in quotes.
     String,
-    /// `@x` or `@@x`.
+    /// `@x` or `@@scope.x`, whose name may stand in quotes.
     Variable,
     /// Any other character, or `:=`.
     Mark,
@@ -80,17 +80,18 @@ impl<'a> Tokens<'a> {
     /// Returns the kind and the length of the token with which `rest` begins.
     fn measure(&self, rest: &[u8]) -> Option<(Kind, usize)> {
         let is_name = |quote: u8| quote == b'`' || (quote == b'"' && self.rules.ansi_quotes);
-        let quoted = |text: &[u8]| {
-            unquoted(text, !is_name(text[0]) && !self.rules.no_escapes).map(|it| it.1)
-        };
+        let quoted = |text: &[u8]| quoted_length(text, !is_name(text[0]) && !self.rules.no_escapes);
         Some(match rest {
             [quote, ..] if is_name(*quote) => (Kind::Name, quoted(rest)?),
             [b'\'' | b'"', ..] => (Kind::String, quoted(rest)?),
-            [b'@', b'\'' | b'"' | b'`', ..] => (Kind::Variable, 1 + quoted(&rest[1..])?),
-            [b'@', ..] => (
-                Kind::Variable,
-                run(rest, |it| is_word(it) || matches!(it, b'@' | b'.')),
-            ),
+            [b'@', ..] => {
+                let plain = run(rest, |it| is_word(it) || matches!(it, b'@' | b'.'));
+                let name = match rest[plain - 1..] {
+                    [b'@' | b'.', b'\'' | b'"' | b'`', ..] => quoted(&rest[plain..])?,
+                    _ => 0,
+                };
+                (Kind::Variable, plain + name)
+            }
             [b':', b'=', ..] => (Kind::Mark, 2),
             [b'/', b'*', ..] => return None,
             [first, ..] if !is_word(*first) => (Kind::Mark, 1),

@@ -3,13 +3,18 @@
 //! SET, USE, the statements about transactions and questions for variables never reach the parser: it
 //! loses parts of them (`SET SESSION TRANSACTION` without SESSION), and they are answered many times for
 //! each page.
+//!
+//! A word is a [token](super::tokens), or several that form a number or a name with dots.
 
-use tidegate_mysql_schema::quoting::unquoted;
+use tidegate_mysql_schema::quoting::{is_word, unquoted};
+
+use super::literals::Rules;
+use super::tokens::{self, Token, Tokens};
 
 /// What a word is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A word or a number; `@@session.x` is one.
+    /// A word, a number or a variable. `a.b` and `@@session.x` are one each.
     Plain,
     /// A name in backticks.
     Name,
@@ -59,48 +64,50 @@ pub fn words(sql: &str, max: usize) -> Vec<Word<'_>> {
     each_word(sql).take(max).collect()
 }
 
+/// Returns the first word of a statement, or the UPDATE or DELETE that follows its WITH clause.
+pub fn verb_of(sql: &str) -> Option<Word<'_>> {
+    let mut all = each_word(sql);
+    let first = all.next()?;
+    if !first.is("WITH") {
+        return Some(first);
+    }
+    let mut depth = 0;
+    let main = all.find(|word| {
+        depth += i32::from(word.is("(")) - i32::from(word.is(")"));
+        depth == 0 && ["SELECT", "UPDATE", "DELETE"].iter().any(|it| word.is(it))
+    });
+    main.filter(|word| !word.is("SELECT")).or(Some(first))
+}
+
 /// All of them, one after the other.
 pub fn each_word(sql: &str) -> impl Iterator<Item = Word<'_>> {
-    let mut at = 0;
+    let mut tokens = Tokens::new(sql.as_bytes(), 0, Rules::default());
     std::iter::from_fn(move || {
-        at += sql[at..].len() - sql[at..].trim_start().len();
-        let first = sql[at..].chars().next()?;
-        let rest = &sql[at..];
-        let (kind, length) = match first {
-            '`' => (Kind::Name, quoted(rest, '`')),
-            '\'' | '"' => (Kind::String, quoted(rest, first)),
-            ':' if rest.starts_with(":=") => (Kind::Mark, 2),
-            _ if is_plain(first) => (
-                Kind::Plain,
-                rest.find(|c| !is_plain(c)).unwrap_or(rest.len()),
-            ),
-            _ => (Kind::Mark, first.len_utf8()),
-        };
-        let word = Word {
+        let first = tokens.next()?;
+        let (kind, mut end) = (kind_of(&first), first.end());
+        while kind == Kind::Plain && sql.as_bytes().get(end).copied().is_some_and(is_plain) {
+            end = tokens.next()?.end();
+        }
+        Some(Word {
             kind,
-            text: &rest[..length],
-            at,
-        };
-        at += length;
-        Some(word)
+            text: &sql[first.at..end],
+            at: first.at,
+        })
     })
 }
 
-fn is_plain(c: char) -> bool {
-    c.is_alphanumeric() || matches!(c, '_' | '$' | '@' | '.')
+fn kind_of(token: &Token<'_>) -> Kind {
+    match (token.kind, token.text[0]) {
+        (_, b'`') => Kind::Name,
+        (tokens::Kind::String | tokens::Kind::Unfinished, _) => Kind::String,
+        (_, first) if is_plain(first) => Kind::Plain,
+        _ => Kind::Mark,
+    }
 }
 
-/// Length up to the closing quote, which the scanner of literals has seen.
-fn quoted(text: &str, quote: char) -> usize {
-    let mut chars = text.char_indices().skip(1).peekable();
-    while let Some((at, c)) = chars.next() {
-        if c == '\\' && quote != '`' {
-            chars.next();
-        } else if c == quote && chars.next_if(|(_, next)| *next == quote).is_none() {
-            return at + 1;
-        }
-    }
-    text.len()
+/// Returns true for the first byte of a token that joins a plain one before it.
+fn is_plain(first: u8) -> bool {
+    is_word(first) || matches!(first, b'@' | b'.')
 }
 
 #[cfg(test)]
@@ -132,5 +139,22 @@ mod tests {
                 .all(|word| &sql[word.at..word.end()] == word.text)
         );
         assert_eq!(words(sql, 2).len(), 2);
+    }
+
+    #[test]
+    fn a_variable_in_quotes_is_one_word() {
+        let found = words("@`a b`=@'c,d',@@session.`e` t.`f`.g", 20);
+        let texts = Vec::from_iter(found.iter().map(|word| word.text));
+        let expected = [
+            "@`a b`",
+            "=",
+            "@'c,d'",
+            ",",
+            "@@session.`e`",
+            "t.",
+            "`f`",
+            ".g",
+        ];
+        assert_eq!(texts, expected);
     }
 }

@@ -36,10 +36,8 @@ DELETE LOW_PRIORITY QUICK IGNORE c.* FROM c LEFT JOIN p ON p.id = c.id - 20 WHER
 => 1 affected
 DELETE IGNORE FROM p
 => 1 affected
-=! error 1235
 DELETE IGNORE p FROM p JOIN c ON c.p = p.id
 => 0 affected
-=! error 1235
 -- A table that is missing cannot be locked.
 LOCK TABLES c WRITE, nothing READ
 => error 1146

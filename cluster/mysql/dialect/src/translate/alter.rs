@@ -6,7 +6,7 @@
 
 use sqlparser::ast::{AlterTableOperation as Op, RenameTableNameKind, TableConstraint};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::definition::{ColumnDefinition, Table, session_zone};
+use tidegate_mysql_schema::definition::{Table, session_zone};
 use tidegate_mysql_schema::engine_text::{
     default_sql, drop_index, drop_key, marker_step, next_id_steps,
 };
@@ -72,7 +72,7 @@ impl Writer<'_> {
         }
         new.settle()?;
         self.loosen_for_members(&mut new);
-        super::create::warn_of_charsets(&new, Some(&old));
+        super::create::warn_of_differences(&new, Some(&old));
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
         self.check_keys_stay(&new)?;
@@ -275,8 +275,8 @@ impl Writer<'_> {
                 options,
                 column_position,
             } => {
-                let read = ColumnDefinition::read(col_name, data_type, options.iter())?;
-                change.replace(&col_name.value, read, column_position.as_ref())
+                let column = (col_name, data_type, &options[..]);
+                change.redeclare(&col_name.value, column, column_position.as_ref())
             }
             Op::ChangeColumn {
                 old_name,
@@ -285,9 +285,9 @@ impl Writer<'_> {
                 options,
                 column_position,
             } => {
-                let read = ColumnDefinition::read(new_name, data_type, options.iter())?;
+                let column = (new_name, data_type, &options[..]);
                 let name = change.take_name(&old_name.value);
-                change.replace(&name, read, column_position.as_ref())
+                change.redeclare(&name, column, column_position.as_ref())
             }
             Op::RenameColumn {
                 old_column_name,

@@ -1,16 +1,17 @@
 //! UPDATE, of one table or of one among several joined ones.
 
 use sqlparser::ast::{
-    Assignment, AssignmentTarget, Expr, OrderByExpr, Statement, TableFactor, TableWithJoins, Update,
+    Assignment, AssignmentTarget, Expr, Ident, OrderByExpr, Statement, TableFactor, TableWithJoins,
+    Update,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::aggregates::is_descending;
-use tidegate_mysql_query::hints_of;
 use tidegate_mysql_query::order::Sorted;
 use tidegate_mysql_query::scope::{Scope, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_query::variables::uses;
+use tidegate_mysql_query::{any_expression, hints_of};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
@@ -19,6 +20,8 @@ use tidegate_mysql_schema::role::Role;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
+use super::by_row::names_one_row;
+use super::insert::target;
 use super::upsert::{Assignments, Set};
 use super::{Scoped, Within, Writer};
 
@@ -86,7 +89,14 @@ impl Writer<'_> {
                     Some(this.limited(table, alias, condition, &update.order_by, limit)?)
                 }
             };
-            let order = this.order_of_rows(&update.order_by)?;
+            let mut order = this.order_of_rows(&update.order_by)?;
+            for column in scan_order(table, update) {
+                let column = Expr::Identifier(Ident::with_quote('`', column));
+                order.push((
+                    this.in_clause(Within::OrderBy, |it| it.expression(&column))?,
+                    false,
+                ));
+            }
             Ok((
                 this.sets(table, alias, &update.assignments)?,
                 condition,
@@ -428,6 +438,59 @@ impl Writer<'_> {
         }
         found.ok_or_else(|| MysqlError::unsupported("this UPDATE"))
     }
+}
+
+/// Returns the columns by which InnoDB takes the rows of an UPDATE that sets a unique column and names no order: those
+/// of a key that the condition can search, and then those of the primary key. Row ids have that order by themselves.
+fn scan_order(table: &Table, update: &Update) -> Vec<String> {
+    let is_set = |key: &Key| {
+        let mut targets = update.assignments.iter().filter_map(|set| target(set).ok());
+        targets.any(|name| key.parts.iter().any(|part| names::same(&part.0, &name)))
+    };
+    let is_searched = |key: &&Key| {
+        let is_first = |name: &Ident| names::same(&name.value, &key.parts[0].0);
+        let names_it = |part: &Expr, _: usize| match part {
+            Expr::Identifier(name) => is_first(name),
+            Expr::CompoundIdentifier(parts) => parts.last().is_some_and(is_first),
+            _ => false,
+        };
+        key.is_index()
+            && key
+                .parts
+                .iter()
+                .all(|part| table.expression_of(&part.0).is_none())
+            && update
+                .selection
+                .as_ref()
+                .is_some_and(|it| any_expression(it, &names_it))
+    };
+    let mut unique =
+        (table.keys.iter()).filter(|key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique));
+    let Some(primary) = table
+        .keys
+        .first()
+        .filter(|key| key.kind == KeyKind::Primary)
+    else {
+        return Vec::new();
+    };
+    if !update.order_by.is_empty()
+        || update.or.is_some()
+        || table.auto_increment().is_some()
+        || !unique.any(is_set)
+        || names_one_row(table, update.selection.as_ref())
+    {
+        return Vec::new();
+    }
+    let searched = table
+        .keys
+        .iter()
+        .filter(is_searched)
+        .min_by_key(|key| !is_set(key));
+    searched
+        .into_iter()
+        .chain([primary])
+        .flat_map(Key::columns)
+        .collect()
 }
 
 /// `"t"`, or `"t" AS "a"`

@@ -7,7 +7,7 @@ use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::engine_text::{
     column_sql, columns_of, drop_index, drop_indexes, index_sql, index_steps, next_id_steps,
 };
-use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
+use tidegate_mysql_schema::keys::{ForeignKey, Key, KeyKind, KeyOrigin};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, Step, Temporary};
 use tidegate_sql::names;
@@ -144,7 +144,7 @@ impl Writer<'_> {
         self.check_generated(&table, None)?;
         table.take_superseded_keys();
         self.loosen_for_members(&mut table);
-        warn_of_charsets(&table, None);
+        warn_of_differences(&table, None);
         self.context.definitions.name_indexes(&mut table);
         if create.temporary {
             // They are called after the name that the session will choose.
@@ -470,8 +470,29 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
     ))
 }
 
+/// Warns of what a new or changed table does otherwise than it would in MySQL.
+pub(super) fn warn_of_differences(new: &Table, old: Option<&Table>) {
+    warn_of_charsets(new, old);
+    let is_known = |key: &ForeignKey| {
+        old.is_some_and(|old| {
+            !old.has_foreign_keys_in_mysql()
+                && old.foreign_keys.iter().any(|it| it.name == key.name)
+        })
+    };
+    for key in &new.foreign_keys {
+        if !new.has_foreign_keys_in_mysql() && !is_known(key) {
+            warnings::warn_only(errors::UNKNOWN_ERROR, || {
+                format!(
+                    "MySQL discards the foreign key '{}' of the {} table '{}'. Here it is enforced, and its actions apply",
+                    key.name, new.engine, new.name
+                )
+            });
+        }
+    }
+}
+
 /// Says once that the character set of new columns does not limit their values.
-pub(super) fn warn_of_charsets(new: &Table, old: Option<&Table>) {
+fn warn_of_charsets(new: &Table, old: Option<&Table>) {
     let first = new.visible().find_map(|column| {
         let before = old.and_then(|old| old.narrow_charset(old.find(&column.name)?));
         new.narrow_charset(column)

@@ -40,7 +40,7 @@ impl Writer<'_> {
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         self.loosen_for_members(&mut table);
-        super::create::warn_of_charsets(&table, None);
+        super::create::warn_of_differences(&table, None);
         self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
         self.store_into(&table);

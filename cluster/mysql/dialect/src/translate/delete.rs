@@ -101,6 +101,11 @@ impl Writer<'_> {
                 "DELETE from several tables with LIMIT",
             ));
         }
+        if targets.is_empty() {
+            return Err(MysqlError::unsupported(
+                "DELETE from a subquery, a WITH table or a join without a target",
+            ));
+        }
         self.scopes.push(Scope::default());
         let done = self.joined_rows(from, delete);
         let scope = self.scopes.pop().unwrap_or_default();

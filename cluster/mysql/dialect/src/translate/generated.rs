@@ -60,7 +60,11 @@ impl Writer<'_> {
                 continue;
             };
             let expression = generated.parsed()?;
-            let mut alone = Writer::new(self.context, Input::NONE, Site::READ);
+            let site = Site {
+                is_key: true,
+                ..Site::READ
+            };
+            let mut alone = Writer::new(self.context, Input::NONE, site);
             let typed = alone.seeing(table, "t", |this| this.expression(&expression))?;
             let mark = typed.mark();
             let output = (old.name.clone(), typed.shaped(Shape::Made));

@@ -166,11 +166,16 @@ impl Writer<'_> {
         Ok(Rows { source, ..rows })
     }
 
-    /// For REPLACE: the same rows, which fail if the deletion of a duplicate would miss a child.
+    /// For REPLACE: the same rows, which fail if the deletion of a duplicate would miss a child, or take its parent.
     pub(super) fn guard_replaced(&mut self, table: &Table, rows: Rows) -> Result<Rows, MysqlError> {
-        let Some(misses) = self.misses_child(table, OTHER.trim_matches('"')) else {
+        let old = OTHER.trim_matches('"');
+        let protected = self.restrictions((table, old), None, true).into_iter();
+        let protected = protected.map(|test| compose("NOT {}", &[&test]));
+        let misses = Vec::from_iter(protected.chain(self.misses_child(table, old)));
+        if misses.is_empty() {
             return Ok(rows);
-        };
+        }
+        let misses = compose("({})", &[&misses.joined(" OR ")]);
         let mut tests = vec![Sql::number(0)];
         for key in table
             .keys

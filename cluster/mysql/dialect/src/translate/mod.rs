@@ -21,6 +21,7 @@ mod programs;
 mod rebuild;
 mod references;
 mod rename;
+mod restricting;
 mod stored;
 mod upsert;
 mod variables_in_writes;
@@ -54,6 +55,17 @@ pub fn translate(
 ) -> Result<Plan, MysqlError> {
     if let Statement::Query(query) = statement {
         return declared::plan_query(input, query, context);
+    }
+    let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
+    writer.written.takes_rows = writer.needs_rows(statement);
+    // A statement that has no such plan runs at once, and fails where a row would have to be skipped.
+    if writer.written.takes_rows
+        && let Ok(Some(plan)) = writer.plan_by_row(statement, false)
+    {
+        outline.by_row = Some(Box::new(plan));
+        return Ok(Plan::Refuse(MysqlError::unsupported(
+            "a write that takes its rows one by one in this place",
+        )));
     }
     if !context.definitions.has_programs() {
         return write_at_once(input, statement, context);

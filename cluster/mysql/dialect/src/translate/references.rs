@@ -22,17 +22,17 @@ use super::{Variant, Writer};
 const OTHER: &str = "mysql_linked";
 
 /// Cascades are followed row by row through so many tables in a line, and so many in all.
-const DEPTH_MAX: usize = 4;
-const CASCADES_MAX: usize = 100;
+pub(super) const DEPTH_MAX: usize = 4;
+pub(super) const CASCADES_MAX: usize = 100;
 
 /// What happens to a row: these columns change, or else it is deleted.
-type Fate<'t> = Option<&'t [String]>;
+pub(super) type Fate<'t> = Option<&'t [String]>;
 
 /// A foreign key.
 pub(super) struct Link<'t> {
-    child: &'t Table,
-    key: &'t ForeignKey,
-    parent: &'t Table,
+    pub child: &'t Table,
+    pub key: &'t ForeignKey,
+    pub parent: &'t Table,
     /// The child's column and the parent's.
     pairs: Vec<[&'t ColumnDefinition; 2]>,
 }
@@ -71,12 +71,12 @@ impl<'t> Link<'t> {
             .any(|[own, other]| matches!(own.form, Form::Collated(_)) && own.form == other.form)
     }
 
-    fn action(&self, fate: Fate<'_>) -> Option<&'static str> {
+    pub fn action(&self, fate: Fate<'_>) -> Option<&'static str> {
         fate.map_or(self.key.on_delete, |_| self.key.on_update)
     }
 
     /// What happens to the children of such a parent, if anything.
-    fn passed_on(&self, fate: Fate<'_>) -> Option<Fate<'t>> {
+    pub fn passed_on(&self, fate: Fate<'_>) -> Option<Fate<'t>> {
         match self.action(fate)? {
             "CASCADE" if fate.is_none() => Some(None),
             "CASCADE" | "SET NULL" => Some(Some(&self.key.columns)),
@@ -90,7 +90,7 @@ impl<'t> Link<'t> {
     }
 
     /// True if a row has a child (`side` 0) or a parent (1): `any`, or one that the engine does not see.
-    fn exists(&self, side: usize, alias: &str, any: bool) -> Sql {
+    pub fn exists(&self, side: usize, alias: &str, any: bool) -> Sql {
         let (mut equal, mut unseen) = (Vec::new(), Vec::new());
         for pair in &self.pairs {
             let other = Sql::column(OTHER, &pair[side].name);
@@ -112,8 +112,22 @@ impl<'t> Link<'t> {
         )
     }
 
+    /// Returns true if the engine joins the row `parent` to a row `alias` that passes the test.
+    pub fn any_child(&self, (alias, parent): (&str, &str), test: Sql) -> Sql {
+        let equal = self.pairs.iter().map(|[own, other]| {
+            compose(
+                "{} = {} AND ",
+                &[
+                    &Sql::column(alias, &own.name),
+                    &Sql::column(parent, &other.name),
+                ],
+            )
+        });
+        any_row(self.child, alias, &(Sql::from_iter(equal) + test))
+    }
+
     /// Gives 1, or fails if the condition is true: as MySQL does, unless that would apply an action.
-    fn forbid(&self, condition: &Sql, action: Option<&str>, what: &str) -> Sql {
+    pub fn forbid(&self, condition: &Sql, action: Option<&str>, what: &str) -> Sql {
         let (child, key) = (&self.child.name, &self.key.name);
         let error = match action {
             Some("CASCADE" | "SET NULL") => MysqlError::unsupported(&format!(
@@ -163,7 +177,7 @@ fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
 
 impl Writer<'_> {
     /// The foreign keys that mind this fate of a parent.
-    fn links_to<'t>(&'t self, parent: &'t Table, fate: Fate<'_>) -> Vec<Link<'t>> {
+    pub(super) fn links_to<'t>(&'t self, parent: &'t Table, fate: Fate<'_>) -> Vec<Link<'t>> {
         if !self.context.foreign_key_checks || !self.has_newest_functions() {
             return Vec::new();
         }
@@ -236,16 +250,7 @@ impl Writer<'_> {
             depth + 1,
             followed,
         )?;
-        let equal = link.pairs.iter().map(|[own, other]| {
-            compose(
-                "{} = {} AND ",
-                &[
-                    &Sql::column(&alias, &own.name),
-                    &Sql::column(parent, &other.name),
-                ],
-            )
-        });
-        Some(any_row(link.child, &alias, &(Sql::from_iter(equal) + test)))
+        Some(link.any_child((&alias, parent), test))
     }
 
     /// True for a row whose deletion would miss a child.
@@ -273,7 +278,7 @@ impl Writer<'_> {
         tests
     }
 
-    /// The condition of a DELETE, which fails at a row with an unseen child.
+    /// The condition of a DELETE, which fails at a row with an unseen or a protected child.
     pub(super) fn guard_delete(
         &self,
         table: &Table,
@@ -282,7 +287,8 @@ impl Writer<'_> {
     ) -> Option<Sql> {
         let mut links = self.links_to(table, None);
         links.retain(|link| condition.is_some() || link.child.name != table.name);
-        let tests = self.guards(&links, alias, None);
+        let mut tests = self.restrictions((table, alias), None, false);
+        tests.extend(self.guards(&links, alias, None));
         if tests.is_empty() {
             return condition;
         }
@@ -314,7 +320,8 @@ impl Writer<'_> {
                 Some(std::slice::from_ref(&column.name)),
             );
             let (links, is_random) = (self.links_to(table, fate), new.has(Trait::Random));
-            let mut tests = self.guards(&links, alias, fate);
+            let mut tests = self.restrictions((table, alias), fate, true);
+            tests.extend(self.guards(&links, alias, fate));
             for link in links
                 .iter()
                 .filter(|it| !is_random && (it.is_collated() || table.trims(column)))

@@ -7,6 +7,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::Lookups;
 use tidegate_mysql_query::naming::can_stand_for;
+use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definition::{Charset, ColumnDefinition, Table};
 use tidegate_mysql_schema::definitions::View;
 use tidegate_mysql_schema::grammar::syntax;
@@ -67,9 +68,14 @@ pub fn define_view(
     }
     check_storable(tokens)?;
     let query = &input.shape[place];
-    let (_, outputs, has_star) = writer.query_of_view(query)?;
+    let (_, outputs, mut has_star) = writer.query_of_view(query)?;
     let has_list = !head.columns.is_empty();
-    let columns = listed_columns(writer.columns_of_result(&outputs), head.columns, has_star)?;
+    let (columns, is_renamed) =
+        listed_columns(writer.columns_of_result(&outputs), head.columns, has_star)?;
+    // The columns of `*` are found by name, so the stored query has to give them their new ones.
+    let renamed = (has_star && is_renamed).then(|| renaming(query, &name, &columns));
+    has_star &= renamed.is_none();
+    let query = renamed.as_deref().unwrap_or(query);
     let (charset, collation) = Charset::default().resolved();
     let name = known.map_or(name, |known| known.table.name.clone());
     let mut table = Table {
@@ -125,12 +131,19 @@ fn names_view(tokens: &[TokenWithSpan], context: &Context<'_>) -> bool {
     })
 }
 
-/// Gives the columns of a view's query the names of its column list, if it has one.
+/// Returns a query that has the rows of this one, and the names of these columns.
+fn renaming(query: &str, view: &str, columns: &[ColumnDefinition]) -> String {
+    let list = Vec::from_iter(columns.iter().map(|it| quote_name(&it.name))).join(", ");
+    let rows = quote_name(&format!("{view:.50}_listed"));
+    format!("WITH {rows} ({list}) AS ({query}) SELECT {list} FROM {rows}")
+}
+
+/// Gives the columns of a view's query the names of its column list, if it has one. The flag says that one has changed.
 fn listed_columns(
     mut columns: Vec<ColumnDefinition>,
     list: Vec<String>,
     has_star: bool,
-) -> Result<Vec<ColumnDefinition>, MysqlError> {
+) -> Result<(Vec<ColumnDefinition>, bool), MysqlError> {
     if has_star && !list.is_empty() && list.len() < columns.len() {
         // A dump of a view whose table has gained columns since.
         let all = std::mem::take(&mut columns);
@@ -146,15 +159,12 @@ fn listed_columns(
         let message = "View's SELECT and view's field list have different column counts";
         return Err(MysqlError::of(errors::VIEW_WRONG_LIST, message));
     }
+    let mut is_renamed = false;
     for (column, name) in columns.iter_mut().zip(list) {
-        if has_star && !can_stand_for(&name, &column.name) {
-            return Err(MysqlError::unsupported(
-                "a view that renames the columns of SELECT *",
-            ));
-        }
+        is_renamed |= !can_stand_for(&name, &column.name);
         column.name = name;
     }
-    Ok(columns)
+    Ok((columns, is_renamed))
 }
 
 impl Head {

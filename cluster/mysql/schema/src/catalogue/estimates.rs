@@ -88,9 +88,9 @@ fn value_bytes(kind: &ColumnType, prefix: Option<u64>, collation: &str) -> Optio
     let (size, scale) = (kind.size.unwrap_or(0), kind.scale.unwrap_or(0));
     let packed = |digits: u64| digits / 9 * 4 + (digits % 9).div_ceil(2);
     let width = match collation.split('_').next() {
-        _ if kind.class() == Class::Bytes => 1,
-        Some("utf8mb4" | "utf16" | "utf32") => 4,
-        Some("utf8" | "utf8mb3") => 3,
+        Some(charset) if kind.class() != Class::Bytes => {
+            crate::spelling::character_bytes_max(charset)
+        }
         _ => 1,
     };
     let string = prefix

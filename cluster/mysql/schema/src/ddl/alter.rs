@@ -3,10 +3,9 @@
 use sqlparser::ast::{
     AlterColumnOperation, AlterTableOperation as Op, ColumnDef, ObjectName, RenameTableNameKind,
 };
-use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use super::{Ddl, Options};
+use super::{Ddl, Options, type_names};
 use crate::definition::{Charset, parse_computed};
 use crate::parsing::is;
 use crate::reader::{Read, Reader};
@@ -101,6 +100,7 @@ impl Reader {
             } else {
                 let mut item = self.item();
                 let is_conditional = take_condition(&mut item);
+                type_names::respell_clause(&mut item);
                 self.strip_key_options(&mut item)?;
                 alteration.add_hidden(self.take_expressions(&mut item)?);
                 let clauses = self.whole(item, Self::clauses)?.into_iter();
@@ -224,7 +224,11 @@ impl Reader {
 
     /// `ADD (a INT, b INT)`
     fn added_columns(&mut self) -> Read<Vec<Clause>> {
-        let columns = (self.parser).parse_comma_separated(Parser::parse_column_def)?;
+        let columns = self.list(|this| {
+            let mut item = this.item();
+            type_names::respell_column(&mut item, 0);
+            this.whole(item, |item| Ok(item.parser.parse_column_def()?))
+        })?;
         self.expect(")")?;
         Ok(columns.into_iter().map(Clause::adding).collect())
     }

@@ -8,7 +8,7 @@ use sqlparser::ast::{
 };
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use super::{Alteration, Clause, Ddl, Options};
+use super::{Alteration, Clause, Ddl, Options, type_names};
 use crate::parsing;
 use crate::reader::{Read, Reader};
 
@@ -71,6 +71,7 @@ impl Reader {
     ) -> Read<()> {
         self.refuse(&["PERIOD FOR"])?;
         let mut item = self.item();
+        type_names::respell_column(&mut item, 0);
         self.strip_key_options(&mut item)?;
         columns.extend(self.take_expressions(&mut item)?);
         self.whole(item, |item| {

@@ -8,11 +8,12 @@ mod clauses;
 mod create;
 mod expression_keys;
 mod options;
+mod type_names;
 
 use sqlparser::ast::{CreateTable, ObjectName};
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use sqlparser::tokenizer::TokenWithSpan;
 
-use crate::parsing::{is, keyword};
+use crate::parsing::is;
 use crate::reader::{Read, Reader};
 use crate::types::{Modes, MysqlError};
 pub use alter::{Alteration, Clause, DatabaseChange};
@@ -52,7 +53,7 @@ pub fn read(tokens: &[TokenWithSpan], modes: Modes) -> Result<Option<Ddl>, Mysql
     if !verbs.iter().any(|verb| is(tokens, 0, verb)) {
         return Ok(None);
     }
-    let mut reader = Reader::new(with_sized_doubles(tokens), modes);
+    let mut reader = Reader::new(tokens.to_vec(), modes);
     let ddl = if reader.take("CREATE") {
         reader.create()?
     } else if reader.take("ALTER") {
@@ -72,20 +73,6 @@ pub fn read(tokens: &[TokenWithSpan], modes: Modes) -> Result<Option<Ddl>, Mysql
         reader.end()?;
     }
     Ok(ddl)
-}
-
-/// The parser takes a size behind DOUBLE, but not behind its synonyms.
-fn with_sized_doubles(tokens: &[TokenWithSpan]) -> Vec<TokenWithSpan> {
-    let respelled = tokens.iter().enumerate().filter_map(|(at, token)| {
-        let has_size = matches!(&tokens[at + 1..], [open, size, ..]
-            if open.token == Token::LParen && matches!(size.token, Token::Number(..)));
-        match has_size {
-            true if is(tokens, at, "REAL") => Some(keyword("DOUBLE")),
-            true if is(tokens, at, "PRECISION") && is(tokens, at.wrapping_sub(1), "DOUBLE") => None,
-            _ => Some(token.clone()),
-        }
-    });
-    respelled.collect()
 }
 
 impl Reader {

@@ -33,7 +33,7 @@ impl Charset {
         let implied = implied.filter(|name| !name.starts_with("uca"));
         let name = self.name.as_deref().or(implied).unwrap_or("utf8mb4");
         let collation = self.collation.as_deref().unwrap_or(default_collation(name));
-        (name.to_owned(), collation.to_owned())
+        (listed_name(name), listed_name(collation))
     }
 
     /// Refuses a collation whose name does not tell whether case counts.
@@ -49,6 +49,15 @@ impl Charset {
             }
             _ => Ok(()),
         }
+    }
+}
+
+/// Returns a character set or a collation as the catalogue lists it: in lower case, and with `utf8mb3` for `utf8`.
+pub(super) fn listed_name(written: &str) -> String {
+    let name = written.to_ascii_lowercase();
+    match name.strip_prefix("utf8") {
+        Some(rest) if rest.is_empty() || rest.starts_with('_') => format!("utf8mb3{rest}"),
+        _ => name,
     }
 }
 

@@ -5,6 +5,7 @@ use sqlparser::ast::{ColumnOption, Expr, Ident, Value as Literal};
 use super::super::column_type::{Class, ColumnType};
 use super::super::keys::{Check, ForeignKey, KeyKind};
 use super::super::types::MysqlError;
+use super::collation::listed_name;
 use super::{Form, bare, same, word_of};
 
 /// A column.
@@ -168,10 +169,10 @@ impl ColumnDefinition {
             }
             ColumnOption::Comment(text) => self.comment.clone_from(text),
             ColumnOption::Collation(name) => {
-                self.collation = Some(bare(name).to_ascii_lowercase());
+                self.collation = Some(listed_name(&bare(name)));
             }
             ColumnOption::CharacterSet(name) => {
-                self.charset = Some(bare(name).to_ascii_lowercase());
+                self.charset = Some(listed_name(&bare(name)));
             }
             ColumnOption::DialectSpecific(tokens)
                 if (tokens.iter()).all(|token| same(&token.to_string(), "AUTO_INCREMENT")) =>

@@ -20,7 +20,17 @@ pub(super) fn origin(constraint: &TableConstraint) -> KeyOrigin {
     }
 }
 
+/// The storage engines for which MySQL and MariaDB discard a foreign key.
+const WITHOUT_FOREIGN_KEYS: &str = "MyISAM MEMORY HEAP Aria MERGE MRG_MyISAM CSV ARCHIVE BLACKHOLE";
+
 impl Table {
+    /// Returns false if the table's storage engine has no foreign keys in MySQL.
+    pub fn has_foreign_keys_in_mysql(&self) -> bool {
+        !WITHOUT_FOREIGN_KEYS
+            .split(' ')
+            .any(|it| same(it, &self.engine))
+    }
+
     /// The text of `SHOW CREATE TABLE`, which also says what made each key.
     pub fn with_origins(&self) -> String {
         self.text(None, |key| match key.origin {

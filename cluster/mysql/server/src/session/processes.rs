@@ -17,7 +17,7 @@ use tidegate_mysql_dialect::{MysqlError, ProcessList};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
-use tidegate_mysql_wire::words::words;
+use tidegate_mysql_wire::words::verb_of;
 
 use super::{Client, Session};
 use crate::error::interrupted;
@@ -160,7 +160,7 @@ impl Session {
 }
 
 fn is_select(shape: &str) -> bool {
-    let first = words(shape.trim_start_matches(['(', ' ']), 1);
+    let first = verb_of(shape.trim_start_matches(['(', ' ']));
     first
         .iter()
         .any(|word| word.is("SELECT") || word.is("WITH"))

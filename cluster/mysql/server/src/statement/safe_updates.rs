@@ -4,7 +4,7 @@ use tidegate_engine::Value;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::reply::Answer;
-use tidegate_mysql_wire::words::{Word, each_word};
+use tidegate_mysql_wire::words::{Word, each_word, verb_of};
 
 use super::Execution;
 
@@ -76,9 +76,7 @@ impl Execution<'_> {
 }
 
 fn begins_with(shape: &str, verbs: &[&str]) -> bool {
-    each_word(shape)
-        .next()
-        .is_some_and(|first| verbs.iter().any(|verb| first.is(verb)))
+    verb_of(shape).is_some_and(|first| verbs.iter().any(|verb| first.is(verb)))
 }
 
 fn reads_tables(shape: &str) -> bool {

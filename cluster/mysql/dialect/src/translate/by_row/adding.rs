@@ -27,7 +27,7 @@ impl Writer<'_> {
         let table = self.table(name)?;
         let replaces = insert.replace_into && self.fires(table, Event::Delete);
         let updates = insert.on.is_some() && self.fires(table, Event::Update);
-        if !(calls || replaces || updates || self.fires(table, Event::Insert)) {
+        if !(calls || replaces || updates || self.goes_by_row(table, Event::Insert)) {
             return Ok(None);
         }
         let table = table.clone();

@@ -37,7 +37,7 @@ impl Writer<'_> {
         let alias = only.map_or_else(|| self.updated_alias(&update.assignments), Ok)?;
         let Some(table) = self
             .table_behind(&alias)
-            .filter(|it| calls || self.fires(it, Event::Update))
+            .filter(|it| calls || self.goes_by_row(it, Event::Update))
         else {
             return Ok(None);
         };
@@ -121,7 +121,7 @@ impl Writer<'_> {
         let found = targets
             .iter()
             .filter_map(|alias| self.table_behind(alias))
-            .find(|it| calls || self.fires(it, Event::Delete));
+            .find(|it| calls || self.goes_by_row(it, Event::Delete));
         let Some(table) = found else {
             return Ok(None);
         };
@@ -231,7 +231,7 @@ fn primary_key(table: &Table) -> impl Iterator<Item = &str> {
 }
 
 /// True for a condition that most likely finds one row at most. The plan is right for more rows too.
-fn names_one_row(table: &Table, condition: Option<&Expr>) -> bool {
+pub(in crate::translate) fn names_one_row(table: &Table, condition: Option<&Expr>) -> bool {
     let terms = condition.map(conjuncts).unwrap_or_default();
     let named = Vec::from_iter(terms.into_iter().filter_map(|term| match term {
         Expr::BinaryOp {

@@ -3,6 +3,7 @@
 mod adding;
 mod changing;
 mod finding;
+mod needs;
 mod parts;
 
 use std::collections::HashSet;
@@ -17,9 +18,10 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter, Plan};
 
 use super::Writer;
 use crate::row_plan::RowPlan;
+pub(super) use finding::names_one_row;
 
 impl Writer<'_> {
-    /// Returns `None` for a statement that fires no trigger, unless it `calls` stored functions.
+    /// Returns `None` for a statement that fires no trigger, unless it `calls` stored functions or needs its rows.
     pub(super) fn plan_by_row(
         &mut self,
         statement: &Statement,

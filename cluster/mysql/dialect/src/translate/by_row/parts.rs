@@ -17,6 +17,11 @@ use crate::translate::Writer;
 pub(super) type Made = Result<Option<(Table, Vec<Step>, Work)>, MysqlError>;
 
 impl Writer<'_> {
+    /// Returns true if this event calls for a plan by row.
+    pub(super) fn goes_by_row(&self, table: &Table, event: Event) -> bool {
+        self.written.takes_rows || self.fires(table, event)
+    }
+
     pub(super) fn fires(&self, table: &Table, event: Event) -> bool {
         let all = self.context.definitions.triggers_on(&table.name);
         all.iter()
