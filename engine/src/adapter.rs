@@ -16,6 +16,7 @@
 
 mod added_columns;
 mod altered;
+mod best_rows;
 mod buffers;
 pub(crate) mod cache_loan;
 pub(crate) mod colliding;
@@ -51,6 +52,7 @@ mod log_rows;
 mod mended;
 mod moments;
 mod nested;
+mod packed;
 mod partial_keys;
 mod percentiles;
 mod printf;

@@ -212,6 +212,8 @@ impl SchemaFacts {
         let automatic = (automatic.into_iter().zip(1..))
             .map(|(shape, number)| (format!("sqlite_autoindex_{folded}_{number}"), shape));
         let created = self.named_indexes_of(&folded);
+        // A vector index has no entries.
+        let created = created.filter(|(_, index)| index.vector.is_none());
         let created = created.map(|(name, index)| (name.clone(), &index.shape));
         let mut indexes = Indexes {
             known: vec![Index {

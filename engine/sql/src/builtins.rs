@@ -28,9 +28,13 @@ pub const COMPILE_OPTIONS: [&str; 5] = [
     "THREADSAFE=1",
 ];
 
-/// `pair(key, value)`: both in one blob.
-pub const PAIR: &str = "_tidegate_pair";
-/// `of_max(pair(key, value))`: the value of the row with the largest key, by how texts compare:
+/// `pack(a, b, …)`: all in one blob.
+pub const PACK: &str = "_tidegate_pack";
+/// `best(pack(rules, n, keys…, row ids…))`: the row ids of the first `n` rows by those keys, as a JSON array of arrays.
+/// The rules have three letters for each key: `A` or `D` for its direction, `F` or `L` for the place of NULL, and the
+/// initial of its collation. Of equal rows the earlier comes first.
+pub const BEST: &str = "_tidegate_best";
+/// `of_max(pack(key, value))`: the value of the row with the largest key, by how texts compare:
 /// BINARY, NOCASE, RTRIM. One argument, because the engine mixes up those of aggregates of others
 /// that have several.
 pub const OF_MAX: [&str; 3] = [

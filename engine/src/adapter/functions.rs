@@ -10,10 +10,11 @@ use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, Sc
 use tc::types::IOResultOr;
 use tidegate_sql::builtins::{
     AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, DATED, GLOB_END, GLOB_START, OF_MAX, OF_MIN, OR_INFINITY,
-    PAIR, PREFIX_END, PREFIX_START,
+    PREFIX_END, PREFIX_START,
 };
 use turso_core as tc;
 
+use super::packed::{self, Part, Parts};
 use super::replacement::text;
 use super::{colliding, cycle_guard, recording};
 use crate::collation::Collation;
@@ -22,6 +23,8 @@ use crate::collation::Collation;
 pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     let mut options = options.extension_function(super::join::function()?);
     options = options.extension_function(super::like_patterns::function()?);
+    options = options.extension_function(packed::function()?);
+    options = options.extension_function(super::best_rows::function()?);
     let orders = [Collation::Binary, Collation::NoCase, Collation::RTrim];
     for (names, wanted) in [(OF_MAX, Ordering::Greater), (OF_MIN, Ordering::Less)] {
         for (name, text) in names.into_iter().zip(orders) {
@@ -30,10 +33,9 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
             options = options.extension_function(function);
         }
     }
-    let scalars: [(&str, usize, Compute); 11] = [
+    let scalars: [(&str, usize, Compute); 10] = [
         (DATED, 2, |args| dated(&args[0], &args[1])),
         (OR_INFINITY, 1, |args| or_infinity(&args[0])),
-        (PAIR, 2, |args| Pair::pack(&args[0], &args[1])),
         (AS_NUMBER, 1, |args| as_number(&args[0])),
         (AS_TEXT, 1, |args| as_text(&args[0])),
         (PREFIX_START, 2, |args| tc::Value::from_text(prefix(args))),
@@ -63,108 +65,6 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     let compute: Compute = |args| recording::row_id(&args[0]);
     let row_id = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
     Ok(options.extension_function(row_id))
-}
-
-/// A value in a packed pair.
-enum Part<'b> {
-    Null,
-    Number(tc::Value),
-    Text(&'b [u8]),
-    Blob(&'b [u8]),
-}
-
-/// Two values, one behind the other: a tag, the length of what follows, and its bytes.
-pub(super) struct Pair;
-
-impl Pair {
-    fn pack(key: &tc::Value, value: &tc::Value) -> tc::Value {
-        let mut packed = Vec::with_capacity(40);
-        for part in [key, value] {
-            let (tag, integer);
-            let bytes: &[u8] = match part {
-                tc::Value::Null => {
-                    tag = b'n';
-                    &[]
-                }
-                tc::Value::Numeric(tc::Numeric::Integer(i)) => {
-                    tag = b'i';
-                    integer = i.to_le_bytes();
-                    &integer
-                }
-                tc::Value::Numeric(tc::Numeric::Float(f)) => {
-                    tag = b'f';
-                    integer = f64::from(*f).to_le_bytes();
-                    &integer
-                }
-                tc::Value::Text(text) => {
-                    tag = b't';
-                    text.as_str().as_bytes()
-                }
-                tc::Value::Blob(blob) => {
-                    tag = b'b';
-                    blob.as_ref()
-                }
-            };
-            packed.push(tag);
-            packed.extend_from_slice(&bytes.len().to_le_bytes());
-            packed.extend_from_slice(bytes);
-        }
-        tc::Value::from_blob(packed)
-    }
-
-    pub(super) fn unpack(packed: &[u8]) -> [tc::Value; 2] {
-        let (first, rest) = Self::first(packed);
-        [first, Self::first(rest).0].map(Part::into_value)
-    }
-
-    /// The first value, and where the second begins.
-    fn first(packed: &[u8]) -> (Part<'_>, &[u8]) {
-        let Some((tag, rest)) = packed.split_first() else {
-            return (Part::Null, &[]);
-        };
-        let Some((length, rest)) = rest.split_first_chunk() else {
-            return (Part::Null, &[]);
-        };
-        let (bytes, rest) = rest.split_at(usize::from_le_bytes(*length).min(rest.len()));
-        let number = <[u8; 8]>::try_from(bytes);
-        let part = match (tag, number) {
-            (b'i', Ok(number)) => Part::Number(tc::Value::from_i64(i64::from_le_bytes(number))),
-            (b'f', Ok(number)) => Part::Number(tc::Value::from_f64(f64::from_le_bytes(number))),
-            (b't', _) => Part::Text(bytes),
-            (b'b', _) => Part::Blob(bytes),
-            _ => Part::Null,
-        };
-        (part, rest)
-    }
-}
-
-impl Part<'_> {
-    fn class(&self) -> u8 {
-        match self {
-            Self::Null => 0,
-            Self::Number(_) => 1,
-            Self::Text(_) => 2,
-            Self::Blob(_) => 3,
-        }
-    }
-
-    fn compare(&self, other: &Self, text: Collation) -> Ordering {
-        match (self, other) {
-            (Self::Number(a), Self::Number(b)) => a.cmp(b),
-            (Self::Text(a), Self::Text(b)) => text.compare(a, b),
-            (Self::Blob(a), Self::Blob(b)) => a.cmp(b),
-            _ => self.class().cmp(&other.class()),
-        }
-    }
-
-    fn into_value(self) -> tc::Value {
-        match self {
-            Self::Null => tc::Value::Null,
-            Self::Number(number) => number,
-            Self::Text(text) => tc::Value::from_text(String::from_utf8_lossy(text).into_owned()),
-            Self::Blob(blob) => tc::Value::from_blob(blob.to_vec()),
-        }
-    }
 }
 
 #[derive(Debug)]
@@ -198,7 +98,7 @@ impl Aggregate for Best {
     fn step(&mut self, args: &[tc::Value]) -> IOResultOr<()> {
         if let Some(tc::Value::Blob(pair)) = args.first() {
             let pair: &[u8] = pair.as_ref();
-            let is_better = match (Pair::first(&self.pair).0, Pair::first(pair).0) {
+            let is_better = match (key_of(&self.pair), key_of(pair)) {
                 (Part::Null, _) => true,
                 (_, Part::Null) => false,
                 (best, key) => key.compare(&best, self.text) == self.wanted,
@@ -212,9 +112,13 @@ impl Aggregate for Best {
     }
 
     fn finalize(&mut self) -> IOResultOr<tc::Value> {
-        let (_, value) = Pair::first(&self.pair);
-        Ok(tc::IOResult::Done(Pair::first(value).0.into_value()))
+        let value = Parts(&self.pair).nth(1).unwrap_or_default();
+        Ok(tc::IOResult::Done(value.into_value()))
     }
+}
+
+fn key_of(pair: &[u8]) -> Part<'_> {
+    Parts(pair).next().unwrap_or_default()
 }
 
 type Compute = fn(&[tc::Value]) -> tc::Value;
@@ -354,7 +258,7 @@ mod tests {
             };
             let mut best = AggregateFunction::create_accumulator(&function).unwrap();
             for (key, value) in rows {
-                let _ = best.step(&[Pair::pack(key, value)]).unwrap();
+                let _ = best.step(&[packed::pack([key, value], 0)]).unwrap();
             }
             match best.finalize().unwrap() {
                 tc::IOResult::Done(value) => value,

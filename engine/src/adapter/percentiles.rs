@@ -8,7 +8,7 @@ use tc::types::IOResultOr;
 use tc::{Numeric, Value};
 use turso_core as tc;
 
-use super::functions::Pair;
+use super::packed::{Part, Parts};
 use super::translate::to_function_error;
 
 /// By how much the fractions of two rows may differ.
@@ -56,7 +56,9 @@ impl Aggregate for Percentile {
         let added = match (self.whole, args) {
             (None, [value]) => self.add(value),
             (Some(whole), [value, part]) => self.aim(part, whole).and_then(|()| self.add(value)),
-            (Some(_), [Value::Blob(pair)]) => return self.step(&Pair::unpack(pair)),
+            (Some(_), [Value::Blob(pair)]) => {
+                return self.step(&Vec::from_iter(Parts(pair).map(Part::into_value)));
+            }
             _ => Err(format!(
                 "wrong number of arguments to function {}()",
                 self.name

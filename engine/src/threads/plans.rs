@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::adapter::{Connection, recording};
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
-use crate::statement_gate::{Plan, SchemaFacts};
+use crate::statement_gate::{Integers, Plan, SchemaFacts};
 use crate::value::Value;
 
 /// The plans of one inspected statement.
@@ -61,13 +61,14 @@ impl Plans {
         plans: Option<&Self>,
         connection: &mut Connection,
         text: Text<'_>,
+        integers: &Integers<'_>,
         mut run: impl FnMut(&mut Connection, &str) -> Result<T>,
     ) -> Result<T> {
         let (Text::Inspected(sql) | Text::Rewritten(sql) | Text::Keys(sql)) = text;
         let Some(plans) = plans else {
             return run(connection, sql);
         };
-        let plan = plans.plan(connection, text)?;
+        let plan = plans.plan(connection, text, integers)?;
         // A replay must give its rows in the order of the first run.
         let planned = recording::planned(sql, plan.sql.as_ref());
         let before = connection.rows_scanned;
@@ -90,13 +91,13 @@ impl Plans {
         (*of == digest && plan.is_current()).then(|| plan.clone())
     }
 
-    fn plan(&self, connection: &mut Connection, text: Text<'_>) -> Result<Arc<Plan>> {
+    fn plan(&self, connection: &mut Connection, text: Text<'_>, integers: &Integers<'_>) -> Result<Arc<Plan>> {
         let (sql, slot, digest) = match text {
             Text::Inspected(sql) => (sql, 0, None),
             Text::Rewritten(sql) => (sql, 0, Some(xxh3_64(sql.as_bytes()))),
             Text::Keys(sql) => (sql, 1, Some(xxh3_64(sql.as_bytes()))),
         };
-        if let Some(plan) = self.current(slot, digest) {
+        if let Some(plan) = self.current(slot, digest).filter(|it| it.suits(integers)) {
             return Ok(plan);
         }
         let (scanned, was_autocommit) = (connection.rows_scanned, connection.is_autocommit());
@@ -108,7 +109,7 @@ impl Plans {
                 })
             })
         };
-        let planned = Plan::of(sql, &self.hints, &self.facts, &mut read);
+        let planned = Plan::of(sql, &self.hints, &self.facts, integers, &mut read);
         connection.rows_scanned = scanned;
         let is_harmless = |connection: &Connection, error: &Error| {
             matches!(error, Error::Sql { .. }) && connection.is_autocommit() == was_autocommit

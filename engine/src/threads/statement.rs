@@ -24,6 +24,7 @@ use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::known::Known;
 use crate::threads::plans::{Plans, Text};
 use crate::threads::rows::Rows;
+use crate::value::Value;
 
 /// How often an idle thread looks whether memory was released, while a read waits for that.
 pub(crate) const MEMORY_POLL: Duration = Duration::from_millis(5);
@@ -82,11 +83,26 @@ impl Statement {
             self.inspected.plans.as_ref(),
             connection,
             text,
+            &|number| self.integer(number),
             |connection, sql| {
                 let bindings = watch(connection, self, sql)?;
                 run(connection, sql, bindings)
             },
         )
+    }
+
+    /// Returns the value of a parameter by its number, if that is an integer.
+    fn integer(&self, number: usize) -> Option<i64> {
+        let written = self.inspected.parameters.as_ref();
+        let is_it = |name: &str| written.and_then(|it| it.number(name)) == Some(number);
+        let named = self.params.named.iter().rfind(|it| is_it(&it.0));
+        let value = named.map(|it| &it.1).or(self.params.positional.get(number - 1))?;
+        match *value {
+            Value::Integer(count) => Some(count),
+            // JavaScript's clients send each number as a double.
+            Value::Real(count) if count.fract() == 0.0 => Some(count as i64),
+            _ => None,
+        }
     }
 
     /// Bytes it occupies while it waits.
@@ -312,7 +328,7 @@ fn collect(
     let changes = statement.run_planned(connection, |connection, sql, bindings| {
         let steps = keyed.map(|write| {
             let plans = statement.inspected.plans.as_ref();
-            Plans::run(plans, connection, Text::Keys(&write.rows), |it, rows| {
+            Plans::run(plans, connection, Text::Keys(&write.rows), &|number| statement.integer(number), |it, rows| {
                 it.steps_of(write, rows, bindings, written)
             })
         });

@@ -30,7 +30,7 @@ fn rewritten(connection: &mut Connection, sql: &str) -> String {
         connection.query_all(sql, values)?.into_iter().all(each);
         Ok(())
     };
-    let plan = Plan::of(&sql, &[], &facts, &mut read).unwrap();
+    let plan = Plan::of(&sql, &[], &facts, &|_| None, &mut read).unwrap();
     plan.sql.map_or(sql, |it| it.to_string())
 }
 
@@ -433,6 +433,30 @@ fn a_page_by_a_column_with_nulls_sorts_all_rows() {
         ],
     );
     costs(&["SELECT * FROM cargo ORDER BY port DESC, ship LIMIT 3 OFFSET 1996".into()]);
+}
+
+#[test]
+fn a_page_in_an_order_that_no_index_gives_sorts_all_rows() {
+    let bed = Bed::new();
+    let mut connection = bed.plain();
+    run_all(&mut connection, &SCHEMA);
+    // Many rows are equal by these keys, and must keep their order from page to page.
+    for sql in [
+        "SELECT * FROM cargo ORDER BY port % 7 LIMIT 9",
+        "SELECT * FROM cargo ORDER BY port % 7 DESC LIMIT 9 OFFSET 280",
+        "SELECT id, nullif(port % 9, 4) AS n FROM cargo ORDER BY n DESC NULLS FIRST LIMIT 9",
+        "SELECT id FROM cargo ORDER BY char(65 + port % 2 * 32) COLLATE NOCASE, -port / 9 LIMIT 9",
+        "SELECT * FROM cargo c LEFT JOIN ship s ON s.id = c.ship ORDER BY c.port / 3 DESC LIMIT 9",
+    ] {
+        let faster = rewritten(&mut connection, sql);
+        let [written, faster] = [sql, &faster].map(|sql| {
+            let sorted = listed(&mut connection, &format!("EXPLAIN {sql}"), 1);
+            let (scan, _) = sorted.split_once("; Next").unwrap();
+            (rows(&mut connection, sql), scan.contains("SorterInsert"))
+        });
+        assert_eq!(written.0, faster.0, "{sql}");
+        assert!(written.1 && !faster.1, "{sql}");
+    }
 }
 
 #[test]

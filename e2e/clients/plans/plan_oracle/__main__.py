@@ -24,8 +24,8 @@ from .tables import Table, generated_tables
 HRANA_CASES, MYSQL_CASES = 300, 100
 # The plan of every so many cases is examined.
 EXPLAINED = 4
-# These names in a plan show that a list was joined, and that a pattern became a range.
-MARKS = ("~list", "~blobs")
+# These names in a plan show that a list was joined, that a pattern became a range, and that only the best rows were kept.
+MARKS = ("~list", "~blobs", "~best")
 # A slower case is skipped, because its cost is the subject of another oracle.
 FLAGS = ("--statement-timeout=200ms", "--synchronous=normal")
 
@@ -40,7 +40,7 @@ def main() -> bool:
             check_mysql(seed, node, plain, counts)
     print(", ".join(f"{name} {number}" for name, number in sorted(counts.items())))
     require_compared(counts, skipped_percent_max=15, excused_percent_max=1)
-    for name in ("Hrana ~list", "MySQL ~list", "answers with rows"):
+    for name in ("Hrana ~list", "MySQL ~list", "Hrana ~best", "answers with rows"):
         count(name, counts[name])
         if not counts[name]:
             raise AssertionError(f"the run had no case of this kind: {name}")

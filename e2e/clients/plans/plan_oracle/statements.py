@@ -24,8 +24,8 @@ class Statement(Conditions):
     """Writes one statement."""
 
     def case(self) -> Case:
-        kinds = [self.read, self.page, self.summary, self.write, self.totals]
-        case = self.random.choices(kinds, [10, 4, 4, 4, 3 if self.is_mysql else 1])[0]()
+        kinds = [self.read, self.page, self.best, self.summary, self.write, self.totals]
+        case = self.random.choices(kinds, [10, 4, 4, 4, 4, 3 if self.is_mysql else 1])[0]()
         # The names of these columns have the number of their table, and need no qualifier unless it occurs twice.
         if self.chance(0.3) and len(named := re.findall(r"\b[tm]\d\b", case.sql)) == len(set(named)):
             case = replace(case, sql=re.sub(r"\bs\d+\.(?=[abc]\d)", "", case.sql))
@@ -56,11 +56,13 @@ class Statement(Conditions):
         common.append(f"w{source.alias} AS {query}")
         return f"w{source.alias} {source.alias}"
 
-    def joined(self) -> tuple[list[Source], str, str]:
+    def joined(self, is_wide: bool = False) -> tuple[list[Source], str, str]:
         """Returns the sources of a query, its beginning up to SELECT, and its FROM and WHERE."""
         sources = [self.source() for _ in range(self.random.choice([1, 1, 2, 2, 2, 3] if self.is_mysql else JOINED))]
         common: list[str] = []
         text, terms = self.derived(sources[0], common), [self.search(self.random.choice(sources))]
+        if is_wide:
+            terms = [f"{sources[0].alias}.id % 7 <> 1"]
         for at, source in enumerate(sources[1:], 1):
             join = self.pick("JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "CROSS JOIN")
             text += f" {join} {self.derived(source, common)}"
@@ -112,6 +114,23 @@ class Statement(Conditions):
         listed = self.pick("*", f"{source.alias}.id")
         query = f"SELECT {listed} FROM {self.named(source)}{join} WHERE {condition} ORDER BY {order} {self.limit()}"
         return Case(query, is_ordered=True)
+
+    def best(self) -> Case:
+        """Returns a page of many rows, in an order that an index seldom gives."""
+        sources, start, rest = self.joined(is_wide=self.chance(0.7))
+        if ") j ON" in rest:
+            return self.best()
+        columns = [self.any_column(self.random.choice(sources)) for _ in range(self.random.randint(1, 2))]
+        forms = ["{}", "{}", "length({})", "coalesce({}, 3)", "nullif({}, 1)"]
+        forms += [] if self.is_mysql else ["{} COLLATE NOCASE", "{} COLLATE RTRIM", "+{}", "{} || ''", "CAST({} AS TEXT)"]
+        keys = [self.pick(*forms).format(it) for it in columns]
+        ids = [f"{it.alias}.id" for it in sources]
+        listed = self.pick("*", f"{sources[-1].alias}.*", f"{keys[0]} AS sorted, {', '.join(ids)}")
+        if " AS sorted" in listed:
+            keys[0] = self.pick("sorted", "1", keys[0])
+        directions = ["", " DESC"] + ([] if self.is_mysql else [" NULLS LAST", " DESC NULLS FIRST"])
+        order = ", ".join(it + self.pick(*directions) for it in keys + ids)
+        return Case(f"{start} {listed} {rest} ORDER BY {order} {self.limit()}", is_ordered=True)
 
     def summary(self) -> Case:
         sources, start, rest = self.joined()

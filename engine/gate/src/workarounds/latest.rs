@@ -28,7 +28,7 @@ use super::forms::{alias_of, is_constant};
 use super::right_joins::write_out_stars;
 use super::scope::{Scope, Source, has_row_id};
 use super::{expr_of, select_of};
-use crate::builtins::{OF_MAX, OF_MIN, PAIR};
+use crate::builtins::{OF_MAX, OF_MIN, PACK};
 use crate::error::Result;
 use crate::names;
 use crate::place::Place;
@@ -132,7 +132,7 @@ impl Pick {
     }
 
     fn of(&self, value: &str) -> String {
-        let picked = format!("{}({PAIR}({}, {value}))", self.function, self.key);
+        let picked = format!("{}({PACK}({}, {value}))", self.function, self.key);
         match &self.filter {
             Some(condition) => format!(
                 "CASE WHEN count(*) FILTER (WHERE {condition}) THEN {picked} FILTER (WHERE {condition}) ELSE {} END",

@@ -4,7 +4,7 @@
 //! both are packed into one. A trigger may only use what every release has, and gets `ORDER BY NULL`: that is slower,
 //! but the sorted arguments lie side by side.
 
-use tidegate_sql::builtins::PAIR;
+use tidegate_sql::builtins::PACK;
 use turso_parser::ast::*;
 
 use crate::calls::{call, is_percentile};
@@ -21,7 +21,7 @@ pub(super) fn fix(expr: &mut Expr, place: Place) -> bool {
         return false;
     };
     match place {
-        Place::Statement => *args = vec![Box::new(call(PAIR, args.drain(..).map(|arg| *arg)))],
+        Place::Statement => *args = vec![Box::new(call(PACK, args.drain(..).map(|arg| *arg)))],
         Place::Schema | Place::Stored => order_by.push(SortedColumn {
             expr: Box::new(Expr::Literal(Literal::Null)),
             order: None,

@@ -1,14 +1,14 @@
-//! The first rows of one table in an order that no index gives in full.
+//! The first rows of one table in an order of which an index gives only the first term.
 //!
-//! The first `n` rows by `a, b` have their `a` among the first `n` by `a` alone. A subquery finds that bound, by an index
-//! if there is one, and only the rows within it are sorted. The same holds for the first groups by `a`.
+//! The first `n` rows by `a, b` have their `a` among the first `n` by `a` alone. A subquery finds that bound by the
+//! index, and only the rows within it are sorted. The same holds for the first groups by `a`.
 //! No range holds NULL, so where `a` can be NULL the rows are listed by their row ids.
 
 use turso_parser::ast::*;
 
 use super::names_used::{self, Meaning};
 use super::terms::{
-    Own, calls_volatile, conjuncts, contains, is_subquery, prepend_text, reads_indexed, row_id_of,
+    Own, calls_volatile, conjuncts, contains, descends, is_subquery, nulls_lead, prepend_text, reads_indexed, row_id_of,
     rows_needed, summarizes, values,
 };
 use crate::error::Result;
@@ -16,9 +16,6 @@ use crate::types::Collation;
 use crate::workarounds::forms::is_extreme;
 use crate::workarounds::latest::is_window;
 use crate::workarounds::scope::Scope;
-
-/// Without an index, rows with fewer columns are sorted about as fast as the bound is found.
-const WIDE_ROW: usize = 4;
 
 pub(super) fn apply(
     core: &mut OneSelect,
@@ -58,7 +55,7 @@ fn bound(
     };
     let sorted = |term: &SortedColumn| Own::sorted(&term.expr, columns, scope);
     let first = order_by.first()?;
-    let column = sorted(first).filter(|column| column.kind.collation == Collation::Binary)?;
+    let column = sorted(first).filter(|it| it.kind.collation == Collation::Binary && it.is_indexed(scope))?;
     let table = column.table.as_deref().filter(|_| {
         from.joins.is_empty() && matches!(*from.select, SelectTable::Table(_, _, None))
     })?;
@@ -90,7 +87,7 @@ fn bound(
         }) => {
             let picks = |part: &Expr| matches!(part, Expr::FunctionCall { name, args, .. } if is_extreme(name, args.len()));
             let is_by_it = matches!(exprs.as_slice(), [term] if Own::of(term, scope).as_ref() == Some(&column));
-            (is_by_it && column.is_indexed(scope) && terms().any(|term| contains(term, picks)))
+            (is_by_it && terms().any(|term| contains(term, picks)))
                 .then(|| format!(" GROUP BY {name}"))?
         }
         None if !terms().any(|term| contains(term, summarizes)) => {
@@ -110,16 +107,16 @@ fn bound(
         _ => return None,
     };
     let rows = rows_needed(limit)?;
-    if has_nulls && column.is_indexed(scope) {
+    if has_nulls {
         // With a condition, or for each row of an outer query, the list could cost more than the sort.
         let is_whole = where_clause.is_none() && group_by.is_none() && scope.depth() == 1;
         let (_, row_id) = row_id_of(scope).filter(|_| is_whole)?;
         return Some(with_nulls(&name, &row_id, from, first, &rows));
     }
-    let (extreme, within, beyond) = if descends(first) {
-        ("min", ">=", "<")
+    let (extreme, within) = if descends(first) {
+        ("min", ">=")
     } else {
-        ("max", "<=", ">")
+        ("max", "<=")
     };
     let order = SortedColumn {
         expr: Box::new(Expr::Literal(Literal::Numeric("1".into()))),
@@ -132,14 +129,7 @@ fn bound(
     let last = format!(
         "(SELECT {extreme}(\"~\") FROM (SELECT {name} AS \"~\" FROM {from}{filter}{group} ORDER BY {order} LIMIT {rows}))"
     );
-    if column.is_indexed(scope) {
-        return Some(format!("{name} {within} {last}"));
-    }
-    let is_wide = columns.len() >= WIDE_ROW
-        || values(columns).count() < columns.len()
-        || values(columns).any(|value| contains(value, is_subquery));
-    // Rows with NULL stay, wherever they sort.
-    (is_wide && where_clause.is_none()).then(|| format!("({name} {beyond} {last}) IS NOT TRUE"))
+    Some(format!("{name} {within} {last}"))
 }
 
 /// A condition for the rows within the first values, and for those with NULL if they lead or the values are too few.
@@ -173,14 +163,3 @@ fn with_nulls(
     )
 }
 
-fn nulls_lead(term: &SortedColumn) -> bool {
-    match term.nulls {
-        Some(NullsOrder::First) => true,
-        Some(NullsOrder::Last) => false,
-        None => !descends(term),
-    }
-}
-
-fn descends(term: &SortedColumn) -> bool {
-    term.order == Some(SortOrder::Desc)
-}

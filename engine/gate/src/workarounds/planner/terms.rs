@@ -250,6 +250,18 @@ pub(super) fn has_type(join: &JoinedSelectTable, types: JoinType) -> bool {
     matches!(join.operator, JoinOperator::TypedJoin(Some(kind)) if kind.intersects(types))
 }
 
+pub(super) fn descends(term: &SortedColumn) -> bool {
+    term.order == Some(SortOrder::Desc)
+}
+
+pub(super) fn nulls_lead(term: &SortedColumn) -> bool {
+    match term.nulls {
+        Some(NullsOrder::First) => true,
+        Some(NullsOrder::Last) => false,
+        None => !descends(term),
+    }
+}
+
 /// How many rows a LIMIT needs, with those that it skips. Negative means all.
 pub(super) fn rows_needed(limit: &Limit) -> Option<String> {
     let is_known = is_constant(&limit.expr) && limit.offset.as_deref().is_none_or(is_constant);

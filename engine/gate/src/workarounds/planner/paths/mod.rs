@@ -11,10 +11,11 @@
 //! | [`routes`] | gives the ways to read one table, with their costs |
 //! | [`order`] | puts the tables of a join in order |
 //! | [`writing`] | expresses the choice by INDEXED BY, CROSS JOIN and implied terms |
-//! | [`pages`], [`computed_keys`] | restructure two kinds of SELECT for which no name of an index is enough |
+//! | [`pages`], [`best_rows`], [`computed_keys`] | restructure three kinds of SELECT for which no name of an index is enough |
 //!
 //! Each step gives up where it is not certain, and the engine then plans that SELECT alone.
 
+mod best_rows;
 mod bounds;
 mod computed_keys;
 mod lists;
@@ -42,6 +43,7 @@ use crate::workarounds::forms::is_volatile;
 use crate::workarounds::parsed::{clause, expr_of, select_of};
 use crate::workarounds::scope::{self, InScope, Scope};
 use crate::{parameters, rewrite};
+use best_rows::Page;
 use order::Choice;
 use query::{Query, Role};
 use wishes::Wish;
@@ -59,6 +61,16 @@ pub struct Plan {
     /// The text to run, unless it is that of the statement.
     pub sql: Option<Arc<str>>,
     basis: Vec<Arc<Sample>>,
+    /// The parameters of LIMIT and OFFSET on which it depends, each with whether it was small.
+    counts: Vec<(usize, bool)>,
+}
+
+/// Returns the value of a parameter by its number, if that is an integer.
+#[doc(hidden)]
+pub type Integers<'a> = dyn Fn(usize) -> Option<i64> + 'a;
+
+fn is_small(count: Option<i64>) -> bool {
+    count.is_some_and(|it| (0..=i64::from(best_rows::ROWS_MAX)).contains(&it))
 }
 
 impl Plan {
@@ -67,6 +79,7 @@ impl Plan {
         sql: &str,
         hints: &[Hint],
         facts: &SchemaFacts,
+        integers: &Integers<'_>,
         read: &mut ReadRows<'_>,
     ) -> Result<Self> {
         let Some(mut command) = is_on().then(|| parse_command(sql).ok()).flatten() else {
@@ -78,10 +91,14 @@ impl Plan {
         let mut pass = Pass {
             scope: Scope::new(facts),
             hints,
+            integers,
             read,
+            is_read: matches!(statement, Stmt::Select(_)),
             basis: Vec::new(),
+            counts: Vec::new(),
             limits: Vec::new(),
             leading_order: None,
+            page: None,
             changed: false,
             failure: None,
         };
@@ -93,12 +110,19 @@ impl Plan {
         Ok(Self {
             sql: sql.flatten().map(Arc::from),
             basis: pass.basis,
+            counts: pass.counts,
         })
     }
 
     /// Returns false once the statement should be planned again.
     pub fn is_current(&self) -> bool {
         !self.basis.iter().any(|it| it.is_due())
+    }
+
+    /// Returns false if these values need another plan.
+    pub fn suits(&self, integers: &Integers<'_>) -> bool {
+        let mut counts = self.counts.iter();
+        counts.all(|(number, was_small)| is_small(integers(*number)) == *was_small)
     }
 
     /// A run of the statement has scanned so many rows.
@@ -121,12 +145,18 @@ pub(crate) fn has_choices(statement: &Stmt) -> bool {
 struct Pass<'a, 'f, 'r> {
     scope: Scope<'f>,
     hints: &'a [Hint],
+    integers: &'a Integers<'a>,
     read: &'a mut ReadRows<'r>,
+    /// The statement is a SELECT. A subquery of a write keeps its structure, which may make it read before the write.
+    is_read: bool,
     basis: Vec<Arc<Sample>>,
+    counts: Vec<(usize, bool)>,
     /// The LIMIT of each enclosing SELECT, unless that is a compound.
     limits: Vec<Option<Limit>>,
     /// The term with which the ORDER BY of the SELECT that was planned last must begin.
     leading_order: Option<SortedColumn>,
+    /// What is to become of that SELECT, if it keeps only its best rows.
+    page: Option<Page>,
     changed: bool,
     /// Why a sample could not be read.
     failure: Option<crate::error::Error>,
@@ -227,10 +257,9 @@ impl<'f> Pass<'_, 'f, '_> {
             return Ok(None);
         };
         let mut choice = order::choose(&query, wish);
-        if choice
-            .as_ref()
-            .is_some_and(|it| !it.is_certain || pages::is_possible(&query, wish))
-        {
+        if choice.as_ref().is_some_and(|it| {
+            !it.is_certain || pages::is_possible(&query, wish) || best_rows::is_possible(it, wish)
+        }) {
             for table in query.members.iter_mut().filter_map(|it| it.table.as_mut()) {
                 match Samples::of(self.scope.facts, table.facts, &table.indexes, self.read) {
                     Ok(sample) => table.sample = sample,
@@ -247,6 +276,20 @@ impl<'f> Pass<'_, 'f, '_> {
         }
         Ok(choice.map(|choice| (query, choice)))
     }
+
+    /// Returns true if the parameters of the innermost LIMIT are small, and makes the plan depend on that.
+    fn has_small_counts(&mut self) -> bool {
+        let (limit, known) = (self.limits.last().into_iter().flatten(), self.counts.len());
+        for count in limit.flat_map(|it| [Some(&it.expr), it.offset.as_ref()]).flatten() {
+            walk::each(&**count, Reach::Own, |expr| {
+                if let Expr::Variable(parameter) = expr {
+                    let number = parameter.index.get() as usize;
+                    self.counts.push((number, is_small((self.integers)(number))));
+                }
+            });
+        }
+        self.counts[known..].iter().all(|it| it.1)
+    }
 }
 
 impl Visitor for Pass<'_, '_, '_> {
@@ -258,7 +301,7 @@ impl Visitor for Pass<'_, '_, '_> {
         let leading = std::mem::replace(&mut self.leading_order, outer);
         select.order_by.splice(..0, leading);
         self.limits.pop();
-        Ok(())
+        self.page.take().map_or(Ok(()), |page| page.apply(select))
     }
 
     fn with_tables(&mut self) -> Option<&mut dyn walk::WithTables> {
@@ -294,6 +337,11 @@ impl<'f> InScope<'f> for Pass<'_, 'f, '_> {
                     (*where_clause, self.changed) = (Some(Box::new(page)), true);
                 }
                 return self.finish(core, order_by);
+            }
+            if self.is_read {
+                let page = Page::of(&query, &choice, &wish, core, order_by, &mut self.scope);
+                self.page = page.filter(|_| self.has_small_counts());
+                self.changed |= self.page.is_some();
             }
             self.leading_order = writing::leading_order(&query, &choice);
             self.changed |= writing::write_select(query, &choice, core)?;

@@ -21,6 +21,8 @@ pub(super) struct Choice {
     pub is_fixed: bool,
     /// No sample could change it.
     pub is_certain: bool,
+    /// So many rows must be sorted. It is `None` if an index gives their order, or may do so.
+    pub sorted_rows: Option<f64>,
 }
 
 #[derive(Clone)]
@@ -96,6 +98,10 @@ pub(super) fn choose(query: &Query<'_>, wish: &Wish) -> Option<Choice> {
         [only] => only.is_certain,
         all => all.iter().all(Step::is_point),
     };
+    let is_sorted = wish.sorts
+        && !steps[0].is_ordered()
+        && !steps.iter().all(Step::is_point)
+        && !query.members.iter().any(|it| it.is_in_doubt);
     let is_fixed = may_fix(query, &steps);
     if !is_fixed {
         steps = steps_for_any_order(query);
@@ -104,6 +110,7 @@ pub(super) fn choose(query: &Query<'_>, wish: &Wish) -> Option<Choice> {
         steps,
         is_fixed,
         is_certain,
+        sorted_rows: is_sorted.then_some(rows),
     })
 }
 

@@ -141,6 +141,12 @@ impl<'f> Query<'f> {
         Some(query)
     }
 
+    /// Returns what a star stands for, whatever the order of the sources becomes.
+    pub fn stars(&self) -> impl Iterator<Item = ResultColumn> {
+        let names = self.members.iter().map(|it| Name::exact(it.alias.clone()));
+        names.map(ResultColumn::TableStar)
+    }
+
     fn find_bounds(&mut self, scope: &mut Scope<'f>) -> Option<()> {
         let mut is_correlated = false;
         for (at, term) in self.terms.iter_mut().enumerate() {

@@ -8,7 +8,7 @@ use crate::types::Collation;
 use crate::workarounds::forms::{bare, is_extreme};
 use crate::workarounds::latest::is_window;
 use crate::workarounds::planner::terms::{
-    contains, result_meant, rows_needed, summarizes, value_at, values,
+    contains, descends, nulls_lead, result_meant, rows_needed, summarizes, value_at, values,
 };
 use crate::workarounds::scope::Scope;
 
@@ -56,15 +56,9 @@ impl Wish {
             key_of(meant?, scope)
         };
         let sorted = |term: &SortedColumn| {
-            let descends = term.order == Some(SortOrder::Desc);
-            let usual = if descends {
-                NullsOrder::Last
-            } else {
-                NullsOrder::First
-            };
             key(&term.expr)
-                .filter(|_| term.nulls.is_none_or(|it| it == usual))
-                .zip(Some(Some(descends)))
+                .filter(|_| nulls_lead(term) != descends(term))
+                .zip(Some(Some(descends(term))))
         };
         let mut results = values(columns).chain(order_by.iter().map(|it| &*it.expr));
         let (keys, rows): (Vec<_>, _) = match (group_by, columns.as_slice()) {

@@ -137,13 +137,7 @@ pub(super) fn write_select(
     }
     let mut writer = Writer::with_steps(query, choice, from)?;
     // A star lists the sources in their order.
-    let stars = Vec::from_iter(
-        writer
-            .query
-            .members
-            .iter()
-            .map(|it| ResultColumn::TableStar(Name::exact(it.alias.clone()))),
-    );
+    let stars = Vec::from_iter(writer.query.stars());
     let named = std::mem::take(columns)
         .into_iter()
         .flat_map(|column| match column {
