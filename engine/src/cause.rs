@@ -14,4 +14,7 @@ pub enum Cause {
     Killed,
     /// The statement was interrupted at a time limit.
     TimeLimit,
+    /// The result could not be held whole, but could be [streamed](crate::streaming).
+    #[doc(hidden)]
+    ResultNotHeld,
 }

@@ -16,7 +16,7 @@ mod pieces;
 mod steps;
 mod whole;
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -25,7 +25,6 @@ use tokio::task::coop::consume_budget;
 
 use crate::activity::{Activity, Phase};
 use crate::adapter::Description;
-use crate::adapter::journal::NOT_ALONE;
 use crate::cause::Cause;
 use crate::change::Seq;
 use crate::ending::Ending;
@@ -44,7 +43,7 @@ use crate::statement_gate::search::WORDS_PREFIX;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
 use crate::stats::{Asked, Family};
 use crate::streaming;
-use crate::threads::cancel::{Cancel, CancelOnDrop};
+use crate::threads::cancel::{Cancel, CancelOnDrop, Remarks};
 use crate::threads::describing;
 use crate::threads::facts::Facts;
 use crate::threads::handing;
@@ -90,8 +89,7 @@ pub struct Session {
     result_memory: Reservation,
     activity: Option<Activity>,
     locks: SessionLocks,
-    /// The thread that runs a statement leaves its count of rows here.
-    scanned: Arc<AtomicU64>,
+    remarks: Arc<Remarks>,
     rows_scanned: u64,
     /// The open transaction has changed something.
     has_written: bool,
@@ -150,7 +148,7 @@ impl Session {
             freshness: Freshness::Any,
             result_memory: Reservation::default(),
             activity: None,
-            scanned: Arc::default(),
+            remarks: Arc::default(),
             rows_scanned: 0,
             has_written: false,
             inspection: Weak::new(),
@@ -203,6 +201,7 @@ impl Session {
     ) -> Result<ResultSet> {
         let started = Instant::now();
         self.result_memory = Reservation::default();
+        self.remarks.forget_causes();
         if sql != streaming::NEXT {
             self.abandon_rows();
         }
@@ -230,6 +229,10 @@ impl Session {
         match code {
             "TIDEGATE_FENCED" => self.shared().cause_of_fencing(),
             "SQLITE_INTERRUPT" => self.activity.as_ref()?.interruption(),
+            "TIDEGATE_TOO_LARGE" | "TIDEGATE_OVERLOADED" => {
+                let is_not_held = self.remarks.result_not_held.load(Ordering::Relaxed);
+                is_not_held.then_some(Cause::ResultNotHeld)
+            }
             _ => None,
         }
     }
@@ -439,7 +442,7 @@ impl Session {
             }
             let outcome = self.step(sql, params, want_rows).await;
             if let Err(why) = &outcome
-                && is_not_its_own_doing(why)
+                && is_not_its_own_doing(why, &self.remarks)
                 && self.transaction.is_none()
             {
                 self.ended = Some(why.clone());
@@ -551,7 +554,7 @@ impl Session {
     fn new_cancel(&self) -> Arc<Cancel> {
         let cancel: Arc<Cancel> =
             (self.activity.as_ref()).map_or_else(Arc::default, Activity::new_cancel);
-        cancel.scanned.get_or_init(|| self.scanned.clone());
+        cancel.remarks.get_or_init(|| self.remarks.clone());
         let has_size_limit = self.shared().size_limit().is_some();
         cancel
             .has_size_limit
@@ -836,10 +839,10 @@ fn unanswered() -> Error {
 }
 
 /// True for an error with which this node, and not the statement, has ended a transaction.
-fn is_not_its_own_doing(error: &Error) -> bool {
+fn is_not_its_own_doing(error: &Error, remarks: &Remarks) -> bool {
     match error {
-        Error::TransactionGone { code, message } => {
-            [CONFLICT, DEADLOCK].contains(code) || message.ends_with(NOT_ALONE)
+        Error::TransactionGone { code, .. } => {
+            [CONFLICT, DEADLOCK].contains(code) || remarks.lacked_undo.load(Ordering::Relaxed)
         }
         _ => matches!(
             error,

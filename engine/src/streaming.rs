@@ -66,7 +66,8 @@ pub fn limits() -> Limits {
     *LIMITS.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// True for the error of a result that could not be held whole, here or on the primary.
+/// Guesses [`Cause::ResultNotHeld`](crate::Cause) from the message, as releases up to 0.4.0 do. Their replicas read these
+/// words, which therefore must stay.
 pub fn would_help(code: &str, message: &str) -> bool {
     match code {
         "TIDEGATE_TOO_LARGE" => message.starts_with(TOO_LARGE),

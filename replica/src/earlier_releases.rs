@@ -1,10 +1,11 @@
-//! The words by which releases up to 0.3.0 tell one error from another.
+//! The words by which earlier releases tell one error from another.
 //!
 //! Those releases send no reason beside a message, and search the messages that they receive. This module is the only
 //! place that reads a peer's sentences, and it supplies the words that such a peer looks for. Its texts are part of
 //! the peer protocol and must not change. Every other message can be reworded.
 
 use tidegate_engine::Cause;
+pub(crate) use tidegate_engine::streaming::would_help as result_not_held;
 
 /// With ABORTED, the whole message of a session that ends between two calls.
 pub(crate) const NOT_TAKEN: &str = "this session takes no more calls";
@@ -16,6 +17,10 @@ const TIME_LIMIT: &str = "the statement was stopped at its time limit";
 const DECISION: &str = "--accept-loss";
 /// The end of many messages of `TIDEGATE_NOT_READY`.
 const ADVICE: &str = ". Nothing was run; try again";
+
+/// A part of the message for a name that another order is creating. Orders carry no cause in any release.
+#[doc(hidden)]
+pub const BEING_CREATED: &str = "` is being created";
 
 /// The cause of an error that came without one.
 pub fn cause_of(code: &str, message: &str) -> Option<Cause> {
@@ -43,6 +48,12 @@ pub(crate) fn spell_out(cause: Option<Cause>, code: &str, message: &mut String) 
 /// True if the `joining` text in a node's status says that its recovery waits for the operator.
 pub fn awaits_decision(joining: &str) -> bool {
     joining.contains(DECISION)
+}
+
+/// True if a peer has put an order off because the database is being created.
+#[doc(hidden)]
+pub fn is_being_created(message: &str) -> bool {
+    message.contains(BEING_CREATED)
 }
 
 /// A peer's message without the advice that is meant for a client.

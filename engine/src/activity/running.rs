@@ -130,9 +130,7 @@ impl Activity {
             shape: Some(Shape::of(&group, (sql, dialect), is_name)),
         }
     }
-}
 
-impl Activity {
     /// A step of the running statement has visited so many rows.
     pub(crate) fn note_scanned(&self, rows: u64) {
         self.lock().rows_scanned += rows;

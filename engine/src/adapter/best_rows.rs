@@ -2,9 +2,9 @@
 
 use std::cmp::Ordering;
 
+use tc::Value;
 use tc::native_ext::{Aggregate, AggregateFunction};
 use tc::types::IOResultOr;
-use tc::Value;
 use tidegate_sql::builtins::BEST;
 use turso_core as tc;
 

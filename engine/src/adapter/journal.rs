@@ -28,9 +28,6 @@ const UNDO_PAGES: usize = 1 << 32;
 /// What a client can do about a write that is too large.
 pub(crate) const IN_RANGES: &str =
     "Split it into smaller transactions; `tidegate backfill` runs a statement in key ranges";
-/// Ends the error of a client's transaction that was rolled back here. SQLite would have kept it open, so the session must
-/// refuse the statements that follow.
-pub(crate) const NOT_ALONE: &str = " (too large to be undone in part; send ROLLBACK)";
 
 thread_local! {
     /// The journal of the connection whose statement runs on this thread.

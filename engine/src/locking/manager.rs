@@ -282,6 +282,10 @@ impl Locks {
         *spent = id.max(*spent);
     }
 
+    pub(crate) fn has_spent_ids(&self) -> bool {
+        !self.lock().spent_ids.is_empty()
+    }
+
     /// Forgets spent ids: of a table that has passed them, or whose sequence is set anew.
     pub(crate) fn forget_ids(&self, is_meant: impl Fn(&str, i64) -> bool) {
         (self.lock().spent_ids).retain(|table, id| !is_meant(table, *id));

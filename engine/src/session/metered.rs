@@ -62,7 +62,7 @@ impl Session {
             Err(error) => error.code().starts_with("SQLITE_CONSTRAINT"),
         };
         self.has_written = self.transaction.is_some() && (self.has_written || wrote);
-        let mut scanned = self.scanned.swap(0, Relaxed);
+        let mut scanned = self.remarks.scanned.swap(0, Relaxed);
         let Ok(result) = outcome else {
             return;
         };
@@ -83,7 +83,7 @@ impl Session {
     }
 
     pub(super) fn note_whole(&mut self, outcomes: &[Result<ResultSet>]) {
-        let mut scanned = self.scanned.swap(0, Relaxed);
+        let mut scanned = self.remarks.scanned.swap(0, Relaxed);
         if outcomes.iter().any(Result::is_ok) {
             self.rows_scanned += scanned;
         }

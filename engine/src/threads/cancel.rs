@@ -51,10 +51,28 @@ pub(crate) struct Cancel {
     deadline: Option<Instant>,
     /// A MySQL listener has translated it, here or on a replica.
     pub(crate) is_translated: bool,
-    /// Its session reads here how many rows it has scanned.
-    pub(crate) scanned: OnceLock<Arc<AtomicU64>>,
+    pub(crate) remarks: OnceLock<Arc<Remarks>>,
     /// Whether a string in double quotes is an error. Nothing is checked or counted while this is unset.
     pub(crate) strict_quotes: OnceLock<bool>,
+}
+
+/// What the thread that runs a statement tells the session beside the answer.
+#[derive(Default)]
+pub(crate) struct Remarks {
+    /// The statement has visited so many rows.
+    pub scanned: AtomicU64,
+    /// Its result was too large, or found no memory.
+    pub result_not_held: AtomicBool,
+    /// It was too large to be undone alone, so its failure has ended the transaction.
+    pub lacked_undo: AtomicBool,
+}
+
+impl Remarks {
+    /// A new statement begins.
+    pub(crate) fn forget_causes(&self) {
+        self.result_not_held.store(false, Ordering::Relaxed);
+        self.lacked_undo.store(false, Ordering::Relaxed);
+    }
 }
 
 #[derive(Default)]
@@ -92,7 +110,7 @@ impl Cancel {
             activity: Some(activity),
             deadline,
             is_translated,
-            scanned: OnceLock::new(),
+            remarks: OnceLock::new(),
             strict_quotes: OnceLock::new(),
         }
     }
@@ -107,15 +125,25 @@ impl Cancel {
 
     /// Replaces the count, so that a statement which is run again counts once.
     pub(crate) fn note_scanned(&self, rows: u64) {
-        if let Some(scanned) = self.scanned.get() {
-            scanned.store(rows, Ordering::Relaxed);
+        self.remark(|it| it.scanned.store(rows, Ordering::Relaxed));
+    }
+
+    pub(crate) fn note_result_not_held(&self) {
+        self.remark(|it| it.result_not_held.store(true, Ordering::Relaxed));
+    }
+
+    pub(crate) fn note_lacked_undo(&self) {
+        self.remark(|it| it.lacked_undo.store(true, Ordering::Relaxed));
+    }
+
+    fn remark(&self, note: impl FnOnce(&Remarks)) {
+        if let Some(remarks) = self.remarks.get() {
+            note(remarks);
         }
     }
 
     pub(crate) fn rows_scanned(&self) -> u64 {
-        self.scanned
-            .get()
-            .map_or(0, |it| it.load(Ordering::Relaxed))
+        (self.remarks.get()).map_or(0, |it| it.scanned.load(Ordering::Relaxed))
     }
 
     /// Waits for the answer; `None` when the thread gave none. A killed statement that no thread has
@@ -255,6 +283,7 @@ impl Cancel {
 
     /// The read ran to its end, but there was no memory for its result of this size.
     pub(crate) fn note_lacking(&self, bytes: usize) {
+        self.note_result_not_held();
         self.lock().lacking = Some(bytes);
     }
 

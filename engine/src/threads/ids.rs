@@ -5,6 +5,8 @@
 //! meanwhile. Such a statement locks the next ids, and waits for the transaction with the highest row. That one waits
 //! for nobody, so inserts alone make no deadlock.
 
+use tidegate_sql::ddl::DdlEffect;
+
 use crate::adapter::Connection;
 use crate::error::Result;
 use crate::locking::manager::Locks;
@@ -35,12 +37,15 @@ pub(crate) fn forget_if_passed(
     Ok(())
 }
 
-/// A statement that may drop a table or set its sequence makes its spent ids free again.
+/// A statement that drops or renames a table, or may set its sequence, makes its spent ids free again.
 pub(crate) fn forget_if_reset(locks: &Locks, statement: &Inspected) {
     match &statement.kind {
-        Kind::Ddl(_) => {
-            let sql = statement.sql.to_ascii_lowercase();
-            locks.forget_ids(|table, _| sql.contains(table));
+        Kind::Ddl(_) if locks.has_spent_ids() => {
+            if let Ok(DdlEffect::DropTable(gone) | DdlEffect::RenameTable { from: gone, .. }) =
+                DdlEffect::of(&statement.sql)
+            {
+                locks.forget_ids(|table, _| *table == gone);
+            }
         }
         Kind::Write(info) if !names::is_user(&info.table) => locks.forget_ids(|_, _| true),
         _ => {}

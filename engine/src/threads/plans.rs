@@ -91,7 +91,12 @@ impl Plans {
         (*of == digest && plan.is_current()).then(|| plan.clone())
     }
 
-    fn plan(&self, connection: &mut Connection, text: Text<'_>, integers: &Integers<'_>) -> Result<Arc<Plan>> {
+    fn plan(
+        &self,
+        connection: &mut Connection,
+        text: Text<'_>,
+        integers: &Integers<'_>,
+    ) -> Result<Arc<Plan>> {
         let (sql, slot, digest) = match text {
             Text::Inspected(sql) => (sql, 0, None),
             Text::Rewritten(sql) => (sql, 0, Some(xxh3_64(sql.as_bytes()))),

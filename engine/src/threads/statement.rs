@@ -96,7 +96,9 @@ impl Statement {
         let written = self.inspected.parameters.as_ref();
         let is_it = |name: &str| written.and_then(|it| it.number(name)) == Some(number);
         let named = self.params.named.iter().rfind(|it| is_it(&it.0));
-        let value = named.map(|it| &it.1).or(self.params.positional.get(number - 1))?;
+        let value = named
+            .map(|it| &it.1)
+            .or(self.params.positional.get(number - 1))?;
         match *value {
             Value::Integer(count) => Some(count),
             // JavaScript's clients send each number as a double.
@@ -314,7 +316,8 @@ fn collect(
         assert!(!statement.sql().contains("panic here"), "wanted by a test");
         *rows_read += 1;
         if statement.want_rows {
-            rows.push(row)?;
+            let not_held = |_: &Error| statement.cancel.note_result_not_held();
+            rows.push(row).inspect_err(not_held)?;
         }
         // A read goes on, to learn how much it has to wait for. A write has to be undone.
         if rows.lack_memory() && !matches!(statement.inspected.kind, Kind::Read) {
@@ -328,9 +331,13 @@ fn collect(
     let changes = statement.run_planned(connection, |connection, sql, bindings| {
         let steps = keyed.map(|write| {
             let plans = statement.inspected.plans.as_ref();
-            Plans::run(plans, connection, Text::Keys(&write.rows), &|number| statement.integer(number), |it, rows| {
-                it.steps_of(write, rows, bindings, written)
-            })
+            Plans::run(
+                plans,
+                connection,
+                Text::Keys(&write.rows),
+                &|number| statement.integer(number),
+                |it, rows| it.steps_of(write, rows, bindings, written),
+            )
         });
         match keyed.zip(steps.transpose()?.flatten()) {
             Some(steps) => {

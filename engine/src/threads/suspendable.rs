@@ -163,7 +163,7 @@ impl<'a> Suspendable<'a> {
             Ok(reply) => Ok(reply),
             Err(Stop::NeedsAll) => unreachable!("the whole journal was replayed"),
             Err(Stop::Failed(error)) if self.is_open() => Err(error),
-            Err(Stop::Failed(error)) => Err(self.transaction.explain(error)),
+            Err(Stop::Failed(error)) => Err(self.transaction.explain(error, &request.cancel)),
             Err(Stop::Blocked(claim)) => {
                 if self.is_writing() {
                     self.set_aside();

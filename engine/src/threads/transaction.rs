@@ -22,7 +22,6 @@ use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use crate::activity::{Phase, WriteLockHold};
-use crate::adapter::journal::NOT_ALONE;
 use crate::adapter::{Connection, Description, table_exists};
 use crate::change::Seq;
 use crate::ddl::fold;
@@ -288,13 +287,13 @@ impl<'a> Transaction<'a> {
                 if checks.is_some() {
                     self.connection.enforce_foreign_keys(usual);
                 }
-                return written.map_err(|error| self.explain(error));
+                return written.map_err(|error| self.explain(error, &step.cancel));
             }
         };
         let values = step.values;
         outcome
             .map(|result| Reply { result, values })
-            .map_err(|error| self.explain(error))
+            .map_err(|error| self.explain(error, &step.cancel))
     }
 
     /// Tells a statement's columns and parameters under the transaction's schema.
@@ -694,11 +693,12 @@ impl<'a> Transaction<'a> {
     }
 
     /// An error that took the transaction with it says so.
-    pub(crate) fn explain(&self, error: Error) -> Error {
+    pub(crate) fn explain(&self, error: Error, cancel: &Cancel) -> Error {
         if self.connection.has_lacked_undo() && !matches!(error, Error::TransactionGone { .. }) {
+            cancel.note_lacked_undo();
             return Error::TransactionGone {
                 code: error.code(),
-                message: format!("{error}{NOT_ALONE}"),
+                message: format!("{error} (too large to be undone in part; send ROLLBACK)"),
             };
         }
         let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_));

@@ -314,6 +314,22 @@ async fn an_id_that_was_answered_is_the_id_that_commits() {
 }
 
 #[tokio::test]
+async fn an_id_that_was_rolled_back_stays_spent_until_its_table_is_dropped() {
+    let node = node().await;
+    let insert = "INSERT INTO t(n) VALUES (5)";
+    let mut session = concurrent(&node, insert).await;
+    ok(&mut session, "ROLLBACK").await;
+    ok(&mut session, "CREATE TABLE reply (t_id INT REFERENCES t)").await;
+    ok(&mut session, "CREATE INDEX t_by_n ON t (n)").await;
+    let mut session = concurrent(&node, insert).await;
+    assert_eq!(session.last_insert_rowid(), 5);
+    ok(&mut session, "ROLLBACK").await;
+    ok(&mut session, "DROP TABLE T").await;
+    ok(&mut session, "CREATE TABLE t (id INTEGER PRIMARY KEY, n)").await;
+    assert_eq!(concurrent(&node, insert).await.last_insert_rowid(), 1);
+}
+
+#[tokio::test]
 async fn a_deadlock_ends_the_younger_transaction_and_the_rest_of_it_is_refused() {
     let node = node().await;
     let mut older = concurrent(&node, "UPDATE t SET n = 1 WHERE id = 1").await;

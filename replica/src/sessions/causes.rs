@@ -24,6 +24,7 @@ pub(super) fn attach(
     };
     let cause = session.cause_of(&failure.code);
     if wants_value {
+        reply.result_not_held = Some(cause == Some(Cause::ResultNotHeld));
         let known = ON_THE_WIRE.iter().find(|(own, _)| Some(*own) == cause);
         reply.set_cause(known.map_or(SessionCause::Unspecified, |(_, sent)| *sent));
     } else {
@@ -36,6 +37,10 @@ pub(super) fn read(answer: &Answer, reply: &SessionReplyExtension) -> Option<Cau
     let (Answer::Failed(failure) | Answer::Results(_, Some(failure))) = answer else {
         return None;
     };
+    let guess = || earlier_releases::result_not_held(&failure.code, &failure.message);
+    if reply.result_not_held.unwrap_or_else(guess) {
+        return Some(Cause::ResultNotHeld);
+    }
     if reply.cause.is_none() {
         return earlier_releases::cause_of(&failure.code, &failure.message);
     }

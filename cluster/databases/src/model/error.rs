@@ -7,6 +7,7 @@ use std::fmt::Display;
 
 use tidegate_front::error::WireError;
 use tidegate_node::mounted::Unavailable;
+use tidegate_replica::earlier_releases::BEING_CREATED;
 
 use super::name::{Id, Name};
 
@@ -107,9 +108,6 @@ pub(crate) fn in_doubt(why: impl Display) -> WireError {
 pub(super) fn elsewhere(name: impl Display) -> Unavailable {
     not_ready(format!("database `{name}` has moved to another shard"))
 }
-
-/// Other nodes recognize [`being_created`] by these words.
-pub(crate) const BEING_CREATED: &str = "` is being created";
 
 pub(crate) fn being_created(name: &Name) -> WireError {
     not_ready(format!("database `{name}{BEING_CREATED}")).into()

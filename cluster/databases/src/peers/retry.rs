@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use tidegate_front::error::WireError;
 use tidegate_front::retry::{Repeat, Retry, Setback};
+use tidegate_replica::earlier_releases::is_being_created;
 
-use crate::model::error::{BEING_CREATED, NOT_LEADING, NOT_READY, Result, not_ready};
+use crate::model::error::{NOT_LEADING, NOT_READY, Result, not_ready};
 
 /// A client waits so long for a database to open.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -28,7 +29,7 @@ pub(crate) async fn follow_name<T, F: Future<Output = Result<T>>>(
 ) -> Result<T> {
     let began = Instant::now();
     let mut patience = Patience(Retry::new(RIVAL_MAX, Repeat::IfNotRun));
-    let limit = |error: &WireError| match error.message.contains(BEING_CREATED) {
+    let limit = |error: &WireError| match is_being_created(&error.message) {
         true => RIVAL_MAX,
         false => WAIT_MAX,
     };

@@ -4,11 +4,12 @@
 
 use std::pin::Pin;
 
+use tidegate_engine::Cause;
 use tidegate_engine::activity::{Outcome, Running};
 use tidegate_engine::locking::locks_of_read;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::Kind;
-use tidegate_engine::streaming::{FIRST, NEXT, would_help};
+use tidegate_engine::streaming::{FIRST, NEXT};
 
 use super::Session;
 use crate::error::WireError;
@@ -33,10 +34,11 @@ impl Session {
     ) -> Result<ResultSet, WireError> {
         let again = (params.size_bytes() <= PARAMS_BYTES_MAX).then(|| params.clone());
         let was_outside = self.is_autocommit();
+        self.cause = None;
         let whole = self.execute_for_schema(sql, params, true, read_at).await;
         match (whole, again) {
             (Err(error), Some(params))
-                if would_help(&error.code, &error.message)
+                if self.cause == Some(Cause::ResultNotHeld)
                     && was_outside == self.is_autocommit()
                     && locks_of_read(sql).is_none()
                     && matches!(self.local.classify(sql), Ok(Kind::Read)) =>

@@ -14,6 +14,6 @@ impl Transaction<'_> {
         let values = step.values;
         self.read(&statement, |c| outlet.run(c, &statement, limits))
             .map(|result| Reply { result, values })
-            .map_err(|error| self.explain(error))
+            .map_err(|error| self.explain(error, &step.cancel))
     }
 }

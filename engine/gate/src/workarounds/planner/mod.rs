@@ -53,8 +53,8 @@ use crate::walk::{self, Reach, Visitor};
 use crate::{copies, rewrite, scan};
 
 pub(crate) use flatten::merge_one;
-pub use paths::{Integers, Plan};
 pub(crate) use paths::has_choices;
+pub use paths::{Integers, Plan};
 pub(crate) use signs::Signs;
 pub(crate) use terms::{conjuncts, prepend, result_meant, summarizes, values};
 

@@ -8,8 +8,8 @@ use turso_parser::ast::*;
 
 use super::names_used::{self, Meaning};
 use super::terms::{
-    Own, calls_volatile, conjuncts, contains, descends, is_subquery, nulls_lead, prepend_text, reads_indexed, row_id_of,
-    rows_needed, summarizes, values,
+    Own, calls_volatile, conjuncts, contains, descends, is_subquery, nulls_lead, prepend_text,
+    reads_indexed, row_id_of, rows_needed, summarizes, values,
 };
 use crate::error::Result;
 use crate::types::Collation;
@@ -55,7 +55,8 @@ fn bound(
     };
     let sorted = |term: &SortedColumn| Own::sorted(&term.expr, columns, scope);
     let first = order_by.first()?;
-    let column = sorted(first).filter(|it| it.kind.collation == Collation::Binary && it.is_indexed(scope))?;
+    let column = sorted(first)
+        .filter(|it| it.kind.collation == Collation::Binary && it.is_indexed(scope))?;
     let table = column.table.as_deref().filter(|_| {
         from.joins.is_empty() && matches!(*from.select, SelectTable::Table(_, _, None))
     })?;
@@ -162,4 +163,3 @@ fn with_nulls(
         page(order)
     )
 }
-

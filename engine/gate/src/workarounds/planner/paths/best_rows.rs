@@ -67,9 +67,8 @@ impl Page {
             return None;
         };
         let (count, wanted, sorted) = (wish.limit.as_ref()?, wish.rows?, choice.sorted_rows?);
-        let is_worthwhile = wanted <= f64::from(ROWS_MAX)
-            && sorted >= SORTED_MIN
-            && wanted <= sorted * SHARE_MAX;
+        let is_worthwhile =
+            wanted <= f64::from(ROWS_MAX) && sorted >= SORTED_MIN && wanted <= sorted * SHARE_MAX;
         if !is_worthwhile || !query.may_rebuild || is_correlated(core, order_by, scope) {
             return None;
         }
@@ -197,7 +196,11 @@ fn results_of(
     scope: &Scope<'_>,
 ) -> Option<Vec<ResultColumn>> {
     let others = Vec::from_iter(query.members.iter().filter(|it| it.table.is_none()));
-    let is_other = |name: &Name| others.iter().any(|it| names::same(&it.alias, name.as_str()));
+    let is_other = |name: &Name| {
+        others
+            .iter()
+            .any(|it| names::same(&it.alias, name.as_str()))
+    };
     let may_be_other = |expr: &Expr| match expr {
         Expr::Qualified(source, _) | Expr::DoublyQualified(_, source, _) => is_other(source),
         Expr::Id(_) => !others.is_empty(),
@@ -207,7 +210,9 @@ fn results_of(
     for column in columns {
         match column {
             // A volatile result could be a key too, and would get another value here.
-            ResultColumn::Expr(value, _) if is_volatile(&**value) || contains(value, may_be_other) => {
+            ResultColumn::Expr(value, _)
+                if is_volatile(&**value) || contains(value, may_be_other) =>
+            {
                 return None;
             }
             ResultColumn::TableStar(name) if is_other(name) => return None,

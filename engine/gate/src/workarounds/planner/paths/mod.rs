@@ -280,11 +280,15 @@ impl<'f> Pass<'_, 'f, '_> {
     /// Returns true if the parameters of the innermost LIMIT are small, and makes the plan depend on that.
     fn has_small_counts(&mut self) -> bool {
         let (limit, known) = (self.limits.last().into_iter().flatten(), self.counts.len());
-        for count in limit.flat_map(|it| [Some(&it.expr), it.offset.as_ref()]).flatten() {
+        for count in limit
+            .flat_map(|it| [Some(&it.expr), it.offset.as_ref()])
+            .flatten()
+        {
             walk::each(&**count, Reach::Own, |expr| {
                 if let Expr::Variable(parameter) = expr {
                     let number = parameter.index.get() as usize;
-                    self.counts.push((number, is_small((self.integers)(number))));
+                    self.counts
+                        .push((number, is_small((self.integers)(number))));
                 }
             });
         }
