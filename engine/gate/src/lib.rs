@@ -148,7 +148,7 @@ pub use workarounds::exact_indexes::ExactIndex;
 pub use workarounds::local_times::query_in_zone;
 pub use workarounds::planner::set_query_rewrites;
 #[doc(hidden)]
-pub use workarounds::planner::{Integers, Plan};
+pub use workarounds::planner::{Plan, ValueOf};
 pub use workarounds::row_by_row::KeyedWrite;
 pub use workarounds::upsert_subqueries::inner_queries;
 pub use workarounds::{GateWorkaround, Workaround};

@@ -4,6 +4,7 @@
 //! other code sees the inspected text, which gives the same rows and remains the fallback.
 
 use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tidegate_sql::hints::Hint;
@@ -12,8 +13,12 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::adapter::{Connection, recording};
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
-use crate::statement_gate::{Integers, Plan, SchemaFacts};
+use crate::statement_gate::{Plan, SchemaFacts, ValueOf};
 use crate::value::Value;
+
+/// A statement earns one row of credit for so many that it scans, and can save up for so many new plans.
+const SCANNED_PER_CREDIT: u64 = 8;
+const SAVED_PLANS_MAX: u64 = 32;
 
 /// The plans of one inspected statement.
 pub(crate) struct Plans {
@@ -21,6 +26,8 @@ pub(crate) struct Plans {
     hints: Vec<Hint>,
     /// The last plan of the statement, and that of the query for its keys.
     kept: Mutex<[Option<Kept>; 2]>,
+    /// A plan that was made for particular values is made again, for those of the next run, while this pays for it.
+    credit: AtomicU64,
 }
 
 /// A plan, with the digest of its text unless that is the inspected one.
@@ -48,6 +55,7 @@ impl Plans {
             facts: facts.clone(),
             hints,
             kept: Mutex::default(),
+            credit: AtomicU64::new(0),
         }
     }
 
@@ -61,14 +69,14 @@ impl Plans {
         plans: Option<&Self>,
         connection: &mut Connection,
         text: Text<'_>,
-        integers: &Integers<'_>,
+        values: &ValueOf<'_>,
         mut run: impl FnMut(&mut Connection, &str) -> Result<T>,
     ) -> Result<T> {
         let (Text::Inspected(sql) | Text::Rewritten(sql) | Text::Keys(sql)) = text;
         let Some(plans) = plans else {
             return run(connection, sql);
         };
-        let plan = plans.plan(connection, text, integers)?;
+        let plan = plans.plan(connection, text, values)?;
         // A replay must give its rows in the order of the first run.
         let planned = recording::planned(sql, plan.sql.as_ref());
         let before = connection.rows_scanned;
@@ -81,28 +89,43 @@ impl Plans {
             }
             outcome => outcome,
         };
-        plan.note_scanned(connection.rows_scanned.saturating_sub(before));
+        let scanned = connection.rows_scanned.saturating_sub(before);
+        plan.note_scanned(scanned);
+        if let Some(cost) = plan.cost() {
+            plans.change_credit(|it| {
+                (it + scanned / SCANNED_PER_CREDIT).min(cost * SAVED_PLANS_MAX)
+            });
+        }
         outcome
     }
 
     fn current(&self, slot: usize, digest: Option<u64>) -> Option<Arc<Plan>> {
         let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let (of, plan) = kept[slot].as_ref()?;
-        (*of == digest && plan.is_current()).then(|| plan.clone())
+        let is_due = plan
+            .cost()
+            .is_some_and(|it| it <= self.credit.load(Relaxed));
+        (*of == digest && plan.is_current() && !is_due).then(|| plan.clone())
+    }
+
+    /// Of two simultaneous changes one may be lost, which only moves the next planning.
+    fn change_credit(&self, change: impl FnOnce(u64) -> u64) {
+        self.credit
+            .store(change(self.credit.load(Relaxed)), Relaxed);
     }
 
     fn plan(
         &self,
         connection: &mut Connection,
         text: Text<'_>,
-        integers: &Integers<'_>,
+        values: &ValueOf<'_>,
     ) -> Result<Arc<Plan>> {
         let (sql, slot, digest) = match text {
             Text::Inspected(sql) => (sql, 0, None),
             Text::Rewritten(sql) => (sql, 0, Some(xxh3_64(sql.as_bytes()))),
             Text::Keys(sql) => (sql, 1, Some(xxh3_64(sql.as_bytes()))),
         };
-        if let Some(plan) = self.current(slot, digest).filter(|it| it.suits(integers)) {
+        if let Some(plan) = self.current(slot, digest).filter(|it| it.suits(values)) {
             return Ok(plan);
         }
         let (scanned, was_autocommit) = (connection.rows_scanned, connection.is_autocommit());
@@ -114,7 +137,7 @@ impl Plans {
                 })
             })
         };
-        let planned = Plan::of(sql, &self.hints, &self.facts, integers, &mut read);
+        let planned = Plan::of(sql, &self.hints, &self.facts, values, &mut read);
         connection.rows_scanned = scanned;
         let is_harmless = |connection: &Connection, error: &Error| {
             matches!(error, Error::Sql { .. }) && connection.is_autocommit() == was_autocommit
@@ -132,6 +155,7 @@ impl Plans {
             Some(Err(error)) if is_harmless(connection, &error) => plan.sql = None,
             prepared => prepared.unwrap_or(Ok(()))?,
         }
+        self.change_credit(|it| it.saturating_sub(plan.cost().unwrap_or(0)));
         let plan = Arc::new(plan);
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)[slot] =
             Some((digest, plan.clone()));

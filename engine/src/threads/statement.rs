@@ -83,7 +83,7 @@ impl Statement {
             self.inspected.plans.as_ref(),
             connection,
             text,
-            &|number| self.integer(number),
+            &|number| self.value(number),
             |connection, sql| {
                 let bindings = watch(connection, self, sql)?;
                 run(connection, sql, bindings)
@@ -91,20 +91,12 @@ impl Statement {
         )
     }
 
-    /// Returns the value of a parameter by its number, if that is an integer.
-    fn integer(&self, number: usize) -> Option<i64> {
+    /// Returns the value of a parameter by its number.
+    fn value(&self, number: usize) -> Option<&Value> {
         let written = self.inspected.parameters.as_ref();
         let is_it = |name: &str| written.and_then(|it| it.number(name)) == Some(number);
         let named = self.params.named.iter().rfind(|it| is_it(&it.0));
-        let value = named
-            .map(|it| &it.1)
-            .or(self.params.positional.get(number - 1))?;
-        match *value {
-            Value::Integer(count) => Some(count),
-            // JavaScript's clients send each number as a double.
-            Value::Real(count) if count.fract() == 0.0 => Some(count as i64),
-            _ => None,
-        }
+        (named.map(|it| &it.1)).or(self.params.positional.get(number - 1))
     }
 
     /// Bytes it occupies while it waits.
@@ -335,7 +327,7 @@ fn collect(
                 plans,
                 connection,
                 Text::Keys(&write.rows),
-                &|number| statement.integer(number),
+                &|number| statement.value(number),
                 |it, rows| it.steps_of(write, rows, bindings, written),
             )
         });

@@ -1,8 +1,8 @@
 //! The choice of indexes follows the rows of a table, and a change of plan disturbs nothing that is under way.
 
-use tidegate_engine::Session;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::statement_gate::set_query_rewrites;
+use tidegate_engine::{Params, Session};
 
 use crate::locks::{begun, node};
 use crate::support::{Node, integer, ok};
@@ -55,6 +55,49 @@ async fn a_plan_that_has_become_bad_is_corrected_after_one_run() {
         fill(&mut session, flag).await;
         ok(&mut session, SEARCH).await;
         assert!(scanned(&mut session, SEARCH).await < 30, "{flag}");
+    }
+}
+
+#[tokio::test]
+async fn the_value_that_is_sought_decides_between_two_skewed_columns() {
+    let (_node, mut session) = with_posts().await;
+    // In each column, half of the rows have the value 0, and each other value has two.
+    let rows = "INSERT INTO post SELECT value, value % 2 * (value / 4), (value + 1) % 2 * (value / 4), 0, 0 \
+                FROM generate_series(10, 60000)";
+    ok(&mut session, rows).await;
+    let (mut slow, sql) = (0, "SELECT id FROM post WHERE a = ? AND b = ?");
+    for pair in [[0, 77], [77, 0]].repeat(5) {
+        let (before, values) = (session.rows_scanned(), pair.map(Into::into).to_vec());
+        let found = session.execute(sql, Params::positional(values), true).await;
+        assert_eq!(found.unwrap().rows.len(), 2);
+        slow += usize::from(session.rows_scanned() - before > 30);
+    }
+    assert!(slow <= 4, "{slow} runs were slow");
+    for sql in ["a = 0 AND b = 77", "a = 77 AND b = 0"] {
+        let sql = format!("SELECT id FROM post WHERE {sql}");
+        assert!(scanned(&mut session, &sql).await < 30, "{sql}");
+    }
+}
+
+#[tokio::test]
+async fn a_page_keeps_its_best_rows_unless_its_limit_is_large() {
+    let (_node, mut session) = with_posts().await;
+    fill(&mut session, "a").await;
+    let extremes = "INSERT INTO post VALUES (-9223372036854775808, 0, 999, 0, 0), (9223372036854775807, 0, 999, 0, 0)";
+    ok(&mut session, extremes).await;
+    let sql = "SELECT id FROM post ORDER BY b = 999 DESC, b % 1000 DESC, -b LIMIT ?";
+    let mut all = Vec::new();
+    for (limit, is_kept) in [(-1, false), (5, true), (20_000, false), (0, true)] {
+        let params = || Params::positional(vec![limit.into()]);
+        let rows = session.execute(sql, params(), true).await.unwrap().rows;
+        if limit < 0 {
+            all.clone_from(&rows);
+        }
+        let count = usize::try_from(limit).map_or(all.len(), |it| it.min(all.len()));
+        assert_eq!(rows, all[..count], "{limit}");
+        let explain = format!("EXPLAIN QUERY PLAN {sql}");
+        let plan = session.execute(&explain, params(), true).await.unwrap();
+        assert_eq!(format!("{plan:?}").contains("~best"), is_kept, "{limit}");
     }
 }
 

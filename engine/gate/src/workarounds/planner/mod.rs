@@ -54,7 +54,7 @@ use crate::{copies, rewrite, scan};
 
 pub(crate) use flatten::merge_one;
 pub(crate) use paths::has_choices;
-pub use paths::{Integers, Plan};
+pub use paths::{Plan, ValueOf};
 pub(crate) use signs::Signs;
 pub(crate) use terms::{conjuncts, prepend, result_meant, summarizes, values};
 

@@ -9,6 +9,7 @@
 //! | [`bounds`], [`lists`], [`prefixes`] | find what each term lets an index search |
 //! | [`wishes`] | finds the order and the number of the rows that are wanted |
 //! | [`routes`] | gives the ways to read one table, with their costs |
+//! | [`probes`] | count what rival searches find for the statement's own values |
 //! | [`order`] | puts the tables of a join in order |
 //! | [`writing`] | expresses the choice by INDEXED BY, CROSS JOIN and implied terms |
 //! | [`pages`], [`best_rows`], [`computed_keys`] | restructure three kinds of SELECT for which no name of an index is enough |
@@ -22,6 +23,7 @@ mod lists;
 mod order;
 mod pages;
 mod prefixes;
+mod probes;
 mod query;
 mod routes;
 mod wishes;
@@ -30,10 +32,11 @@ mod writing;
 use std::sync::Arc;
 
 use tidegate_sql::hints::Hint;
+use tidegate_sql::value::Value;
 use turso_parser::ast::*;
 
 use super::{checked_text, is_on, parameters_of};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::index_shapes::Part;
 use crate::parsing::parse_command;
 use crate::samples::{ReadRows, Sample, Samples};
@@ -42,7 +45,7 @@ use crate::walk::{self, Node, Reach, Visitor};
 use crate::workarounds::forms::is_volatile;
 use crate::workarounds::parsed::{clause, expr_of, select_of};
 use crate::workarounds::scope::{self, InScope, Scope};
-use crate::{parameters, rewrite};
+use crate::{Parameters, parameters, rewrite};
 use best_rows::Page;
 use order::Choice;
 use query::{Query, Role};
@@ -50,6 +53,9 @@ use wishes::Wish;
 
 /// A statement may scan so many rows without bringing the next sample nearer.
 const FREE_ROWS: u64 = 16;
+/// Planning a statement, and compiling a probe, each cost as much as scanning so many rows.
+const PLANNING_ROWS: u64 = 1_000;
+const PROBE_ROWS: u64 = 500;
 /// Deeper SELECTs are not split into several searches, each of which could be split again.
 const PAGE_DEPTH_MAX: usize = 5;
 
@@ -63,14 +69,22 @@ pub struct Plan {
     basis: Vec<Arc<Sample>>,
     /// The parameters of LIMIT and OFFSET on which it depends, each with whether it was small.
     counts: Vec<(usize, bool)>,
+    /// Its probes have cost as much as scanning so many rows.
+    probed_rows: u64,
 }
 
-/// Returns the value of a parameter by its number, if that is an integer.
+/// Returns the value of a parameter by its number.
 #[doc(hidden)]
-pub type Integers<'a> = dyn Fn(usize) -> Option<i64> + 'a;
+pub type ValueOf<'a> = dyn Fn(usize) -> Option<&'a Value> + 'a;
 
-fn is_small(count: Option<i64>) -> bool {
-    count.is_some_and(|it| (0..=i64::from(best_rows::ROWS_MAX)).contains(&it))
+fn is_small(count: Option<&Value>) -> bool {
+    let max = best_rows::ROWS_MAX;
+    match count {
+        Some(Value::Integer(count)) => (0..=i64::from(max)).contains(count),
+        // JavaScript's clients send each number as a double.
+        Some(Value::Real(count)) => (0.0..=f64::from(max)).contains(count),
+        _ => false,
+    }
 }
 
 impl Plan {
@@ -79,7 +93,18 @@ impl Plan {
         sql: &str,
         hints: &[Hint],
         facts: &SchemaFacts,
-        integers: &Integers<'_>,
+        values: &ValueOf<'_>,
+        read: &mut ReadRows<'_>,
+    ) -> Result<Self> {
+        Self::made(sql, hints, facts, Some(values), read)
+    }
+
+    /// A probe is planned without values, and so without further probes.
+    fn made(
+        sql: &str,
+        hints: &[Hint],
+        facts: &SchemaFacts,
+        values: Option<&ValueOf<'_>>,
         read: &mut ReadRows<'_>,
     ) -> Result<Self> {
         let Some(mut command) = is_on().then(|| parse_command(sql).ok()).flatten() else {
@@ -91,11 +116,10 @@ impl Plan {
         let mut pass = Pass {
             scope: Scope::new(facts),
             hints,
-            integers,
+            values,
             read,
             is_read: matches!(statement, Stmt::Select(_)),
-            basis: Vec::new(),
-            counts: Vec::new(),
+            plan: Self::default(),
             limits: Vec::new(),
             leading_order: None,
             page: None,
@@ -109,9 +133,13 @@ impl Plan {
         let sql = is_planned.then(|| checked_text(&mut command, &parameters, facts));
         Ok(Self {
             sql: sql.flatten().map(Arc::from),
-            basis: pass.basis,
-            counts: pass.counts,
+            ..pass.plan
         })
+    }
+
+    /// If other values could get a better plan, this returns what planning again costs, in scanned rows.
+    pub fn cost(&self) -> Option<u64> {
+        (self.probed_rows > 0).then_some(PLANNING_ROWS + self.probed_rows)
     }
 
     /// Returns false once the statement should be planned again.
@@ -120,9 +148,9 @@ impl Plan {
     }
 
     /// Returns false if these values need another plan.
-    pub fn suits(&self, integers: &Integers<'_>) -> bool {
+    pub fn suits(&self, values: &ValueOf<'_>) -> bool {
         let mut counts = self.counts.iter();
-        counts.all(|(number, was_small)| is_small(integers(*number)) == *was_small)
+        counts.all(|(number, was_small)| is_small(values(*number)) == *was_small)
     }
 
     /// A run of the statement has scanned so many rows.
@@ -142,15 +170,14 @@ pub(crate) fn has_choices(statement: &Stmt) -> bool {
             })
 }
 
-struct Pass<'a, 'f, 'r> {
+struct Pass<'a, 'f, 'r, 'v> {
     scope: Scope<'f>,
     hints: &'a [Hint],
-    integers: &'a Integers<'a>,
+    values: Option<&'a ValueOf<'v>>,
     read: &'a mut ReadRows<'r>,
     /// The statement is a SELECT. A subquery of a write keeps its structure, which may make it read before the write.
     is_read: bool,
-    basis: Vec<Arc<Sample>>,
-    counts: Vec<(usize, bool)>,
+    plan: Plan,
     /// The LIMIT of each enclosing SELECT, unless that is a compound.
     limits: Vec<Option<Limit>>,
     /// The term with which the ORDER BY of the SELECT that was planned last must begin.
@@ -159,10 +186,10 @@ struct Pass<'a, 'f, 'r> {
     page: Option<Page>,
     changed: bool,
     /// Why a sample could not be read.
-    failure: Option<crate::error::Error>,
+    failure: Option<Error>,
 }
 
-impl<'f> Pass<'_, 'f, '_> {
+impl<'f> Pass<'_, 'f, '_, '_> {
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
         let (with, name, indexed, sets, mut from, filter) = match statement {
             Stmt::Select(select) => return walk::select(select, self),
@@ -257,46 +284,70 @@ impl<'f> Pass<'_, 'f, '_> {
             return Ok(None);
         };
         let mut choice = order::choose(&query, wish);
-        if choice.as_ref().is_some_and(|it| {
+        if let Some(guess) = choice.as_ref().filter(|it| {
             !it.is_certain || pages::is_possible(&query, wish) || best_rows::is_possible(it, wish)
         }) {
-            for table in query.members.iter_mut().filter_map(|it| it.table.as_mut()) {
-                match Samples::of(self.scope.facts, table.facts, &table.indexes, self.read) {
-                    Ok(sample) => table.sample = sample,
-                    Err(error) => {
-                        self.failure = Some(error.clone());
-                        return Err(error);
-                    }
-                }
-                if !self.basis.iter().any(|it| Arc::ptr_eq(it, &table.sample)) {
-                    self.basis.push(table.sample.clone());
-                }
-            }
+            let has_rivals = !guess.is_certain && !guess.begins_at_one_row();
+            let measured = self.measure(&mut query, has_rivals);
+            measured.inspect_err(|error| self.failure = Some(error.clone()))?;
             choice = order::choose(&query, wish);
         }
         Ok(choice.map(|choice| (query, choice)))
     }
 
+    /// Replaces the guesses by samples, and by probes if several searches compete.
+    fn measure(&mut self, query: &mut Query<'f>, has_rivals: bool) -> Result<()> {
+        let (facts, basis) = (self.scope.facts, &mut self.plan.basis);
+        for table in query.members.iter_mut().filter_map(|it| it.table.as_mut()) {
+            table.sample = Samples::of(facts, table.facts, &table.indexes, self.read)?;
+            if !basis.iter().any(|it| Arc::ptr_eq(it, &table.sample)) {
+                basis.push(table.sample.clone());
+            }
+        }
+        let Some(values) = self.values.filter(|_| has_rivals) else {
+            return Ok(());
+        };
+        probes::probe(query, &mut self.scope, &mut |sql| {
+            let planned = Plan::made(sql, &[], facts, None, self.read)?.sql;
+            let parameters = Parameters::of(sql);
+            let named = parameters.names().into_iter().zip(1..);
+            let bound = named.map(|(name, number)| name.and_then(|_| values(number)).cloned());
+            let bound = Vec::from_iter(bound.map(|it| it.unwrap_or(Value::Null)));
+            let mut found = 0;
+            (self.read)(planned.as_deref().unwrap_or(sql), &bound, &mut |row| {
+                if let [Value::Integer(count)] = row[..] {
+                    found = count.unsigned_abs();
+                }
+                true
+            })?;
+            self.plan.probed_rows += PROBE_ROWS + found;
+            Ok(found as f64)
+        })
+    }
+
     /// Returns true if the parameters of the innermost LIMIT are small, and makes the plan depend on that.
     fn has_small_counts(&mut self) -> bool {
-        let (limit, known) = (self.limits.last().into_iter().flatten(), self.counts.len());
-        for count in limit
-            .flat_map(|it| [Some(&it.expr), it.offset.as_ref()])
+        let (Some(Some(limit)), Some(values)) = (self.limits.last(), self.values) else {
+            return false;
+        };
+        let mut counts = Vec::new();
+        for count in [Some(&limit.expr), limit.offset.as_ref()]
+            .into_iter()
             .flatten()
         {
             walk::each(&**count, Reach::Own, |expr| {
                 if let Expr::Variable(parameter) = expr {
                     let number = parameter.index.get() as usize;
-                    self.counts
-                        .push((number, is_small((self.integers)(number))));
+                    counts.push((number, is_small(values(number))));
                 }
             });
         }
-        self.counts[known..].iter().all(|it| it.1)
+        self.plan.counts.extend(&counts);
+        counts.iter().all(|it| it.1)
     }
 }
 
-impl Visitor for Pass<'_, '_, '_> {
+impl Visitor for Pass<'_, '_, '_, '_> {
     fn select(&mut self, select: &mut Select) -> Result<()> {
         let is_single = select.body.compounds.is_empty();
         self.limits.push(select.limit.clone().filter(|_| is_single));
@@ -313,7 +364,7 @@ impl Visitor for Pass<'_, '_, '_> {
     }
 }
 
-impl<'f> InScope<'f> for Pass<'_, 'f, '_> {
+impl<'f> InScope<'f> for Pass<'_, 'f, '_, '_> {
     fn scope(&mut self) -> &mut Scope<'f> {
         &mut self.scope
     }

@@ -50,6 +50,10 @@ struct Candidate {
 }
 
 impl Choice {
+    pub fn begins_at_one_row(&self) -> bool {
+        self.is_fixed && self.steps[0].is_point()
+    }
+
     pub fn joins_list(&self) -> bool {
         let mut routes = self.steps.iter().filter_map(|it| it.route.as_ref());
         routes.any(|it| matches!(it.list, Some(ListUse::Joined(_))))

@@ -65,8 +65,16 @@ pub(super) struct Table<'f> {
     /// The statement has its own INDEXED BY or NOT INDEXED.
     pub is_named: bool,
     pub sample: Arc<Sample>,
+    pub probed: Vec<Probed>,
     /// The parts that the statement reads, unless it reads all.
     pub read: Option<Vec<Part>>,
+}
+
+/// The rows that an index has for some terms, with the statement's own values.
+pub(super) struct Probed {
+    pub index: usize,
+    pub terms: Vec<usize>,
+    pub rows: f64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -320,6 +328,7 @@ impl<'f> Table<'f> {
             is_named: indexed.is_some(),
             sample: Arc::new(Sample::guessed(UNSAMPLED_ROWS, &indexes)),
             indexes,
+            probed: Vec::new(),
             read: None,
         })
     }

@@ -248,6 +248,7 @@ impl<'q> Place<'q> {
             (seeks, route.is_point) = (list.values, false);
             route.rows = (route.rows * seeks).min(sample.rows);
         }
+        route.rows = self.probed_rows(&route).unwrap_or(route.rows);
         let is_reversed = order.and_then(|it| self.direction(index, &route, it));
         route.is_ordered = is_reversed.is_some() || order.is_some() && route.is_point;
         route.leading_order = is_reversed
@@ -260,6 +261,14 @@ impl<'q> Place<'q> {
             + route.rows * self.row_cost(index) * tie
             + f64::from(joined) * JOINED_LIST;
         (route.is_seek() || route.is_ordered).then_some(route)
+    }
+
+    fn probed_rows(&self, route: &Route) -> Option<f64> {
+        let term_of = |at: &usize| self.bounds.iter().find(|it| it.0 == *at);
+        let terms = || route.bounds.iter().filter_map(term_of).map(|it| &it.1.term);
+        let mut probed = self.table.probed.iter();
+        let found = probed.find(|it| Some(it.index) == route.index && terms().eq(&it.terms));
+        found.map(|it| it.rows)
     }
 
     /// Adds the bounds of the key behind the equalities. Returns the share of the rows that they keep.
