@@ -1002,6 +1002,9 @@ pub struct SessionReplyExtension {
     /// The rows that the engine has visited for the call. Releases up to 0.3.0 do not send it.
     #[prost(uint64, optional, tag = "90")]
     pub rows_scanned: ::core::option::Option<u64>,
+    /// With a SessionError: the result could not be held whole, but could be streamed. Releases up to 0.4.0 do not send it.
+    #[prost(bool, optional, tag = "100")]
+    pub result_not_held: ::core::option::Option<bool>,
 }
 /// The client behind a forwarded call, for the primary's list of running statements.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

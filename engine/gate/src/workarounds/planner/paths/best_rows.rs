@@ -81,7 +81,7 @@ impl Page {
             rules += &rule;
             packed.push(key.to_string());
         }
-        let results = results_of(columns, query, scope)?;
+        let results = results_of(columns, query)?;
         let (mut ids, mut joins) = (String::new(), String::new());
         let sources = query.members.iter().zip(written_sources(from));
         for (place, (member, source)) in sources.filter(|it| it.0.table.is_some()).enumerate() {
@@ -190,11 +190,7 @@ fn is_served(key: &Expr, query: &Query<'_>, wish: &Wish, scope: &Scope<'_>) -> b
 }
 
 /// Returns the results with a table for each star, unless they may read a source that has no row ids.
-fn results_of(
-    columns: &[ResultColumn],
-    query: &Query<'_>,
-    scope: &Scope<'_>,
-) -> Option<Vec<ResultColumn>> {
+fn results_of(columns: &[ResultColumn], query: &Query<'_>) -> Option<Vec<ResultColumn>> {
     let others = Vec::from_iter(query.members.iter().filter(|it| it.table.is_none()));
     let is_other = |name: &Name| {
         others
