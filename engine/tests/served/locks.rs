@@ -316,17 +316,19 @@ async fn an_id_that_was_answered_is_the_id_that_commits() {
 #[tokio::test]
 async fn an_id_that_was_rolled_back_stays_spent_until_its_table_is_dropped() {
     let node = node().await;
-    let insert = "INSERT INTO t(n) VALUES (5)";
-    let mut session = concurrent(&node, insert).await;
-    ok(&mut session, "ROLLBACK").await;
-    ok(&mut session, "CREATE TABLE reply (t_id INT REFERENCES t)").await;
-    ok(&mut session, "CREATE INDEX t_by_n ON t (n)").await;
-    let mut session = concurrent(&node, insert).await;
-    assert_eq!(session.last_insert_rowid(), 5);
-    ok(&mut session, "ROLLBACK").await;
-    ok(&mut session, "DROP TABLE T").await;
-    ok(&mut session, "CREATE TABLE t (id INTEGER PRIMARY KEY, n)").await;
-    assert_eq!(concurrent(&node, insert).await.last_insert_rowid(), 1);
+    let create = "CREATE TABLE ticket (id INTEGER PRIMARY KEY AUTOINCREMENT, n)";
+    ok(&mut node.session(), create).await;
+    for (id, change) in [
+        (1, "CREATE TABLE reply (ticket_id INT)"),
+        (2, "CREATE INDEX by_n ON ticket (n)"),
+        (3, &format!("DROP TABLE Ticket; {create}")),
+        (1, "DROP TABLE reply"),
+    ] {
+        let mut session = concurrent(&node, "INSERT INTO ticket (n) VALUES (5)").await;
+        assert_eq!(session.last_insert_rowid(), id);
+        ok(&mut session, "ROLLBACK").await;
+        session.execute_script(change).await.unwrap();
+    }
 }
 
 #[tokio::test]
