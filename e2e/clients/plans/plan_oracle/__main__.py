@@ -23,7 +23,7 @@ from .tables import Table, generated_tables
 
 HRANA_CASES, MYSQL_CASES = 300, 100
 # The plan of every so many cases is examined.
-EXPLAINED = 4
+EXPLAINED = 2
 # These names in a plan show that a list was joined, that a pattern became a range, and that only the best rows were kept.
 MARKS = ("~list", "~blobs", "~best")
 # A slower case is skipped, because its cost is the subject of another oracle.

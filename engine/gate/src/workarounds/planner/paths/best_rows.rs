@@ -182,10 +182,9 @@ fn is_served(key: &Expr, query: &Query<'_>, wish: &Wish, scope: &Scope<'_>) -> b
             && (it.source, &it.keys[0].part) == (operand.source, &operand.part)
             && contains(&query.terms[it.term].expr, is_subquery)
     });
-    // The engine can take an order from the indexes of several tables.
-    let may_be_given = query.members.len() > 1
-        && wish.order.is_none()
-        && Own::of(key, scope).is_some_and(|it| it.is_indexed(scope));
+    // The engine can take an order from the indexes of several tables, and ignores the terms behind a row id.
+    let may_be_given =
+        wish.order.is_none() && Own::of(key, scope).is_some_and(|it| it.is_indexed(scope));
     is_bounded || may_be_given
 }
 
