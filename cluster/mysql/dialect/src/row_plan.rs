@@ -66,6 +66,8 @@ pub struct Changing {
     pub read: Step,
     /// The source returns the same as `read`, which its first row therefore does not need.
     pub is_read_by_source: bool,
+    /// `read` uses the AUTO_INCREMENT value of the row that an upsert has offered.
+    pub reads_offered_id: bool,
     /// The places of the columns that get a value before any trigger runs.
     pub computed: Vec<usize>,
     /// Each writes the columns that are true, unless they would all stay as they are. The cheapest comes first.
@@ -78,6 +80,8 @@ pub struct Changing {
 pub struct Removing {
     /// Returns the row, if a BEFORE trigger needs it.
     pub read: Option<Step>,
+    /// The columns of foreign keys that may decide which rows a DELETE finds.
+    pub deciding_columns: Vec<String>,
     /// Deletes the row.
     pub write: Step,
 }

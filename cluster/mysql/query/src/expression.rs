@@ -260,7 +260,7 @@ impl Translator<'_> {
             .as_ref()
             .map_or(name, |origin| origin.column.as_str());
         Ok(Typed {
-            sql: (column.sql).with_stored(compose("excluded.{}", &[&Sql::column("", own)])),
+            sql: (column.sql).with_stored(crate::scope::offered(own)),
             ..column
         })
     }

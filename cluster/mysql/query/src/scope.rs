@@ -160,6 +160,11 @@ pub struct NewRow {
     pub alias: Option<(String, Vec<String>)>,
 }
 
+/// Returns the stored value of a column of that row.
+pub fn offered(column: &str) -> Sql {
+    compose("excluded.{}", &[&Sql::column("", column)])
+}
+
 /// The groups of a SELECT as a subquery in its FROM.
 #[derive(Debug, Clone, Default)]
 pub struct Groups {

@@ -300,6 +300,11 @@ impl Sql {
         self.any(|meaning| matches!(meaning, Meaning::Column(id) if names::same(&id.alias, alias)))
     }
 
+    /// True if it reads a column of this name, in any table.
+    pub fn reads_column(&self, name: &str) -> bool {
+        self.any(|meaning| matches!(meaning, Meaning::Column(id) if names::same(&id.name, name)))
+    }
+
     /// True if a query in it reads this table, under any alias.
     pub fn reads_table(&self, name: &str) -> bool {
         self.any(|meaning| matches!(meaning, Meaning::Table(own) if names::same(own, name)))

@@ -184,7 +184,7 @@ impl Writer<'_> {
                     name: id.name.clone(),
                     ty,
                     origin: None,
-                    value: Some(compose("excluded.{}", &[&Sql::column("", &column.name)])),
+                    value: Some(tidegate_mysql_query::scope::offered(&column.name)),
                     ..field.clone()
                 });
             }

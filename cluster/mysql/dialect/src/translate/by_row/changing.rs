@@ -1,5 +1,6 @@
 //! The steps that change one row, for an UPDATE or an upsert.
 
+use tidegate_mysql_query::scope::offered;
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::KeyKind;
@@ -65,6 +66,9 @@ impl Writer<'_> {
         computed: Vec<usize>,
         sets: &[Set],
     ) -> Result<Changing, MysqlError> {
+        let reads_offered_id = table
+            .auto_increment()
+            .is_some_and(|id| read.count(&offered(&id.name)) > 0);
         let read = self.reading_step(read);
         let is_open = self.fires_before(table, Event::Update);
         let mut writes: Vec<(Vec<bool>, Step)> = Vec::new();
@@ -87,6 +91,7 @@ impl Writer<'_> {
         Ok(Changing {
             read,
             is_read_by_source: false,
+            reads_offered_id,
             computed,
             writes,
         })

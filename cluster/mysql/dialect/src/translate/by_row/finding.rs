@@ -140,7 +140,10 @@ impl Writer<'_> {
         };
         let rest = self.chosen_rows(&table, alias, &choice)?;
         let source = self.reading_step(compose("SELECT {}{}", &[&id_of(&table, alias), &rest]));
-        let work = Work::Delete(Box::new(self.removing(&table)));
+        let mut removing = self.removing(&table);
+        let keyed = table.foreign_keys.iter().flat_map(|key| &key.columns);
+        removing.deciding_columns = keyed.filter(|it| rest.reads_column(it)).cloned().collect();
+        let work = Work::Delete(Box::new(removing));
         Ok(Some((table, vec![source], work)))
     }
 

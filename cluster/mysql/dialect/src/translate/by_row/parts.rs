@@ -75,7 +75,11 @@ impl Writer<'_> {
             &[&name, &is_it, &returned(table)],
         );
         let write = self.step(sql, Answers::Count);
-        Removing { read, write }
+        Removing {
+            read,
+            deciding_columns: Vec::new(),
+            write,
+        }
     }
 }
 

@@ -19,9 +19,12 @@ pub(super) struct Feedback {
 }
 
 impl Feedback {
-    pub(super) fn of(job: Job<'_>, source: &Step) -> Option<Self> {
+    pub(super) fn of(job: Job<'_>) -> Option<Self> {
         let (table, used) = (&job.plan.table, &job.plan.used);
-        if !matches!(job.plan.work, Work::Delete(_)) || table.foreign_keys.is_empty() {
+        let Work::Delete(removing) = &job.plan.work else {
+            return None;
+        };
+        if table.foreign_keys.is_empty() {
             return None;
         }
         // The target is listed twice. If a statement reads it once more, MySQL too chooses all rows first.
@@ -40,14 +43,16 @@ impl Feedback {
                         reached.push(child.name.as_str());
                     }
                     Some("SET NULL") if is_target => {
-                        let own = key.columns.iter().filter_map(|name| table.find(name));
-                        columns.extend(own.map(|it| names::quote(&it.name)));
+                        let deciding = key
+                            .columns
+                            .iter()
+                            .filter(|it| removing.deciding_columns.contains(it));
+                        columns.extend(deciding.map(|it| names::quote(it)));
                     }
                     _ => {}
                 }
             }
         }
-        columns.retain(|it: &String| source.sql.contains(it.as_str()));
         let id = row_id(table);
         let nulled = (!columns.is_empty()).then(|| {
             let (list, name) = (columns.join(", "), names::quote(&table.name));

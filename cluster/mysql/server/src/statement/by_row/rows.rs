@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use tidegate_engine::{Value, names};
+use tidegate_engine::Value;
 use tidegate_mysql_dialect::row_plan::{Adding, Changing, Removing, Work};
 use tidegate_mysql_dialect::{Action, MysqlError};
 use tidegate_mysql_functions::errors;
@@ -48,7 +48,7 @@ impl RowWriter<'_> {
                 .variables()
                 .usual()
                 .foreign_key_checks
-                && let Some(feedback) = Feedback::of(job, source)
+                && let Some(feedback) = Feedback::of(job)
             {
                 Box::pin(self.remove_with_feedback(job, source, &feedback, rows, tally)).await?;
                 continue;
@@ -336,8 +336,7 @@ fn check_id_unread(job: Job<'_>, changing: &Changing) -> Result<(), MysqlError> 
     let Some(id) = job.plan.table.auto_increment() else {
         return Ok(());
     };
-    let offered = format!("excluded.{}", names::quote(&id.name));
-    match changing.read.sql.contains(&offered) {
+    match changing.reads_offered_id {
         true => Err(MysqlError::unsupported(&format!(
             "VALUES({}) of a generated id (give the id, or leave it out of ON DUPLICATE KEY UPDATE)",
             id.name
