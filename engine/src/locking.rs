@@ -13,6 +13,7 @@ pub(crate) mod table;
 pub(crate) mod terms;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use turso_parser::token::TokenType;
@@ -38,6 +39,13 @@ pub const BEGIN_WHOLE: &str = "BEGIN IMMEDIATE TRANSACTION tidegate_whole";
 /// Frees the transaction of a MySQL session from the node's time limits: it stands for one schema statement.
 #[doc(hidden)]
 pub const UNTIMED: &str = "SELECT 1 /*tidegate:untimed*/";
+
+/// This ends the errors of those who wait for the turn, and of those who lose it.
+pub(crate) const TURN_ADVICE: &str = "; serial transactions take turns, but concurrent ones wait only for the rows \
+                                      that they share (--transactions concurrent)";
+
+/// Counts the waits for the turn that a client would notice, in all databases of this process.
+static TURN_WAITS: AtomicU64 = AtomicU64::new(0);
 
 const COMMAND_PREFIX: &str = "PRAGMA tidegate_lock_";
 const GET: &str = "PRAGMA tidegate_lock_get";
@@ -230,6 +238,37 @@ impl Isolation {
             _ => named,
         })
     }
+}
+
+impl OnLocked {
+    /// The values for a BEGIN that takes the turn on behalf of such a read. An earlier primary ignores them, and waits.
+    #[doc(hidden)]
+    pub fn begin_values(self) -> Vec<Value> {
+        match self {
+            Self::Wait => Vec::new(),
+            Self::Fail => vec!["nowait".into()],
+            Self::Skip => vec!["skip".into()],
+        }
+    }
+
+    /// The reverse of [`Self::begin_values`].
+    pub(crate) fn of_begin(params: &Params) -> Self {
+        match params.positional.first().and_then(Value::as_text) {
+            Some("nowait") => Self::Fail,
+            Some("skip") => Self::Skip,
+            _ => Self::Wait,
+        }
+    }
+}
+
+/// Returns how often a statement of this process has waited 100 ms or longer for the turn, or has failed without it.
+#[doc(hidden)]
+pub fn turn_waits() -> u64 {
+    TURN_WAITS.load(Ordering::Relaxed)
+}
+
+pub(crate) fn count_turn_wait() {
+    TURN_WAITS.fetch_add(1, Ordering::Relaxed);
 }
 
 impl LockCommand {

@@ -33,7 +33,7 @@ use crate::error::{Error, Result};
 use crate::exits::Purpose;
 use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::freshness::Freshness;
-use crate::locking::{CONFLICT, DEADLOCK, Isolation, is_lock_command};
+use crate::locking::{CONFLICT, DEADLOCK, is_lock_command};
 use crate::memory::Reservation;
 use crate::parsing;
 use crate::quotes;
@@ -487,12 +487,12 @@ impl Session {
             Kind::Begin(_) | Kind::Savepoint(_) if key.is_some() => out_of_scope(),
             Kind::Begin(BeginKind::Deferred) if self.rights == Rights::Read => (
                 Asked::Transaction,
-                self.open_transaction("BEGIN READONLY", BeginKind::ReadOnly, None)
+                self.open_transaction("BEGIN READONLY", BeginKind::ReadOnly, &params)
                     .await,
             ),
             Kind::Begin(BeginKind::Deferred) if self.begin_immediate => (
                 Asked::Transaction,
-                self.open_transaction("BEGIN IMMEDIATE", BeginKind::Immediate, None)
+                self.open_transaction("BEGIN IMMEDIATE", BeginKind::Immediate, &params)
                     .await,
             ),
             Kind::Begin(BeginKind::Deferred) | Kind::Savepoint(_) => {
@@ -500,16 +500,14 @@ impl Session {
                 self.shared().expect_replicas().await;
                 (
                     Asked::Transaction,
-                    self.open_transaction(sql, BeginKind::Deferred, None).await,
+                    self.open_transaction(sql, BeginKind::Deferred, &params)
+                        .await,
                 )
             }
-            Kind::Begin(kind) => {
-                let named = Isolation::named_by(sql, &params);
-                (
-                    Asked::Transaction,
-                    self.open_transaction(sql, *kind, named).await,
-                )
-            }
+            Kind::Begin(kind) => (
+                Asked::Transaction,
+                self.open_transaction(sql, *kind, &params).await,
+            ),
             Kind::ForeignKeys(_) if sql == LOST_PRAGMA && self.rights == Rights::Schema => {
                 recent::note_lost_pragma(self.shared().store.dir());
                 (Asked::Read, Ok(ResultSet::default()))

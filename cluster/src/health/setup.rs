@@ -6,9 +6,10 @@ use std::time::Duration;
 use axum::http::Uri;
 use serde_json::{Value, json};
 use tidegate_databases::{DEFAULT, Databases};
-use tidegate_engine::clock;
 use tidegate_engine::store::Synchronous;
+use tidegate_engine::{clock, locking};
 use tidegate_node::capacity;
+use tidegate_node::config::Transactions;
 
 use super::query::Query;
 use super::{Health, archive, past};
@@ -48,6 +49,8 @@ impl Health {
         };
         setup["recent_epochs"] = json!(epochs);
         setup["damage_found_ms"] = json!(past::observe_damage());
+        let is_serial = node.parts().extra.transactions == Transactions::Serial;
+        setup["turn_waits"] = json!(is_serial.then(locking::turn_waits));
         setup["now_ms"] = json!(clock::now_ms());
         status["setup"] = setup;
     }

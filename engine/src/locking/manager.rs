@@ -20,7 +20,7 @@ use crate::locking::phantoms::{Phantoms, Suspects};
 use crate::locking::table::{
     Claim, LockTable, Mode, Name, Owner, Resource, Scope, TURN, Wake, YieldsTo,
 };
-use crate::locking::{DEADLOCK, Isolation, LockWait, TransactionStats};
+use crate::locking::{DEADLOCK, Isolation, LockWait, OnLocked, TURN_ADVICE, TransactionStats};
 use crate::memory;
 use crate::names;
 use crate::options::Options;
@@ -94,6 +94,8 @@ struct Open {
     idle_since: Option<Instant>,
     is_suspended: bool,
     has_written: bool,
+    /// One of its locking reads has succeeded.
+    has_locked: bool,
     /// It has no locks, and its time begins when it is resumed: it had only read and was in the way of a writer, or
     /// it is concurrent and has not run yet.
     is_unlocked: bool,
@@ -146,20 +148,32 @@ impl Drop for Charge {
 }
 
 impl Open {
+    /// True for a serial transaction that has only read plainly. It holds no row, and can lose its turn unharmed.
+    fn is_mere_reader(&self) -> bool {
+        self.isolation == Isolation::Serial && !self.has_written && !self.has_locked
+    }
+
     /// The limit that it is beyond, as a word for metrics and a message.
     fn overdue(&self, now: Instant, options: &Options) -> Option<(&'static str, String)> {
-        let (word, idle_max) = match self.isolation {
-            Isolation::Serial => ("permit_idle", options.transaction_permit_idle_max),
-            _ => ("idle", options.transaction_idle_max),
+        let (word, idle_max, advice) = match self.isolation {
+            Isolation::Serial => (
+                "permit_idle",
+                options.transaction_permit_idle_max,
+                TURN_ADVICE,
+            ),
+            _ => ("idle", options.transaction_idle_max, ""),
         };
         let time_max = options.transaction_time_max;
         if self.idle_since.is_some_and(|since| now - since >= idle_max) {
             let message = format!(
-                "it was idle for {idle_max:?} while holding a lock that another session waited for"
+                "it was idle for {idle_max:?} while holding a lock that another session waited for{advice}"
             );
             Some((word, message))
         } else if now - self.began >= time_max {
-            Some(("total", format!("it was open for longer than {time_max:?}")))
+            Some((
+                "total",
+                format!("it was open for longer than {time_max:?}{advice}"),
+            ))
         } else {
             None
         }
@@ -196,6 +210,7 @@ impl Locks {
             idle_since: None,
             is_suspended: isolation != Isolation::Serial,
             has_written: false,
+            has_locked: false,
             is_unlocked: isolation != Isolation::Serial,
             ended: None,
         };
@@ -338,6 +353,13 @@ impl Locks {
         open.ended.clone().map_or(Ok(()), Err)
     }
 
+    /// A locking read of the session's transaction has succeeded.
+    pub(crate) fn note_locked(&self, owner: Owner) {
+        if let Some(open) = self.lock().transactions.get_mut(&owner) {
+            open.has_locked = true;
+        }
+    }
+
     /// A statement was answered or abandoned: its wait and its grants end.
     pub(crate) fn end_statement(&self, owner: Owner) {
         self.with_state(|state| {
@@ -457,12 +479,23 @@ impl Locks {
     }
 
     /// Rolls back the suspended transactions that a session waits for and that are beyond their limits, and
-    /// releases the tables of sessions that are.
-    pub(crate) fn expire_holders(&self, waiter: Owner, options: &Options) -> Vec<Expired> {
+    /// releases the tables of sessions that are. NOWAIT and SKIP LOCKED take no row from its holder, so for them only
+    /// mere readers lose their turn.
+    pub(crate) fn expire_holders(
+        &self,
+        waiter: Owner,
+        on_locked: OnLocked,
+        options: &Options,
+    ) -> Vec<Expired> {
         self.with_state(|state| {
             let Some(claim) = state.table.wanted_by(waiter) else {
                 return Vec::new();
             };
+            if on_locked != OnLocked::Wait {
+                let claim = claim.clone();
+                state.expire_readers(waiter, &claim, options);
+                return Vec::new();
+            }
             let is_named = matches!(claim.resource, Resource::Named(_));
             let holders = state.table.holders(waiter, claim).into_iter();
             let expire = |(holder, scope)| match scope {
@@ -478,6 +511,11 @@ impl Locks {
             };
             holders.filter_map(expire).collect()
         })
+    }
+
+    /// Does the same for a session that does not wait. Returns true if a reader has lost its turn.
+    pub(crate) fn expire_readers(&self, owner: Owner, claim: &Claim, options: &Options) -> bool {
+        self.with_state(|state| state.expire_readers(owner, claim, options))
     }
 
     /// A lock and who stands against it, in words.
@@ -646,6 +684,21 @@ impl State {
         self.stop_waiting(owner);
         self.table.release(owner, Scope::Transaction);
         (!survives).then_some(Expired { id, word, message })
+    }
+
+    fn expire_readers(&mut self, owner: Owner, claim: &Claim, options: &Options) -> bool {
+        let holders = self.table.holders(owner, claim);
+        for (holder, scope) in &holders {
+            if *scope == Scope::Transaction
+                && self
+                    .transactions
+                    .get(holder)
+                    .is_some_and(Open::is_mere_reader)
+            {
+                self.expire(*holder, options);
+            }
+        }
+        self.table.holders(owner, claim).len() < holders.len()
     }
 
     fn expire_tables(&mut self, owner: Owner) {

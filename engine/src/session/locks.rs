@@ -19,7 +19,10 @@ use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
 use crate::locking::table::{
     Claim, Mode, Name, Owner, Resource, Scope, TURN, WRITING, Wake, YieldsTo,
 };
-use crate::locking::{DEADLOCK, LOCK_TIMEOUT, LockCommand, LockMode};
+use crate::locking::{
+    DEADLOCK, LOCK_NOWAIT, LOCK_TIMEOUT, LockCommand, LockMode, OnLocked, TURN_ADVICE,
+    count_turn_wait,
+};
 use crate::result::{Params, ResultSet};
 use crate::rights::Rights;
 use crate::stats::Family;
@@ -30,6 +33,8 @@ use crate::value::Value;
 
 /// A waiter looks this often whether the holder is beyond its limits, and whether this node still takes writes.
 const POLL: Duration = Duration::from_millis(50);
+/// A wait of this length for the turn counts in [`turn_waits`](crate::locking::turn_waits).
+const TURN_WAIT_COUNTED: Duration = Duration::from_millis(100);
 /// Bytes of the name of a lock.
 const NAME_BYTES_MAX: usize = 192;
 /// Named locks of one session.
@@ -65,6 +70,8 @@ pub(super) struct Waits {
     shared: Arc<Shared>,
     owner: Owner,
     first: Option<Instant>,
+    /// What the statement has said of locked rows.
+    pub(super) on_locked: OnLocked,
 }
 
 /// A statement of a session with table locks. The session is idle from when this is dropped.
@@ -227,6 +234,7 @@ impl Session {
             shared: self.shared().clone(),
             owner: self.locks.owner,
             first: None,
+            on_locked: OnLocked::Wait,
         }
     }
 
@@ -238,10 +246,37 @@ impl Session {
         bytes: usize,
     ) -> Result<()> {
         let shared = waits.shared.clone();
+        let is_turn = claim.resource == Resource::Turn;
+        let advice = if is_turn { TURN_ADVICE } else { "" };
+        if waits.on_locked == OnLocked::Fail {
+            if shared
+                .locks
+                .expire_readers(waits.owner, &claim, &shared.options)
+            {
+                return Ok(());
+            }
+            if is_turn {
+                count_turn_wait();
+            }
+            let lock = shared.locks.describe(waits.owner, &claim);
+            return Err(Error::Sql {
+                code: LOCK_NOWAIT,
+                message: format!(
+                    "the statement would have to wait for {lock}, and NOWAIT is set{advice}"
+                ),
+            });
+        }
         let is_table = claim.resource.is_of_tables();
         let timeout = (self.locks.table_timeout.filter(|_| is_table)).or(self.locks.timeout);
         let limit = timeout.unwrap_or(shared.options.permit_wait_max);
         let waited = self.wait(waits, claim.clone(), bytes, limit).await?;
+        if is_turn
+            && waits
+                .first
+                .is_some_and(|it| it.elapsed() >= TURN_WAIT_COUNTED)
+        {
+            count_turn_wait();
+        }
         let lock = || shared.locks.describe(waits.owner, &claim);
         match waited {
             Waited::Retry => Ok(()),
@@ -252,13 +287,18 @@ impl Session {
                     None => Error::Sql { code, message },
                 })
             }
-            Waited::TimedOut if timeout.is_none() => Err(waited_too_long(&shared, Some(lock()))),
+            Waited::TimedOut if timeout.is_none() => {
+                Err(match waited_too_long(&shared, Some(lock())) {
+                    Error::Overloaded(message) => Error::Overloaded(message + advice),
+                    other => other,
+                })
+            }
             Waited::TimedOut => {
                 shared.locks.count("lock_timeout");
                 Err(Error::Sql {
                     code: LOCK_TIMEOUT,
                     message: format!(
-                        "the statement waited {limit:?} for {}, and was not executed",
+                        "the statement waited {limit:?} for {}, and was not executed{advice}",
                         lock()
                     ),
                 })
@@ -308,7 +348,10 @@ impl Session {
             if first.elapsed() >= limit {
                 return Ok(Waited::TimedOut);
             }
-            for expired in shared.locks.expire_holders(owner, &shared.options) {
+            for expired in shared
+                .locks
+                .expire_holders(owner, waits.on_locked, &shared.options)
+            {
                 shared
                     .counters
                     .count(Family::TransactionEnded, expired.word);

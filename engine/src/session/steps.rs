@@ -10,7 +10,7 @@ use super::Session;
 use crate::activity::Phase;
 use crate::error::{Error, Result};
 use crate::locking::table::TURN;
-use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
+use crate::locking::{Isolation, OnLocked, locks_of_read};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::streaming;
@@ -38,15 +38,17 @@ impl Session {
         &mut self,
         sql: &str,
         kind: BeginKind,
-        named: Option<Isolation>,
+        params: &Params,
     ) -> Result<ResultSet> {
         if self.shared().role() == Role::Closed {
             return Err(Error::Closed);
         }
         let _unanswered = self.shared().admit()?;
+        let named = Isolation::named_by(sql, params);
         let is_concurrent = named.is_some_and(|isolation| isolation != Isolation::Serial);
         self.introduce();
         let mut waits = self.waits();
+        waits.on_locked = OnLocked::of_begin(params);
         if kind == BeginKind::Immediate {
             self.shared().check_writable()?;
             self.shared().check_replicas()?;
@@ -76,7 +78,8 @@ impl Session {
         want_rows: bool,
     ) -> Result<ResultSet> {
         let _unanswered = self.shared().unanswered.clone();
-        let mut waits = self.waits();
+        let (mut waits, locks) = (self.waits(), locks_of_read(sql));
+        waits.on_locked = locks.map_or(OnLocked::Wait, |(_, on_locked)| on_locked);
         if let Err(why) = self.shared().locks.begin_statement(self.locks.owner) {
             self.transaction = None;
             return Err(why);
@@ -103,19 +106,13 @@ impl Session {
                 self.keep_after_error(&reply.outcome, &cancel);
                 break reply;
             };
-            if matches!(locks_of_read(sql), Some((_, OnLocked::Fail))) {
-                let lock = self.shared().locks.describe(self.locks.owner, &claim);
-                return Err(Error::Sql {
-                    code: LOCK_NOWAIT,
-                    message: format!(
-                        "the statement would have to wait for {lock}, and NOWAIT is set"
-                    ),
-                });
-            }
             params = returned;
             let bytes = sql.len() + params.size_bytes();
             Box::pin(self.wait_for(&mut waits, claim, bytes)).await?;
         };
+        if locks.is_some() && reply.outcome.is_ok() {
+            self.shared().locks.note_locked(self.locks.owner);
+        }
         drop(waits);
         let outcome = reply.outcome.map(|reply| self.keep(reply));
         self.wait_for_replicas(reply.committed).await?;

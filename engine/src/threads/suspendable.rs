@@ -54,7 +54,7 @@ pub(crate) struct Suspendable<'a> {
     journal: &'a mut Journal,
     /// Some writes of the journal are not in the engine's transaction.
     is_partial: bool,
-    /// The present statement has said NOWAIT.
+    /// The present statement has said NOWAIT or SKIP LOCKED.
     is_impatient: bool,
 }
 
@@ -146,7 +146,10 @@ impl<'a> Suspendable<'a> {
 
     /// Runs a statement, which must not take longer than `time_left`. A suspended transaction must be on the writer.
     pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
-        self.is_impatient = matches!(locks_of_read(&request.sql), Some((_, OnLocked::Fail)));
+        self.is_impatient = matches!(
+            locks_of_read(&request.sql),
+            Some((_, OnLocked::Fail | OnLocked::Skip))
+        );
         self.journal.is_untimed |= request.cancel.is_translated && request.sql == UNTIMED;
         let chosen = self.entries_for(&request);
         // A locking read changes these.

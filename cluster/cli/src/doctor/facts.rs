@@ -69,6 +69,8 @@ pub(super) struct Setup {
     pub bucket_is_versioned: Option<bool>,
     pub recent_epochs: Option<RecentEpochs>,
     pub damage_found_ms: Option<i64>,
+    /// Counts the long or failed waits for the turn since the node started, if its transactions are serial.
+    pub turn_waits: Option<u64>,
 }
 
 /// The epochs that began within the last day.

@@ -1,9 +1,9 @@
 //! Locking reads, in the engine's terms.
 
-use tidegate_engine::locking::{Extent, LockMode, OnLocked, locking_read_of};
+use tidegate_engine::locking::{Extent, LockMode, OnLocked, locking_read_of, locks_of_read};
 use tidegate_engine::names;
 use tidegate_mysql_dialect::row_plan::{RowPlan, Work};
-use tidegate_mysql_dialect::{Answers, Definitions, Plan, Step};
+use tidegate_mysql_dialect::{Answers, Definitions, Plan, Step, Translation};
 use tidegate_mysql_wire::words::{each_word, words};
 
 use super::mentions::defined_program;
@@ -107,7 +107,20 @@ pub(super) fn locks_of_definition(shape: &str, definitions: &Definitions) -> Vec
 
 /// True for a step that [`mark_locking_reads`] has changed.
 pub(super) fn is_locking(step: &Step) -> bool {
-    tidegate_engine::locking::locks_of_read(&step.sql).is_some()
+    locks_of_read(&step.sql).is_some()
+}
+
+/// Returns NOWAIT or SKIP LOCKED, if a step of the plan has it.
+pub(super) fn impatience_of(made: &Translation) -> Option<OnLocked> {
+    let steps = match (&made.plan, &made.outline.by_row) {
+        (_, Some(by_row)) => &by_row.sources,
+        (Plan::Run(steps), None) => steps,
+        _ => return None,
+    };
+    let locks = steps.iter().filter_map(|step| locks_of_read(&step.sql));
+    locks
+        .map(|(_, on_locked)| on_locked)
+        .find(|it| *it != OnLocked::Wait)
 }
 
 /// The strongest locking clause of a query.

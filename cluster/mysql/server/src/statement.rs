@@ -33,8 +33,6 @@ mod used_variables;
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
-
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{Column, MysqlError, Variant};
 use tidegate_mysql_schema::wording::Wording;
@@ -46,6 +44,7 @@ use super::environment::Environment;
 use super::error::ends_transaction;
 use super::session::Session;
 use super::transaction::Transaction;
+use super::transaction::locks::Waiting;
 use crate::session::routing::Router;
 use function_results::Calls;
 use programs::Interpreter;
@@ -60,8 +59,7 @@ pub(crate) struct Execution<'s> {
     transaction: &'s mut Transaction,
     environment: &'s Environment,
     destination: Destination,
-    /// It has said `WAIT n`.
-    lock_wait: Option<Duration>,
+    waiting: Waiting,
     /// Which of its plans is tried.
     variant: Variant,
     /// The write that is being planned takes its rows one by one, also without programs.
@@ -96,7 +94,7 @@ impl<'s> Execution<'s> {
             transaction,
             environment,
             destination: Destination::Server,
-            lock_wait: None,
+            waiting: Waiting::default(),
             variant: Variant::Usual,
             plans_by_row: false,
             wording: None,
@@ -141,7 +139,7 @@ impl<'s> Execution<'s> {
     {
         let is_outermost = self.environment.within().is_none();
         let has_span = needs_span && is_outermost;
-        let of_caller = self.transaction.limit_waits(self.lock_wait);
+        let of_caller = self.transaction.replace_waiting(self.waiting);
         if has_span {
             self.transaction.want_span();
         }
@@ -152,7 +150,7 @@ impl<'s> Execution<'s> {
         if is_outermost && done.as_ref().is_err_and(ends_transaction) {
             Box::pin(self.transaction.lose(self.session)).await;
         }
-        self.transaction.limit_waits(of_caller);
+        self.transaction.replace_waiting(of_caller);
         done
     }
 
@@ -165,7 +163,7 @@ impl<'s> Execution<'s> {
     ) -> Result<Answer, MysqlError> {
         // A packet may hold a million statements that wait for nothing.
         tokio::task::coop::consume_budget().await;
-        self.lock_wait = statement.lock_wait;
+        self.waiting.limit = statement.lock_wait;
         if statement.is_procedural() {
             return self
                 .perform(false, move |this| this.answer_procedural(statement, given))

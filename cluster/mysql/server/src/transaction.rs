@@ -14,7 +14,7 @@ pub(crate) mod engine;
 mod foreign_keys;
 pub(crate) mod frames;
 mod holding;
-mod locks;
+pub(crate) mod locks;
 mod packing;
 mod read_lock;
 mod reading;
@@ -24,8 +24,6 @@ pub(crate) mod takeover;
 mod temporary;
 
 use std::sync::Arc;
-use std::time::Duration;
-
 use tidegate_databases::Id;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::memory::Reservation;
@@ -45,6 +43,7 @@ use super::shared_snapshots::{ReadLock, SharedSnapshot};
 use super::temporary::TemporaryTables;
 use super::verb::Verb;
 use frames::Span;
+use locks::Waiting;
 use reading::Reading;
 use streaming::Streamed;
 
@@ -64,8 +63,7 @@ pub(crate) struct Transaction {
     read_lock: Option<ReadLock>,
     /// It held locks when it had to let go of the engine.
     dropped_locks: bool,
-    /// The limit that the running statement has set for its waits.
-    lock_wait: Option<Duration>,
+    waiting: Waiting,
     temporary: TemporaryTables,
     /// Open while the engine is, from the first statement that needs it.
     rows: Option<RowSession>,
@@ -317,7 +315,7 @@ impl Transaction {
         let is_concurrent = session.is_concurrent() && self.current.level != "SERIALIZABLE";
         self.note_begin(session, Begin::Write, is_concurrent);
         if !is_concurrent {
-            return self.run(session, Isolation::Serial.begin_sql()).await;
+            return self.take_turn(session, Isolation::Serial.begin_sql()).await;
         }
         let memory = session.server().front.bodies.retained();
         let isolation = match self.current.level.starts_with("READ") {
@@ -335,7 +333,7 @@ impl Transaction {
         let words = match kind {
             Begin::Read => "BEGIN READONLY",
             Begin::Write | Begin::Snapshot if only_reads => "BEGIN READONLY",
-            Begin::Write => "BEGIN IMMEDIATE",
+            Begin::Write => return self.take_turn(session, "BEGIN IMMEDIATE").await,
             Begin::Snapshot => {
                 // Waits while the database is closed.
                 self.local_schema(session).await?;

@@ -2,7 +2,7 @@
 //!
 //! One that can be suspended waits for them. A pinned one has the write lock, which the holder needs in order to
 //! commit, so one of the two has to end: the holder, whose work is small enough to be replayed. The pinned one is
-//! refused only what a session has locked, and what it has asked for with NOWAIT.
+//! refused only what a session has locked, and what it has asked for with NOWAIT or SKIP LOCKED.
 
 use std::time::Duration;
 

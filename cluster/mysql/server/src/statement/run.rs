@@ -29,7 +29,7 @@ use super::raised::shift_row;
 use super::step::{shown, writes};
 use super::{Destination, Execution};
 use crate::error::ends_transaction;
-use crate::locks::{is_locking, locks_of_definition};
+use crate::locks::{impatience_of, is_locking, locks_of_definition};
 use crate::plans::Schema;
 use crate::prepared::given;
 use crate::transaction::frames::{CONCURRENT_TRIES, Frame};
@@ -79,6 +79,8 @@ impl Execution<'_> {
             return Box::pin(self.in_pieces(schema, &pieces, given)).await;
         }
         let mut plan = self.plan_for(&schema.definitions, shape, given).await;
+        self.waiting.on_locked = impatience_of(&plan);
+        self.transaction.replace_waiting(self.waiting);
         let verb = Verb::of(shape);
         self.transaction
             .check_access(self.session, verb, &plan.plan)
@@ -365,10 +367,16 @@ impl Execution<'_> {
                 || (inside.iter().any(|step| is_locking(step))
                     && !self.transaction.is_read_only(self.session)))
             && !(inside.iter()).any(|step| step.is_ddl || step.calls_lock_function());
+        // Outside a transaction, a serial session's locking read is a plain one. That would return a row that is held.
+        let needs_turn = self.waiting.on_locked.is_some()
+            && may_be_concurrent
+            && !(self.session.only_reads() || self.transaction.has_read_lock());
         let mut tries = Tries::new(may_be_concurrent);
         loop {
             let frame = tries.frame(self);
-            if frame != Frame::Concurrent && anew.is_none() && !is_compound {
+            let is_needed =
+                frame == Frame::Concurrent || (frame == Frame::Transaction && needs_turn);
+            if !is_needed && anew.is_none() && !is_compound {
                 return self.steps(part, Place::Inside, outcome).await;
             }
             self.transaction.open_frame(self.session, frame).await?;

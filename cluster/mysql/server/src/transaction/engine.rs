@@ -49,7 +49,7 @@ impl Transaction {
         let params = Params::positional(values);
         // A refused COMMIT has ended its transaction, and would find none the next time.
         self.nobody_could = !self.has_engine_transaction();
-        let (of_rows, of_tables) = match self.lock_wait {
+        let (of_rows, of_tables) = match self.waiting.limit {
             Some(own) => (Some(own), None),
             None => (
                 session.lock_timeout(),

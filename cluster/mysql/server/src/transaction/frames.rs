@@ -91,7 +91,7 @@ impl Transaction {
             return self.begin(session, Begin::Write).await;
         }
         self.note_begin(session, Begin::Write, false);
-        self.run(session, BEGIN_WHOLE).await
+        self.take_turn(session, BEGIN_WHOLE).await
     }
 
     /// Begins a concurrent transaction around the steps of one statement.

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use tidegate_engine::locking::LockCommand;
+use tidegate_engine::locking::{LockCommand, OnLocked};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::MysqlError;
@@ -16,6 +16,15 @@ use super::takeover::Patience;
 use crate::error::{closing, no_database};
 use crate::session::Session;
 use crate::shared_snapshots::ReadLock;
+
+/// What the running statement has said about its waits for locks.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Waiting {
+    /// `WAIT n`.
+    pub limit: Option<Duration>,
+    /// NOWAIT or SKIP LOCKED.
+    pub on_locked: Option<OnLocked>,
+}
 
 impl Transaction {
     /// True when it has been granted a named lock or a table lock.
@@ -115,9 +124,20 @@ impl Transaction {
         self.is_in_transaction() || self.is_locked
     }
 
-    /// Limits each wait for a lock from now on, and returns the former limit.
-    pub(crate) fn limit_waits(&mut self, limit: Option<Duration>) -> Option<Duration> {
-        std::mem::replace(&mut self.lock_wait, limit)
+    /// Sets how it waits from now on, and returns how it has waited so far.
+    pub(crate) fn replace_waiting(&mut self, waiting: Waiting) -> Waiting {
+        std::mem::replace(&mut self.waiting, waiting)
+    }
+
+    /// Begins a serial transaction. If it does so for a statement with NOWAIT or SKIP LOCKED, those apply to the turn.
+    pub(super) async fn take_turn(
+        &mut self,
+        session: &Session,
+        begin: &str,
+    ) -> Result<(), MysqlError> {
+        let values = self.waiting.on_locked.map(OnLocked::begin_values);
+        self.run_with(session, begin, &values.unwrap_or_default())
+            .await
     }
 
     /// Fails with an error that ends the connection, if it held locks when it had to let go of the engine.

@@ -132,9 +132,14 @@ impl Transaction {
                 self.forget_transaction(session).await;
                 self.note_new_snapshot(session);
                 self.current.begun = Begin::Write;
-                let params = reading.isolation.begin_params();
-                self.run_with(session, reading.isolation.begin_sql(), &params.positional)
-                    .await
+                let (sql, params) = (
+                    reading.isolation.begin_sql(),
+                    reading.isolation.begin_params(),
+                );
+                match reading.isolation {
+                    Isolation::Serial => self.take_turn(session, sql).await,
+                    _ => self.run_with(session, sql, &params.positional).await,
+                }
             }
         };
         if begun.is_ok() && reading.is_fixed() && !stays {
