@@ -27,13 +27,16 @@ pub struct CheckArgs {
     /// Checks a dump of MySQL or MariaDB by loading it into a temporary node, which needs room in TMPDIR
     #[arg(long, conflicts_with = "encoding")]
     mysql: bool,
+    /// With --mysql, also exits with 1 if the loaded database has a warning, and with 2 if a part of it was not tried
+    #[arg(long, requires = "mysql")]
+    strict: bool,
 }
 
 /// Judges without a cluster; exit code 1 when a statement would be refused.
 pub fn run(args: &CheckArgs, output: Output) -> Result<Exit, Failure> {
     let name = &args.file;
     if args.mysql {
-        return super::block_on(super::rehearsal::run(name, output));
+        return super::block_on(super::rehearsal::run(name, args.strict, output));
     }
     if is_database(Path::new(name)) {
         return import::run(&ImportArgs::dry_run(name.into()), output);

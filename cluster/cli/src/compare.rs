@@ -1,15 +1,18 @@
-//! `tidegate compare`: proves that two servers of MySQL's protocol hold the same rows.
+//! `tidegate compare`: proves that two servers of MySQL's protocol hold the same rows, and warns of what else differs.
 //!
 //! Each server is read in one snapshot. No step depends on the order of rows, because the two servers may sort text
 //! differently. A first reading sums digests into buckets, and a second one names the rows of buckets that differ.
 
 mod buckets;
+mod facts;
 mod json;
 mod layout;
 mod report;
 mod rights;
 mod scan;
 mod server;
+mod tables;
+mod wording;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -21,7 +24,8 @@ use tidegate_shell::meter::Meter;
 
 use super::{Exit, Failure, Output};
 use buckets::{Buckets, Rows};
-use layout::{Layout, objects};
+use facts::{Facts, Settings};
+use layout::{Layout, Object, objects};
 use report::{Report, TableReport};
 use scan::Scan;
 use server::Server;
@@ -31,7 +35,7 @@ An address is mysql://USER@HOST[:PORT]/DATABASE[?ssl-mode=MODE&ssl-ca=FILE]. MOD
 required or verify_identity (the default with ssl-ca). A password comes from its file, or from
 TIDEGATE_SOURCE_PASSWORD and TIDEGATE_COPY_PASSWORD.
 
-Exit codes: 0 equal; 1 different; 2 a server could not be read; 3 invalid usage, or no connection.";
+Exit codes: 0 equal; 1 different, or with --strict a warning; 2 a server could not be read; 3 invalid usage, or no connection.";
 
 /// The two databases, and what to compare of them.
 #[derive(Args)]
@@ -53,6 +57,9 @@ pub struct CompareArgs {
     /// Compares only the six digits of a FLOAT that mysqldump writes
     #[arg(long)]
     round_floats: bool,
+    /// Also exits with 1 for a warning: of different settings, definitions or bodies, or of one database given twice
+    #[arg(long)]
+    strict: bool,
 }
 
 /// Compares the databases, and prints what differs.
@@ -74,10 +81,12 @@ pub async fn run(args: CompareArgs, output: Output) -> Result<Exit, Failure> {
     drop(pair.meter);
     tokio::join!(pair.source.close(), pair.copy.close());
     report.print(output);
-    Ok(match report.is_equal() {
-        true => Exit::Success,
-        false => Exit::Failure,
-    })
+    Ok(
+        match report.is_equal() && (!args.strict || report.warnings.is_empty()) {
+            true => Exit::Success,
+            false => Exit::Failure,
+        },
+    )
 }
 
 struct Pair {
@@ -89,6 +98,12 @@ struct Pair {
 
 impl Pair {
     async fn compare(&mut self, chosen: &[String]) -> Result<Report, Failure> {
+        let is_one_database = self.source.shares_database(&mut self.copy).await;
+        let mut warnings = match chosen {
+            [] => self.differing_settings().await,
+            _ => Vec::new(),
+        };
+        tokio::try_join!(self.source.begin(), self.copy.begin())?;
         let (mut ours, mut theirs) =
             tokio::try_join!(objects(&mut self.source), objects(&mut self.copy))?;
         if !chosen.is_empty() {
@@ -112,16 +127,50 @@ impl Pair {
             let place = format!("table {} of {}", done + 1, common.len());
             tables.push(self.compare_table(&table.name, &place).await?);
         }
-        let warnings = match chosen {
-            [] => rights::warnings(&mut self.source).await?,
-            _ => Vec::new(),
-        };
+        for object in ours.intersection(&theirs) {
+            self.meter
+                .show(&format!("Comparing the {} {}", object.kind, object.name));
+            let both = tokio::join!(
+                facts_of(&mut self.source, object),
+                facts_of(&mut self.copy, object)
+            );
+            warnings.extend(differences(
+                &format!("{} {}", object.kind, object.name),
+                both,
+                Facts::differences,
+            ));
+        }
+        if chosen.is_empty() {
+            let both = tokio::join!(
+                facts::of_headers(&mut self.source),
+                facts::of_headers(&mut self.copy)
+            );
+            warnings.extend(differences(
+                "headers of stored programs",
+                both,
+                Facts::differences,
+            ));
+            warnings.extend(rights::warnings(&mut self.source).await?);
+        }
+        if is_one_database {
+            warnings.push("Both addresses lead to one database, so the comparison proves nothing about a move.".to_owned());
+        }
         Ok(Report {
+            is_whole: chosen.is_empty(),
+            rounds_floats: self.round_floats,
             warnings,
             tables,
             missing: ours.difference(&theirs).cloned().collect(),
             extra: theirs.difference(&ours).cloned().collect(),
         })
+    }
+
+    async fn differing_settings(&mut self) -> Vec<String> {
+        let both = tokio::join!(
+            Settings::read(&mut self.source),
+            Settings::read(&mut self.copy)
+        );
+        differences("settings", both, Settings::differences)
     }
 
     async fn compare_table(&mut self, name: &str, place: &str) -> Result<TableReport, Failure> {
@@ -194,6 +243,31 @@ impl Pair {
             may_be_rounded: !self.round_floats && changed.any(|name| ours.kind_of(name) == "float"),
             differences,
         })
+    }
+}
+
+async fn facts_of(server: &mut Server, object: &Object) -> Result<Facts, Failure> {
+    match object.kind.as_str() {
+        "table" => tables::read(server, &object.name).await,
+        "view" | "trigger" | "procedure" | "function" => facts::of_program(server, object).await,
+        _ => Ok(Facts::default()),
+    }
+}
+
+/// Returns the warnings about something that was read from both servers. A failed reading is only a warning too.
+fn differences<T>(
+    what: &str,
+    both: (Result<T, Failure>, Result<T, Failure>),
+    between: fn(&T, &T) -> Vec<String>,
+) -> Vec<String> {
+    match both {
+        (Ok(ours), Ok(theirs)) => between(&ours, &theirs),
+        (Err(failure), _) | (_, Err(failure)) => {
+            vec![format!(
+                "The {what} could not be compared: {}.",
+                failure.message
+            )]
+        }
     }
 }
 

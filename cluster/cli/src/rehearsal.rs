@@ -1,10 +1,13 @@
-//! `tidegate check --mysql`: loads a dump into a private node, and lists what that node refuses.
+//! `tidegate check --mysql`: loads a dump into a private node, and lists what that node refuses, then or later.
 
+mod bodies;
 mod findings;
 mod node;
 mod outline;
 mod parts;
+mod programs;
 mod script;
+mod warnings;
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -18,7 +21,9 @@ use crate::{Exit, Failure, Output};
 use findings::{Cause, Findings};
 use node::PrivateNode;
 use outline::Outline;
+use programs::Defined;
 use script::{Script, Statement};
+use warnings::Warning;
 
 const SHOW_EVERY: Duration = Duration::from_millis(200);
 
@@ -27,7 +32,7 @@ const DUMP_BEGINS: &[u8] = b"/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE";
 const DUMP_ENDS: &[u8] = b"/*!40101 SET SQL_MODE=";
 
 /// Checks the file with this name, or standard input for `-`.
-pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
+pub async fn run(name: &str, is_strict: bool, output: Output) -> Result<Exit, Failure> {
     let unreadable = |error: std::io::Error| Failure::usage(format!("{name}: {error}"));
     let (input, size): (Box<dyn BufRead>, u64) = if name == "-" {
         (Box::new(std::io::stdin().lock()), 0)
@@ -40,7 +45,7 @@ pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
     let _interrupt = Interrupt::listen()?;
     let mut node = Box::pin(PrivateNode::start()).await?;
     let (mut meter, mut shown) = (Meter::new(output), Instant::now());
-    let mut findings = Findings::default();
+    let (mut findings, mut defined) = (Findings::default(), Defined::default());
     let mut awaits_end = false;
     let stop = loop {
         let statement = match script.next_statement() {
@@ -56,7 +61,7 @@ pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
         if findings.is_full() {
             break Some("the list of problems is full".to_owned());
         }
-        if let Err(error) = rehearse(&mut node, &statement, &mut findings).await {
+        if let Err(error) = rehearse(&mut node, &statement, &mut findings, &mut defined).await {
             break Some(format!("the temporary node failed: {error}{}", node.log()));
         }
         if shown.elapsed() >= SHOW_EVERY {
@@ -66,34 +71,55 @@ pub async fn run(name: &str, output: Output) -> Result<Exit, Failure> {
             meter.show(&format!("Checking line {}{share}", script.line));
         }
     };
-    drop(meter);
-    node.close().await;
+    // The dump's session may hold locks.
+    node.leave().await;
     findings.stopped = stop.map(|why| format!("The check stopped at line {}: {why}", script.line));
+    // A program would fail for each object that is missing.
+    if findings.load_exit() == Exit::Success {
+        defined.try_all(&node, &mut meter, &mut findings).await;
+    }
+    drop((meter, node));
     findings.print(name, output);
-    Ok(findings.exit())
+    Ok(findings.exit(is_strict))
 }
 
 async fn rehearse(
     node: &mut PrivateNode,
     statement: &Statement,
     findings: &mut Findings,
+    defined: &mut Defined,
 ) -> Result<(), Error> {
     findings.statements += 1;
     let outline = Outline::of(&statement.text);
     findings.needs_named_databases |= outline.creates("DATABASE") || outline.creates("SCHEMA");
     if statement.is_command || outline.reads_local_file {
         findings.skip(statement);
-    } else if let Some(error) = node.refusal(&statement.text).await?
-        && !findings.fold(&outline, &error)
-    {
-        let mut causes = Vec::new();
-        if outline.creates("TABLE") {
-            causes = parts::refused(node, statement).await?;
+        return Ok(());
+    }
+    match node.refusal(&statement.text).await? {
+        None if outline.defines_table() => {
+            let object = format!("table {}", outline.name);
+            for (code, message) in node.warnings().await? {
+                findings.warn(Warning::of_definition(
+                    statement.line,
+                    &object,
+                    code,
+                    message,
+                ));
+            }
         }
-        if causes.iter().all(|cause| cause.code != error.code) {
-            causes.insert(0, Cause::new(statement.line, b"", error));
+        None => defined.note(node, statement, &outline).await?,
+        Some(error) if findings.fold(&outline, &error) => {}
+        Some(error) => {
+            let mut causes = Vec::new();
+            if outline.creates("TABLE") {
+                causes = parts::refused(node, statement).await?;
+            }
+            if causes.iter().all(|cause| cause.code != error.code) {
+                causes.insert(0, Cause::new(statement.line, b"", error));
+            }
+            findings.add(statement, outline, causes);
         }
-        findings.add(statement, outline, causes);
     }
     Ok(())
 }

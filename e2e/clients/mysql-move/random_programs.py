@@ -15,6 +15,7 @@ EVENTS = ["INSERT", "UPDATE", "DELETE"]
 RESET = [
     "DROP TABLE IF EXISTS c, c_2, b, b_2, a, a_2, fired, totals, numbered",
     "DROP VIEW IF EXISTS computed",
+    "DROP FUNCTION IF EXISTS packed",
     *(f"DROP {kind} IF EXISTS {kind[0].lower()}{n}" for kind in ("FUNCTION", "PROCEDURE") for n in range(2)),
 ]
 FIRED = "SELECT what, n, detail FROM fired ORDER BY seq"
@@ -91,7 +92,12 @@ class Grammar:
     def number(self, names: Sequence[str] = ()) -> str:
         a, b = self.pick(*names, self.key()), self.pick(*names, self.key())
         forms = [f"({a} + {b}) % 9", f"COALESCE({a}, 0)", f"IF({a} > 3, {b}, 1)", f"NULLIF({a}, 2)"]
-        return self.pick(a, a, *forms, *(f"{function}({a})" for function in self.functions))
+        argument = self.pick(a, a, self.drawn(a))
+        return self.pick(a, a, *forms, *(f"{function}({argument})" for function in self.functions))
+
+    def drawn(self, number: str) -> str:
+        """Returns an expression that draws a random value, and equals `number` all the same."""
+        return self.pick(f"{number} + FLOOR(RAND())", f"{number} + LENGTH(packed(UUID())) - 16")
 
     def condition(self, names: Sequence[str]) -> str:
         return f"{self.pick(*names)} {self.pick('=', '<', '>=', '<>', '<=>')} {self.number(names)}"
@@ -119,6 +125,7 @@ class Grammar:
             yield f"INSERT INTO {table} (id, u, v, x) VALUES {rows}"
 
     def routines(self) -> Iterator[str]:
+        yield "CREATE FUNCTION packed(t CHAR(36)) RETURNS BINARY(16) DETERMINISTIC RETURN UNHEX(REPLACE(t, '-', ''))"
         for name in "f0", "f1":
             body = self.block(Scope(name, ["i"], ["i"], [], writes=False), 1)
             yield f"CREATE FUNCTION {name}(i INT) RETURNS INT READS SQL DATA BEGIN\n{body};\nRETURN i;\nEND"
@@ -287,6 +294,7 @@ class Grammar:
             [f"PREPARE s FROM 'UPDATE {table} SET v = ? WHERE id = ?'", f"SET @k = {key}", "EXECUTE s USING @k, @k"],
             [f"SELECT id, f1(v), f0(f1(u)) FROM {table} WHERE {self.condition(['id', 'f0(v)'])} ORDER BY id"],
             ["SELECT n, COUNT(*), SUM(f1(id)) FROM computed GROUP BY n ORDER BY n"],
+            [f"SELECT COUNT(DISTINCT packed(UUID())), SUM(f1({self.drawn('id')})) FROM {table}"],
             ["BEGIN", write],
             ["BEGIN", self.write(table), "SAVEPOINT s", write, "ROLLBACK TO s", rows],
             [FIRED, self.pick("COMMIT", "ROLLBACK")],

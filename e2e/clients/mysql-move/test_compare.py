@@ -144,7 +144,7 @@ class Compare(Compared):
             [it["name"] for it in report["missing"] if "bound" in it["name"]],
             ["bound (b) to bound", "g BEFORE INSERT ON bound", "bound (b,a)"],
         )
-        self.assertEqual(report["warnings"], [])
+        self.assertEqual([it for it in report["warnings"] if "may hide" in it], [])
         same = address(self.primary.mysql_port)
         self.assertIn("same database", self.tidegate(3, "compare", same, same))
 

@@ -32,6 +32,43 @@ INSERT INTO u VALUES (1), (1);
 INSERT INTO u VALUES (2), (2);
 """
 
+# A comment gives the error of which the check must warn on its line.
+PROGRAMS = b"""CREATE DATABASE shop;
+USE shop;
+CREATE TABLE t (id INT PRIMARY KEY, n INT(3) ZEROFILL, s TEXT);
+INSERT INTO t VALUES (1, 1, 'a');
+DELIMITER //
+CREATE FUNCTION fresh() RETURNS TEXT RETURN UUID()//
+CREATE FUNCTION endless(x INT) RETURNS INT BEGIN l: LOOP SET x = x + 0; END LOOP; RETURN x; END//
+CREATE VIEW sound AS SELECT id FROM t//
+CREATE VIEW drawn AS SELECT fresh() FROM t// -- 1235
+CREATE PROCEDURE stage(id INT) BEGIN
+  DROP TEMPORARY TABLE IF EXISTS staged;
+  CREATE TEMPORARY TABLE staged SELECT id, 'x' AS s;
+END//
+CREATE PROCEDURE invoice(k INT) BEGIN
+  DECLARE c CURSOR FOR SELECT ST_Buffer(s, 1) FROM staged; -- 1235
+  DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
+  CALL stage(k);
+  IF 0 AND EXISTS (SELECT absent FROM t) THEN -- 1054
+    INSERT INTO t (id, s) SELECT id, fresh() FROM staged; -- 1235
+    SET GLOBAL sql_mode = ''; -- 1227
+  END IF;
+  SET sql_mode = @saved;
+  SET sql_mode = 'ORACLE'; -- 1231
+  SELECT id, endless(k) INTO k, @k FROM staged LIMIT k;
+  PREPARE fixed FROM 'CHECKSUM TABLE t';
+  EXECUTE fixed; -- 1235
+END//
+CREATE PROCEDURE again() CALL again()// -- 1235
+CREATE PROCEDURE lost() CALL nowhere()// -- 1305
+CREATE PROCEDURE clear() TRUNCATE t//
+CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW BEGIN
+  SET NEW.s = CONCAT(OLD.n, NEW.n, '?');
+  DELETE FROM elsewhere WHERE id = OLD.id; -- 1146
+END//
+"""
+
 
 class Check(unittest.TestCase):
     def check(self, dump: bytes, code: int, *flags: str) -> str:
@@ -86,3 +123,18 @@ class Check(unittest.TestCase):
             "empty": b"",
         }.items():
             self.assertIn(cause, self.check(dump, 3))
+
+    def test_each_statement_of_each_program_is_tried(self) -> None:
+        self.assertIn("The dump loads", self.check(PROGRAMS, 0))
+        report = json.loads(self.check(PROGRAMS, 1, "--strict", "--output=json"))
+        lines = enumerate(PROGRAMS.decode().splitlines(), 1)
+        expected = [(at, int(line.split("-- ")[1])) for at, line in lines if "-- " in line]
+        self.assertEqual([(it["line"], it["code"]) for it in report["warnings"]], expected, report)
+        self.assertEqual(report["needs_schema_role"], ["invoice", "stage"])
+        self.assertEqual((report["programs"], report["views"]), (8, 2))
+
+    def test_dynamic_sql_is_named_as_untried(self) -> None:
+        dump = b"CREATE PROCEDURE p() PREPARE s FROM @text"
+        self.assertIn("was not tried", self.check(dump, 0))
+        self.check(dump, 2, "--strict")
+        self.check(GOOD, 0, "--strict")

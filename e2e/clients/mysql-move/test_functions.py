@@ -99,6 +99,32 @@ class Functions(Compared):
         for sql in "SELECT bump(1), @n", "SET @a = bump(1) + @n", "SELECT @n := 1, bump(1)":
             self.assertIn("@n", self.refused(sql))
 
+    def test_each_row_passes_a_random_value_of_its_own(self) -> None:
+        self.same(
+            "CREATE TABLE items (n INT PRIMARY KEY)",
+            "INSERT items VALUES " + ", ".join(f"({n})" for n in range(70)),
+            "CREATE TABLE marked (mark BINARY(16) PRIMARY KEY, n INT)",
+            "CREATE FUNCTION packed(x CHAR(36)) RETURNS BINARY(16) DETERMINISTIC RETURN UNHEX(REPLACE(x, '-', ''))",
+            "CREATE FUNCTION echo(x TEXT, n INT) RETURNS TEXT RETURN CONCAT(x, ' ', n)",
+        )
+        for session in (self.ours, self.through_replica):
+            self.same(
+                "INSERT marked SELECT packed(UUID()), n FROM items",
+                "INSERT marked SELECT packed(UUID()), SUM(n) FROM items GROUP BY n % 3",
+                "UPDATE marked SET mark = packed(UUID()) WHERE n < 3",
+                "SELECT LENGTH(packed(UUID())), SUM(n) FROM items",
+                "SELECT COUNT(DISTINCT echo(RAND(), 1)), COUNT(DISTINCT echo(HEX(RANDOM_BYTES(40)), n)) FROM items",
+                "SELECT COUNT(DISTINCT packed(u)) FROM (SELECT UUID() AS u FROM items LIMIT 50) s",
+                "SELECT COUNT(DISTINCT echo(UUID(), n)) FROM items WHERE echo('', n) LIKE ' 1%'",
+                "BEGIN",
+                "DELETE FROM marked WHERE mark = packed(UUID())",
+                "INSERT marked SELECT packed(UUID()), n FROM items",
+                "COMMIT",
+                "SELECT COUNT(*), SUM(n) FROM marked",
+                on=session,
+            )
+        self.assertIn("UUID_SHORT", self.refused("SELECT echo(UUID_SHORT(), n) FROM items"))
+
     def test_a_query_has_one_time_and_one_snapshot(self) -> None:
         self.same(
             "CREATE TABLE counter AS SELECT 1 AS n",

@@ -2,9 +2,11 @@
 //!
 //! A query gets the known results as its first parameter. If it meets other calls, it fails with a [`Stop`] that lists
 //! them, and the server runs it again with their results. So a run depends only on its parameters and the data, and a
-//! replay gives the same.
+//! replay gives the same. Its random values come from a seed among the results, so each run passes the same arguments.
 
 use std::collections::{BTreeSet, HashMap};
+
+use sha2::{Digest, Sha256};
 
 use crate::value::Value;
 use crate::warnings::with_current;
@@ -17,6 +19,8 @@ pub const SHARED: &str = "mysql_stored";
 pub const SINGLE: &str = "mysql_stored_single";
 
 const HEAD: &[u8] = b"\xFFstored results";
+/// The key under which the results hold the seed. No call has it.
+const SEED: &[u8] = b"seed";
 const ASKS: &str = "stored functions are needed: ";
 const FAILED: &str = "a stored function has failed: ";
 /// A run lists as many calls as it has results, but at least so many.
@@ -37,6 +41,8 @@ pub(crate) struct Round {
     asked: BTreeSet<Vec<u8>>,
     asked_bytes: usize,
     asking_place: Option<i64>,
+    /// The number of blocks of random bytes that it has drawn.
+    drawn: u64,
 }
 
 impl Round {
@@ -51,6 +57,18 @@ impl Round {
             round.known.insert(key, failure.map_or(Ok(value), Err));
         }
         Some(round)
+    }
+
+    fn draw(&mut self, bytes: &mut [u8]) -> Option<()> {
+        let Ok(Value::Blob(seed)) = self.known.get(SEED)? else {
+            return None;
+        };
+        for block in bytes.chunks_mut(Sha256::output_size()) {
+            self.drawn += 1;
+            let digest = Sha256::new_with_prefix(seed).chain_update(self.drawn.to_le_bytes());
+            block.copy_from_slice(&digest.finalize()[..block.len()]);
+        }
+        Some(())
     }
 
     /// An unknown call gives NULL, from which later places may compute arguments that the query never passes. So a run
@@ -84,6 +102,13 @@ fn call(args: &[Value], is_single: bool) -> Outcome {
     let outcome = with_current(|it| Some(it.round.as_mut()?.result(key, place, is_single)));
     let refused = || Err(errors::NOT_SUPPORTED_YET.text("a stored function cannot be called here"));
     outcome.flatten().unwrap_or_else(refused)
+}
+
+/// Replaces random bytes with the next ones of the running query's seed. Returns false if it has no seed.
+pub fn draw(bytes: &mut [u8]) -> bool {
+    with_current(|it| it.round.as_mut()?.draw(bytes))
+        .flatten()
+        .is_some()
 }
 
 /// Runs a query that has this first parameter. If it has met unknown calls, their list replaces its outcome as an error.
@@ -156,8 +181,15 @@ impl Stop {
 }
 
 /// The results that the server has gathered for a query.
-#[derive(Default)]
 pub struct Results(Vec<u8>);
+
+impl Default for Results {
+    /// Begins with a new seed.
+    fn default() -> Self {
+        let seed = Value::Blob(uuid::Uuid::new_v4().as_bytes().to_vec());
+        Self(packed(&[Value::Blob(SEED.to_vec()), Value::Null, seed]))
+    }
+}
 
 impl Results {
     /// Adds the value of a call, or the number of its failure.

@@ -123,6 +123,10 @@ pub(super) fn time(now: tc::WallClockInstant) -> tc::WallClockInstant {
 
 /// Replaces fresh random bytes with the recorded ones, or records them.
 pub(super) fn random_bytes(fresh: &mut [u8]) {
+    // The seed of a query with stored functions is among its parameters.
+    if crate::functions::stored::draw(fresh) {
+        return;
+    }
     playing(|playing| {
         let (recording, start) = (&mut playing.recording, playing.random_used);
         let end = start + fresh.len();

@@ -31,6 +31,17 @@ impl Object {
     pub fn is_table(&self) -> bool {
         self.kind == "table"
     }
+
+    /// Returns the name without the occasion that follows it for a trigger.
+    pub fn own_name(&self) -> &str {
+        let timings = [" BEFORE ", " AFTER "].map(|timing| self.name.find(timing));
+        let end = timings
+            .into_iter()
+            .flatten()
+            .min()
+            .filter(|_| self.kind == "trigger");
+        &self.name[..end.unwrap_or(self.name.len())]
+    }
 }
 
 pub(super) async fn objects(server: &mut Server) -> Result<BTreeSet<Object>, Failure> {

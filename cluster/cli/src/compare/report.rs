@@ -11,7 +11,15 @@ use crate::{Output, counted, terminal};
 /// People are shown so many rows of a table.
 const PRINTED_MAX: usize = 10;
 
+const OF_TABLES: &str = "rows, columns, keys, checks";
+const OF_DATABASE: &str =
+    "views, routines, triggers, the database's collation, time_zone and sql_mode";
+const NEVER: &str = "AUTO_INCREMENT counters, names of keys, comments, engines, partitions, definers, users and the bodies of events";
+
 pub(super) struct Report {
+    /// No `--table` has narrowed the comparison.
+    pub is_whole: bool,
+    pub rounds_floats: bool,
     pub tables: Vec<TableReport>,
     pub missing: Vec<Object>,
     pub extra: Vec<Object>,
@@ -47,29 +55,63 @@ impl Report {
             missing,
             extra,
             warnings,
+            ..
         } = self;
+        let [compared, not_compared] = self.scope();
         match output {
             Output::Json => println!(
                 "{}",
-                json!({"equal": self.is_equal(), "tables": tables, "missing": missing, "extra": extra, "warnings": warnings})
+                json!({"equal": self.is_equal(), "tables": tables, "missing": missing, "extra": extra, "warnings": warnings,
+                    "compared": compared, "not_compared": not_compared})
             ),
             Output::Text => println!(
                 "{}",
                 terminal::inert(
-                    &[self.lines(), warnings.clone()].concat().join("\n"),
+                    &[
+                        warnings.clone(),
+                        self.lines(),
+                        vec![format!(
+                            "Compared: {compared}.\nNot compared: {not_compared}."
+                        )]
+                    ]
+                    .concat()
+                    .join("\n"),
                     &std::io::stdout()
                 )
             ),
         }
     }
 
+    /// Returns what has been compared, and what has not.
+    fn scope(&self) -> [String; 2] {
+        let digits = if self.rounds_floats {
+            "the last digits of FLOAT values, "
+        } else {
+            ""
+        };
+        match self.is_whole {
+            true => [
+                format!("{OF_TABLES}, {OF_DATABASE}"),
+                format!("{digits}{NEVER}"),
+            ],
+            false => [
+                OF_TABLES.to_owned(),
+                format!("other tables, {OF_DATABASE}, {digits}{NEVER}"),
+            ],
+        }
+    }
+
     fn lines(&self) -> Vec<String> {
         if self.is_equal() {
             let rows = self.tables.iter().map(|table| table.source_rows).sum();
-            return vec![format!(
-                "The copy equals the source: {}.",
-                counted(self.tables.len(), rows)
-            )];
+            let size = counted(self.tables.len(), rows);
+            return vec![match self.warnings.len() {
+                0 => format!("The copy equals the source: {size}."),
+                count => format!(
+                    "The copy has the rows of the source: {size}. See the {} above.",
+                    quantity(count as u64, "warning", "warnings")
+                ),
+            }];
         }
         let unequal = Vec::from_iter(self.tables.iter().filter(|table| !table.equal));
         let mut lines = Vec::from_iter(unequal.iter().flat_map(|table| table.lines()));

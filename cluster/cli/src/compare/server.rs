@@ -1,6 +1,7 @@
 //! A connection to one of the two servers, which holds a read-only snapshot.
 
 use std::fmt::Display;
+use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -102,15 +103,39 @@ impl Server {
             url.host_str().unwrap_or_default(),
             connection.opts().tcp_port(),
         );
-        let mut server = Self {
+        Ok(Self {
             side,
             place: format!("{host}:{port}{}", url.path()),
             connection,
-        };
+        })
+    }
+
+    /// Takes the snapshot. Until then, the session has the server's defaults.
+    pub async fn begin(&mut self) -> Result<(), Failure> {
         for setting in SETTINGS {
-            server.each_row(setting, &mut |_| {}).await?;
+            self.each_row(setting, &mut |_| {}).await?;
         }
-        Ok(server)
+        Ok(())
+    }
+
+    /// Returns true if the other session sees a named lock that this one takes for its database.
+    pub async fn shares_database(&mut self, other: &mut Self) -> bool {
+        // The locks of MySQL belong to a server, and those of Tidegate to a database, which may have two names.
+        let name = format!(
+            "MD5(CONCAT('{:x}', IF(@@version_comment = 'Tidegate', '', DATABASE())))",
+            RandomState::new().hash_one(())
+        );
+        let is_taken = self.answer(&format!("SELECT GET_LOCK({name}, 0)")).await == "1";
+        let is_seen =
+            is_taken && other.answer(&format!("SELECT IS_FREE_LOCK({name})")).await == "0";
+        self.answer(&format!("SELECT RELEASE_LOCK({name})")).await;
+        is_seen
+    }
+
+    /// Returns the only value of a query. It is empty if the query fails.
+    async fn answer(&mut self, sql: &str) -> String {
+        let rows = self.texts::<1>(sql).await.unwrap_or_default();
+        rows.as_flattened().concat()
     }
 
     /// Hands over the rows of a query as they arrive.

@@ -4,11 +4,12 @@ use mysql_async::ServerError;
 use serde::Serialize;
 
 use super::outline::Outline;
-use super::script::Statement;
+use super::script::{Statement, shown};
+use super::warnings::{Kind, Warning};
+use crate::figures::quantity;
 use crate::{Exit, Output, terminal};
 
 const FINDINGS_MAX: usize = 1000;
-const SHOWN_BYTES: usize = 80;
 
 /// These errors say that a database, a table or a routine does not exist.
 const MISSING: [u16; 6] = [1049, 1051, 1146, 1305, 1356, 1824];
@@ -23,6 +24,13 @@ pub(super) struct Findings {
     pub stopped: Option<String>,
     refused: Vec<Finding>,
     unchecked: Vec<Place>,
+    /// So many stored programs and views have been tried.
+    pub programs: u64,
+    pub views: u64,
+    /// In the order of their lines.
+    warnings: Vec<Warning>,
+    /// The procedures whose caller needs that role.
+    pub needs_schema_role: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -116,7 +124,20 @@ impl Findings {
         true
     }
 
-    pub fn exit(&self) -> Exit {
+    pub fn warn(&mut self, warning: Warning) {
+        let at = self.warnings.partition_point(|it| it.line <= warning.line);
+        self.warnings.insert(at, warning);
+    }
+
+    pub fn exit(&self, is_strict: bool) -> Exit {
+        match self.load_exit() {
+            exit if !is_strict || self.warnings.is_empty() || exit == Exit::Failure => exit,
+            _ if self.warnings.iter().all(|it| it.kind == Kind::Untried) => Exit::Inconclusive,
+            _ => Exit::Failure,
+        }
+    }
+
+    pub fn load_exit(&self) -> Exit {
         if !self.refused.is_empty() {
             Exit::Failure
         } else if self.stopped.is_some() || !self.unchecked.is_empty() {
@@ -161,28 +182,36 @@ impl Findings {
             lines.push(format!("{name}:{line}: {statement}"));
             lines.push("    The check runs no client command and reads no other file. Put the statements into the dump.".to_owned());
         }
+        lines.extend(self.warnings.iter().map(|it| it.text(name)));
         lines.extend(self.stopped.clone());
+        if !self.needs_schema_role.is_empty() {
+            lines.push(format!(
+                "These procedures create, alter or drop tables, so their caller needs a token with `--role schema`: {}.",
+                self.needs_schema_role.join(", ")
+            ));
+        }
         if self.needs_named_databases {
             lines.push(
                 "The dump creates a database: run `tidegate db enable` before the load.".to_owned(),
             );
         }
-        lines.push(match self.exit() {
+        lines.push(match self.load_exit() {
             Exit::Success => format!("The dump loads: all {} statements pass.", self.statements),
             Exit::Failure => {
                 "The dump does not load. Correct these statements, and check it again.".to_owned()
             }
             _ => "Nothing was refused, but a part of the dump was not checked.".to_owned(),
         });
+        if self.programs + self.views > 0 || !self.warnings.is_empty() {
+            lines.push(format!(
+                "The check has tried {} and {}, and has {}.",
+                quantity(self.programs, "stored program", "stored programs"),
+                quantity(self.views, "view", "views"),
+                quantity(self.warnings.len() as u64, "warning", "warnings"),
+            ));
+        }
         lines
     }
-}
-
-fn shown(text: &[u8]) -> String {
-    let text = text.trim_ascii();
-    let head = String::from_utf8_lossy(&text[..text.len().min(SHOWN_BYTES)]);
-    let dots = if text.len() > SHOWN_BYTES { "…" } else { "" };
-    Vec::from_iter(head.split_whitespace()).join(" ") + dots
 }
 
 fn remedy(error: &ServerError) -> &'static str {

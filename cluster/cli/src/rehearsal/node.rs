@@ -9,13 +9,18 @@ use std::time::{Duration, Instant};
 
 use mysql_async::prelude::Queryable;
 use mysql_async::{Conn, Error, OptsBuilder, ServerError};
+use serde_json::json;
 use tidegate_backup::scratch::Scratch;
+use tidegate_engine::Value;
 use tidegate_front::local::SOCKET;
+use tidegate_mysql_schema::definitions::Definitions;
+use tidegate_mysql_schema::introducer::STORED_WIDER;
 
 use crate::Failure;
 use crate::address::Node;
 
 const START_MAX: Duration = Duration::from_secs(60);
+const DEFAULT: &str = "tidegate";
 
 /// The limits of statements are the defaults. Those of transactions allow for a slow pipe.
 const SERVE: &str = "serve --until-stdin-closes --node-id=check --cluster-name=check --role=primary --data-dir=d \
@@ -26,6 +31,7 @@ const SERVE: &str = "serve --until-stdin-closes --node-id=check --cluster-name=c
 
 /// The fields are dropped in this order, so the process ends before its directory is removed.
 pub(super) struct PrivateNode {
+    /// This session loads the dump.
     connection: Conn,
     _process: Process,
     scratch: Scratch,
@@ -72,10 +78,52 @@ impl PrivateNode {
 
     /// Runs a statement, and returns the node's objection if it has one.
     pub async fn refusal(&mut self, sql: &[u8]) -> Result<Option<ServerError>, Error> {
-        match self.connection.query_drop(sql).await {
-            Ok(()) => Ok(None),
-            Err(Error::Server(error)) => Ok(Some(error)),
-            Err(error) => Err(error),
+        refusal_on(&mut self.connection, sql).await
+    }
+
+    /// Returns the number and the text of each warning of the last statement. A wider character set harms nobody.
+    pub async fn warnings(&mut self) -> Result<Vec<(u16, String)>, Error> {
+        if self.connection.get_warnings() == 0 {
+            return Ok(Vec::new());
+        }
+        let all: Vec<(String, u16, String)> = self.connection.query("SHOW WARNINGS").await?;
+        let kept = all
+            .into_iter()
+            .filter(|(level, _, text)| level == "Warning" && !text.ends_with(STORED_WIDER));
+        Ok(kept.map(|(_, code, message)| (code, message)).collect())
+    }
+
+    /// Returns the database that the dump has selected.
+    pub async fn database(&mut self) -> Result<String, Error> {
+        let name: Option<Option<String>> = self.connection.query_first("SELECT DATABASE()").await?;
+        Ok(name.flatten().unwrap_or_else(|| DEFAULT.to_owned()))
+    }
+
+    /// Opens another session.
+    pub async fn connect_to(&self, database: &str) -> Result<Conn, Error> {
+        let options = OptsBuilder::from_opts(self.connection.opts().clone());
+        Conn::new(options.db_name(Some(database))).await
+    }
+
+    /// Returns the schema of a database, or `None` if the dump has dropped that again.
+    pub async fn definitions(&self, database: &str) -> Result<Option<Definitions>, Failure> {
+        let node = local(self.scratch.dir())?.in_database(&database.to_lowercase())?;
+        let asks = Definitions::QUERIES.map(|sql| json!({"type": "execute", "stmt": {"sql": sql}}));
+        let body = json!({"requests": [asks[0], asks[1], {"type": "close"}]});
+        let (status, text) = node.post("/v2/pipeline", body.to_string()).await?;
+        let answer: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+        let rows = |at: usize| -> Option<Vec<Vec<Value>>> {
+            let cell =
+                |it: &serde_json::Value| it["value"].as_str().map_or(Value::Null, Value::from);
+            let rows = answer["results"][at]["response"]["result"]["rows"].as_array()?;
+            rows.iter()
+                .map(|row| Some(row.as_array()?.iter().map(cell).collect()))
+                .collect()
+        };
+        match (rows(0), rows(1)) {
+            (Some(schema), Some(own)) => Ok(Some(Definitions::read([&schema, &own]))),
+            _ if status == 404 => Ok(None),
+            _ => Err(Failure::failed(node.unexpected("", status, &text))),
         }
     }
 
@@ -83,8 +131,21 @@ impl PrivateNode {
         log_in(self.scratch.dir())
     }
 
-    pub async fn close(self) {
-        self.connection.disconnect().await.ok();
+    /// Ends the transaction and the locks that the dump has left.
+    pub async fn leave(&mut self) {
+        self.connection.reset().await.ok();
+    }
+}
+
+/// Runs a statement, and returns the node's objection if it has one.
+pub(super) async fn refusal_on(
+    connection: &mut Conn,
+    sql: &[u8],
+) -> Result<Option<ServerError>, Error> {
+    match connection.query_drop(sql).await {
+        Ok(()) => Ok(None),
+        Err(Error::Server(error)) => Ok(Some(error)),
+        Err(error) => Err(error),
     }
 }
 
@@ -135,14 +196,17 @@ fn command(dir: &Path, words: &str) -> io::Result<Command> {
     Ok(command)
 }
 
+fn local(dir: &Path) -> Result<Node, Failure> {
+    Node::new(&format!("unix:{}/d/{SOCKET}", dir.display()))
+}
+
 async fn connect(dir: &Path, token: &str) -> Result<Conn, Failure> {
-    let node = Node::new(&format!("unix:{}/d/{SOCKET}", dir.display()))?;
-    crate::db::order(&node, "enable", &serde_json::json!({})).await?;
+    crate::db::order(&local(dir)?, "enable", &json!({})).await?;
     let options = OptsBuilder::default()
         .socket(Some(format!("{}/mysql.sock", dir.display())))
         .user(Some("root"))
         .pass(Some(token))
-        .db_name(Some("tidegate"))
+        .db_name(Some(DEFAULT))
         .prefer_socket(false);
     Conn::new(options).await.map_err(Failure::failed)
 }

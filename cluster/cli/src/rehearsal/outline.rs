@@ -22,6 +22,8 @@ pub(super) struct Outline {
     kind: String,
     /// The name has no quotes and no database. It is empty if the statement names no object.
     pub name: String,
+    /// The database, if the name has one.
+    pub database: Option<String>,
     pub reads_local_file: bool,
 }
 
@@ -43,12 +45,12 @@ impl Outline {
             .map(|word| word.to_uppercase())
             .unwrap_or_default();
         let name = rest.find(|word| !is_among(word, &["IF", "NOT", "EXISTS"]));
-        let name = name
-            .and_then(|name| name.rsplit('.').next())
-            .unwrap_or_default();
+        let parts = name.into_iter().flat_map(|name| name.rsplit('.'));
+        let mut parts = parts.map(|part| part.trim_matches(['`', '"']).to_owned());
         Self {
             reads_local_file: verb == "LOAD" && words.iter().any(|word| is_among(word, &["LOCAL"])),
-            name: name.trim_matches(['`', '"']).to_owned(),
+            name: parts.next().unwrap_or_default(),
+            database: parts.next(),
             verb,
             kind,
         }
@@ -56,6 +58,10 @@ impl Outline {
 
     pub fn creates(&self, kind: &str) -> bool {
         self.verb == "CREATE" && self.kind == kind
+    }
+
+    pub fn defines_table(&self) -> bool {
+        matches!(&*self.verb, "CREATE" | "ALTER") && self.kind == "TABLE"
     }
 
     pub fn is_named_in(&self, message: &str) -> bool {

@@ -192,3 +192,12 @@ impl Script {
         true
     }
 }
+
+/// Returns the beginning of a statement on one line.
+pub(super) fn shown(text: &[u8]) -> String {
+    const SHOWN_BYTES: usize = 80;
+    let text = text.trim_ascii();
+    let head = String::from_utf8_lossy(&text[..text.len().min(SHOWN_BYTES)]);
+    let dots = if text.len() > SHOWN_BYTES { "…" } else { "" };
+    Vec::from_iter(head.split_whitespace()).join(" ") + dots
+}

@@ -179,12 +179,17 @@ impl Body {
         leaves.into_iter().map(|leaf| &*leaf.statement)
     }
 
-    /// Returns the names of the procedures that it calls.
-    pub fn procedures(&self) -> impl Iterator<Item = &str> {
+    /// Returns its CALL statements.
+    pub fn calls(&self) -> impl Iterator<Item = &Call> {
         self.operations.iter().filter_map(|it| match it {
-            Operation::Call(call) => Some(call.name.as_str()),
+            Operation::Call(call) => Some(call),
             _ => None,
         })
+    }
+
+    /// Returns the names of the procedures that it calls.
+    pub fn procedures(&self) -> impl Iterator<Item = &str> {
+        self.calls().map(|call| call.name.as_str())
     }
 
     /// Returns true if it writes, sets a variable of the session or calls a procedure.

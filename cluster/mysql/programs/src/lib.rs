@@ -8,6 +8,7 @@
 //! | `body`, `leaf`, `condition` | operations; statements, expressions and variables; what handlers catch |
 //! | `reader`, `places` | the grammar; where a name can be a variable |
 //! | `machine` | variables, jumps and handlers of one run |
+//! | `trial` | each statement in a form that can run alone |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -17,9 +18,11 @@ mod leaf;
 mod machine;
 mod places;
 mod reader;
+mod trial;
 
 pub use body::{Argument, Body, Call, Field, Item, Operation, Signal, Target};
 pub use condition::Condition;
 pub use leaf::{Expression, Leaf, Local};
 pub use machine::Machine;
-pub use reader::{check, compile, compile_command};
+pub use reader::{check, compile, compile_command, trials};
+pub use trial::Trial;

@@ -46,7 +46,10 @@ impl Translator<'_> {
                 ),
             ],
             // A transaction that ran again would get other ids. The engine's function pins it.
-            "uuid_short" => vec![self.random_digits(), Sql::fixed("uuid4()")],
+            "uuid_short" => {
+                self.statement.short_ids += 1;
+                vec![self.random_digits(), Sql::fixed("uuid4()")]
+            }
             "uuid_to_bin" | "bin_to_uuid" => vec![
                 bytes(&args[0]),
                 args.get(1).map_or(Sql::null(), |swaps| {

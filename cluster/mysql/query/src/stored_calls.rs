@@ -108,6 +108,7 @@ impl Translator<'_> {
         if self.site.is_write && self.statement.fit.is_none() {
             return Err(call_in_write());
         }
+        let short_ids = self.statement.short_ids;
         let (args, result) = (self.expressions(args)?, table_of_variable(returns));
         let Some(fit) = self.statement.fit else {
             // The definition of a view needs only the type.
@@ -117,9 +118,11 @@ impl Translator<'_> {
             );
             return Ok(self.read_as(&result, sql).over(&args));
         };
-        if args.iter().any(|it| it.sql.has(Trait::Random)) {
+        // Each round draws the same random values, but may count differently.
+        let may_count = self.statement.variables.is_some() || self.statement.short_ids > short_ids;
+        if may_count && args.iter().any(|it| it.sql.has(Trait::Random)) {
             return Err(MysqlError::unsupported(
-                "a random or assigned value as the argument of a stored function here",
+                "UUID_SHORT() or an assigned variable as the argument of a stored function here",
             ));
         }
         let (mut all, is_strict) = (

@@ -75,6 +75,8 @@ pub struct StatementState<'a> {
     pub has_single_calls: bool,
     /// The numbers of those calls, in the order of their translation.
     pub(super) call_places: HashMap<String, usize>,
+    /// How many calls of `UUID_SHORT()` have been translated.
+    pub(super) short_ids: usize,
     /// Done so far: see [`super::budget`].
     pub(super) work: Cell<usize>,
 }
@@ -136,6 +138,7 @@ impl<'a> Translator<'a> {
                 has_unchecked_types: false,
                 has_single_calls: false,
                 call_places: HashMap::new(),
+                short_ids: 0,
                 work: Cell::new(0),
             },
             scopes: Vec::new(),

@@ -5,6 +5,9 @@ use tidegate_mysql_functions::latin1;
 
 use crate::types::MysqlError;
 
+/// The warning for columns in a narrower character set than `utf8mb4` ends with these words.
+pub const STORED_WIDER: &str = "are stored as utf8mb4, and accept any character";
+
 /// The character set that a constant says it is in: `_latin1'x'`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Introducer {

@@ -12,8 +12,7 @@ use crate::definition::ColumnDefinition;
 use crate::error::MysqlError;
 use crate::quoting::unquoted;
 
-pub use declaration::declared;
-pub(crate) use declaration::type_text;
+pub use declaration::{declared, type_text};
 
 /// The name of a program's row begins with this text. The engine allows no table such a name.
 pub const ROW_PREFIX: &str = "sqlite_program ";

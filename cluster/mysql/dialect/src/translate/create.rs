@@ -500,7 +500,7 @@ fn warn_of_charsets(new: &Table, old: Option<&Table>) {
     });
     if let Some(name) = first {
         warnings::warn_only(errors::UNKNOWN_ERROR, || {
-            format!("Columns in {name} are stored as utf8mb4, and accept any character")
+            format!("Columns in {name} {}", crate::introducer::STORED_WIDER)
         });
     }
 }

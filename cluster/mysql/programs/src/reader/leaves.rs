@@ -15,6 +15,7 @@ use super::{Meaning, Read, Reader, fail};
 use crate::body::{Field, Target};
 use crate::leaf::{Expression, Leaf, Local, OPERATORS, SELECT, Simple};
 use crate::places::{self, Place};
+use crate::trial::Trial;
 
 /// Each use of a variable repeats its type, which can be a long ENUM.
 const TYPED_BYTES_MAX: usize = 16 << 20;
@@ -24,6 +25,8 @@ const TYPED_BYTES_MAX: usize = 16 << 20;
 pub(super) struct Draft {
     pub text: String,
     inputs: Vec<Input>,
+    /// The place of its first token in the body, unless it is not worth a [`Trial`].
+    at: Option<usize>,
 }
 
 struct Input {
@@ -160,6 +163,7 @@ impl Reader<'_> {
     pub(super) fn write(&mut self, draft: &mut Draft, tokens: &[Token<'_>], plain: usize) -> Read {
         let places = [vec![Place::Other; plain], places::of(&tokens[plain..])].concat();
         let (text, mut at) = (self.text, 0);
+        draft.at = draft.at.or(tokens.first().map(|it| it.at));
         while let Some(token) = tokens.get(at) {
             if at > 0 {
                 let gap = &text[tokens[at - 1].end()..token.at];
@@ -231,9 +235,13 @@ impl Reader<'_> {
             }
         }
         self.body.has_effects |= !statement.assigned.is_empty();
+        let inputs = Vec::from_iter(draft.inputs.iter().map(|it| it.local));
+        if let (Some(trials), Some(at)) = (&mut self.trials, draft.at) {
+            trials.push(Trial::new(at, &draft.text, self.rules, &self.body, &inputs));
+        }
         Ok(Leaf {
             statement: Box::new(statement),
-            inputs: draft.inputs.iter().map(|it| it.local).collect(),
+            inputs,
         })
     }
 
@@ -244,9 +252,11 @@ impl Reader<'_> {
         self.scan(&draft)
     }
 
+    /// Scans tokens that are not a statement.
     pub(super) fn verbatim(&mut self, range: Range<usize>) -> Read<Leaf> {
-        let tokens = self.tokens[range].to_vec();
-        self.leaf(&tokens, tokens.len())
+        let (tokens, mut draft) = (self.tokens[range].to_vec(), Draft::default());
+        self.write(&mut draft, &tokens, tokens.len())?;
+        self.scan(&Draft { at: None, ..draft })
     }
 
     /// Returns the expression that consists of these texts, each followed by its tokens, and of `end`.
@@ -257,7 +267,7 @@ impl Reader<'_> {
     ) -> Read<Expression> {
         let mut draft = Draft {
             text: SELECT.to_owned(),
-            inputs: Vec::new(),
+            ..Draft::default()
         };
         for (before, range) in parts {
             let tokens = self.tokens[range.clone()].to_vec();
@@ -265,6 +275,12 @@ impl Reader<'_> {
             self.write(&mut draft, &tokens, 0)?;
         }
         draft.text += end;
+        if let [(_, only)] = parts
+            && self.trials.is_some()
+            && self.simple(only.clone()).is_some()
+        {
+            draft.at = None;
+        }
         if self.table.is_some() {
             super::locking::share_subqueries(&mut draft.text, self.rules);
         }

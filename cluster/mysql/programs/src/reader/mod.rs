@@ -22,6 +22,7 @@ use tidegate_mysql_wire::tokens::{Token, Tokens};
 use crate::body::{Body, Operation};
 use crate::condition::Pattern;
 use crate::leaf::Local;
+use crate::trial::Trial;
 
 /// The most variables, conditions and cursors that are visible at once, and the most conditions of a block's handlers.
 const NAMES_MAX: usize = 1_000;
@@ -37,7 +38,24 @@ pub fn check(program: &Program, table: Option<&Table>) -> Result<(), MysqlError>
 
 /// Reads the body of a program. A trigger needs its table.
 pub fn compile(program: &Program, table: Option<&Table>) -> Result<Body, MysqlError> {
+    read(program, table, None)
+}
+
+/// Reads the body of a program, and returns it with its statements and expressions in the order of its text.
+pub fn trials(program: &Program, table: Option<&Table>) -> Result<(Body, Vec<Trial>), MysqlError> {
+    let mut all = Vec::new();
+    let body = read(program, table, Some(&mut all))?;
+    all.sort_by_key(|it| it.at);
+    Ok((body, all))
+}
+
+fn read<'a>(
+    program: &'a Program,
+    table: Option<&'a Table>,
+    trials: Option<&'a mut Vec<Trial>>,
+) -> Read<Body> {
     let mut reader = Reader::new(&program.body, SqlMode::read(&program.sql_mode)?.0.rules)?;
+    reader.trials = trials;
     (reader.program, reader.table) = (Some(program), table);
     for parameter in &program.parameters {
         reader.add_variable(parameter.column.clone())?;
@@ -106,6 +124,8 @@ struct Reader<'a> {
     bound: usize,
     /// The length of the types that stand in the leaves.
     typed_bytes: usize,
+    /// If this is present, it gains each leaf that is more than a constant or a variable.
+    trials: Option<&'a mut Vec<Trial>>,
 }
 
 impl<'a> Reader<'a> {

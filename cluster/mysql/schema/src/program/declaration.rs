@@ -68,7 +68,7 @@ pub(super) fn of_tokens(
 }
 
 /// Returns the text that [`declared`] reads.
-pub(crate) fn type_text(column: &ColumnDefinition, database_collation: &str) -> String {
+pub fn type_text(column: &ColumnDefinition, database_collation: &str) -> String {
     let text = column.kind.text();
     match (&column.charset, &column.collation) {
         (Some(charset), Some(collation))
