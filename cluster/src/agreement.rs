@@ -60,6 +60,8 @@ fn meaning(path: &str, config: &Config, extra: &Extra) -> Option<Value> {
         "databases.restrict_jwts" => json!(databases.restrict_jwts),
         "databases.host_suffix" => json!(databases.host_suffix),
         "mysql.database" => json!(config.mysql.database),
+        "mysql.time_zone" => json!(extra.mysql_time_zone.to_lowercase()),
+        "mysql.sql_mode" => json!(extra.mysql_sql_mode.to_lowercase()),
         // A digest of the place would confirm a guess of it. The alarm `archive_not_shared` compares the places.
         "backup.to" => json!(backup.map(|it| it.to.starts_with(BUCKET))),
         "backup.every" => micros(backup?.pace.every),

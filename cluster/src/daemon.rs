@@ -136,7 +136,7 @@ async fn serve(
     let client = bind(config.listen.client)?;
     let peer = placing::bind(config.listen.peer)?;
     let health = placing::bind(config.listen.health)?;
-    let mysql = mysql::Sockets::bind(&config.mysql, extra.mysql_socket_mode)?;
+    let mysql = mysql::Sockets::bind(&config.mysql, extra)?;
     let node = Node::new(config, extra, sizes)?;
     node.serve_health(health);
     node.retain_for_feed(extra.changes_retention);

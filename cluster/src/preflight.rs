@@ -11,6 +11,7 @@ use tidegate_node::options::to_usize;
 use tidegate_node::{capacity, scratch};
 
 use crate::autosize::{Limits, Sizes};
+use crate::front::mysql::NodeDefaults;
 use crate::guards::Guards;
 use crate::telemetry;
 
@@ -18,6 +19,11 @@ use crate::telemetry;
 pub(crate) fn problems(config: &Config, extra: &Extra, is_strict: bool) -> Vec<Problem> {
     let mut all = Vec::new();
     all.extend(problem("log.level", telemetry::filter(&config.log)));
+    all.extend(
+        NodeDefaults::of(extra)
+            .err()
+            .map(|(place, message)| Problem { place, message }),
+    );
     if !is_strict {
         return all;
     }

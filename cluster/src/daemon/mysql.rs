@@ -7,8 +7,8 @@ use std::sync::Arc;
 use tokio::net::{TcpListener, UnixListener, UnixSocket};
 
 use super::{Error, Node, bind};
-use crate::config::MysqlConfig;
-use crate::front::mysql::{MysqlServer, serve, sweep};
+use crate::config::{Extra, MysqlConfig};
+use crate::front::mysql::{MysqlServer, NodeDefaults, serve, sweep};
 
 /// The kernel lowers it to `net.core.somaxconn`.
 const BACKLOG: u32 = 65_535;
@@ -17,12 +17,15 @@ const BACKLOG: u32 = 65_535;
 pub(super) struct Sockets {
     port: Option<TcpListener>,
     socket: Option<UnixListener>,
+    defaults: NodeDefaults,
 }
 
 impl Sockets {
-    pub(super) fn bind(config: &MysqlConfig, mode: Option<u32>) -> Result<Self, Error> {
-        let socket = config.socket.as_deref();
+    pub(super) fn bind(config: &MysqlConfig, extra: &Extra) -> Result<Self, Error> {
+        let (socket, mode) = (config.socket.as_deref(), extra.mysql_socket_mode);
         Ok(Self {
+            defaults: NodeDefaults::of(extra)
+                .map_err(|(key, why)| Error::Unsupported(format!("{key}: {why}")))?,
             port: config.address.map(bind).transpose()?,
             socket: socket.map(|path| bind_socket(path, mode)).transpose()?,
         })
@@ -53,7 +56,8 @@ impl Node {
         let Some(front) = self.frontend.get() else {
             return;
         };
-        let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone());
+        let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone())
+            .with_defaults(sockets.defaults.clone());
         let server = Arc::new(match self.databases.get() {
             Some(databases) => server.with_databases(databases.clone(), self.tunnels.clone()),
             None => server,

@@ -26,7 +26,7 @@ T = TypeVar("T")
 MARIADB = ("--innodb-log-file-size=16M", "--innodb-file-per-table=0", "--innodb-flush-method=nosync", "--debug-no-sync")
 # After this time, the shortest script so far is reported.
 SHRINKING_SECONDS = 30
-COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE")
+COUNTED = ("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "EXECUTE", "CREATE TABLE copied", "CREATE TEMPORARY")
 # MariaDB has its own number for a failed CHECK.
 SYNONYMS = {"error 4025": "error 3819"}
 # A statement that both reject for its syntax, or for a missing table or routine, tests nothing.

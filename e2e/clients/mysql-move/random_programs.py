@@ -13,7 +13,7 @@ from typing import NamedTuple
 TABLES = ["a", "b", "c"]
 EVENTS = ["INSERT", "UPDATE", "DELETE"]
 RESET = [
-    "DROP TABLE IF EXISTS c, c_2, b, b_2, a, a_2, fired, totals, numbered",
+    "DROP TABLE IF EXISTS c, c_2, b, b_2, a, a_2, fired, totals, numbered, copied",
     "DROP VIEW IF EXISTS computed",
     "DROP FUNCTION IF EXISTS packed",
     *(f"DROP {kind} IF EXISTS {kind[0].lower()}{n}" for kind in ("FUNCTION", "PROCEDURE") for n in range(2)),
@@ -273,6 +273,22 @@ class Grammar:
             f"DELETE FROM {table} {chosen}",
         )
 
+    def copy(self, table: str) -> list[str]:
+        """Fills a new table with the results of functions. Each row must get a random value of its own."""
+        kind = self.pick("TABLE", "TEMPORARY TABLE")
+        own = self.pick("", "(PRIMARY KEY (id))", "(n INT NOT NULL, w INT DEFAULT 7)", "(UNIQUE (mark))")
+        columns = f"id, f0({self.pick('v', self.drawn('v'))}) AS n, packed(UUID()) AS mark"
+        source = self.pick(table, f"(SELECT id, MAX(v) AS v FROM {table} GROUP BY id) s")
+        query = f"SELECT {columns} FROM {source} WHERE {self.condition(['id'])} ORDER BY id"
+        return [
+            f"CREATE {kind} copied {own} {query}",
+            f"CREATE {kind} IF NOT EXISTS copied (id INT, n INT, mark BINARY(16))",
+            f"INSERT INTO copied (id, n, mark) SELECT id + 200, 1, packed(UUID()) FROM {table}",
+            "SELECT id, n, LENGTH(mark) FROM copied ORDER BY id",
+            "SELECT COUNT(DISTINCT mark) FROM copied",
+            f"DROP {kind} copied",
+        ]
+
     def action(self, table: str) -> list[Step]:
         write, key, rows = self.write(table), self.key(), rows_of(table)
         if self.draw.random() < 0.06:
@@ -295,6 +311,7 @@ class Grammar:
             [f"SELECT id, f1(v), f0(f1(u)) FROM {table} WHERE {self.condition(['id', 'f0(v)'])} ORDER BY id"],
             ["SELECT n, COUNT(*), SUM(f1(id)) FROM computed GROUP BY n ORDER BY n"],
             [f"SELECT COUNT(DISTINCT packed(UUID())), SUM(f1({self.drawn('id')})) FROM {table}"],
+            *[self.copy(table)] * 2,
             ["BEGIN", write],
             ["BEGIN", self.write(table), "SAVEPOINT s", write, "ROLLBACK TO s", rows],
             [FIRED, self.pick("COMMIT", "ROLLBACK")],

@@ -75,14 +75,11 @@ class Definitions(Compared):
         source, copy = (f"{HOST}:{port}/zoo" for port in ports)
         dump = self.client("mariadb-dump", ports[0], "--routines", "--databases", "zoo")
         self.client("mariadb", ports[1], given=dump)
-        self.ours.run("ALTER DATABASE zoo COLLATE utf8mb4_general_ci")
-        self.addCleanup(self.theirs.run, "SET GLOBAL time_zone = DEFAULT, sql_mode = DEFAULT")
-        self.theirs.run("SET GLOBAL time_zone = '+02:00'")
+        self.ours.run("ALTER DATABASE zoo COLLATE utf8mb4_general_ci SET time_zone = 'Europe/London'")
         found = [it.split(" differs")[0] for it in self.warnings(source, copy)]
         self.assertEqual(found, [f"The default {it}" for it in ("collation of the database", "sql_mode", "time_zone")])
-        mode = self.ours.value("SELECT @@sql_mode")
-        self.theirs.run(f"SET GLOBAL time_zone = '+00:00', sql_mode = '{mode}'")
-        self.ours.run("ALTER DATABASE zoo COLLATE utf8mb4_bin")
+        mode = self.theirs.value("SELECT @@sql_mode")
+        self.ours.run(f"ALTER DATABASE zoo COLLATE utf8mb4_bin SET time_zone = '+00:00', sql_mode = '{mode}'")
         self.assertEqual(self.warnings(source, copy), [])
         for old, new, words in EDITS:
             with self.subTest(words):

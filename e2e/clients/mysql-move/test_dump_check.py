@@ -138,3 +138,10 @@ class Check(unittest.TestCase):
         self.assertIn("was not tried", self.check(dump, 0))
         self.check(dump, 2, "--strict")
         self.check(GOOD, 0, "--strict")
+
+    def test_a_foreign_key_that_mysql_discards_is_a_warning(self) -> None:
+        dump = b"""CREATE TABLE a (id INT PRIMARY KEY, t TEXT) CHARSET latin1;
+            CREATE TABLE b (a INT, FOREIGN KEY (a) REFERENCES a (id)) ENGINE = MyISAM"""
+        [warning] = json.loads(self.check(dump, 0, "--output=json"))["warnings"]
+        self.assertEqual((warning["line"], warning["object"]), (2, "table b"))
+        self.assertIn("MyISAM", self.check(dump, 1, "--strict"))

@@ -125,6 +125,29 @@ class Functions(Compared):
             )
         self.assertIn("UUID_SHORT", self.refused("SELECT echo(UUID_SHORT(), n) FROM items"))
 
+    def test_a_new_table_takes_the_results_of_functions(self) -> None:
+        self.same(
+            "CREATE TABLE prices (id INT PRIMARY KEY, price DECIMAL(6,2))",
+            "INSERT prices VALUES (1, 1.5), (2, NULL), (3, 4)",
+            "CREATE FUNCTION share(x INT) RETURNS DECIMAL(8,3) RETURN (SELECT price / 8 FROM prices WHERE id = x)",
+            "CREATE PROCEDURE stage(k INT) CREATE TEMPORARY TABLE made SELECT k, share(id) FROM prices WHERE id >= k",
+        )
+        query = "SELECT id, share(id) AS s FROM prices ORDER BY id"
+        for session in (self.ours, self.through_replica):
+            for begin in "DO 0", "BEGIN":
+                for create in (
+                    f"CREATE TABLE made {query}",
+                    f"CREATE TEMPORARY TABLE made (serial INT AUTO_INCREMENT PRIMARY KEY, KEY (s)) {query}",
+                    f"CREATE TABLE made (s DECIMAL(8,3) NOT NULL) {query}",
+                    "CREATE TEMPORARY TABLE made (UNIQUE (s)) SELECT share(1) AS s FROM prices",
+                    "CALL stage(2)",
+                ):
+                    with self.subTest(create, begin=begin):
+                        self.same("DROP TABLE IF EXISTS made", begin, create, "COMMIT", "SELECT * FROM made", on=session)
+            self.same("DROP TABLE IF EXISTS made", on=session)
+        self.same("CREATE TABLE made (a INT)", f"CREATE OR REPLACE TABLE made {query}", "SELECT * FROM made")
+        self.refused(f"CREATE TABLE ruled (CHECK (share(id) > 0)) {query}")
+
     def test_a_query_has_one_time_and_one_snapshot(self) -> None:
         self.same(
             "CREATE TABLE counter AS SELECT 1 AS n",

@@ -1,6 +1,7 @@
 """Runs the commands of docs/move-from-mysql.md."""
 
 from harness import guides
+from harness.mysql import MySql
 from harness.ports import HOST
 from moving import Compared, reference
 
@@ -14,10 +15,11 @@ export MYSQL_PWD=secret TIDEGATE_SOURCE_PASSWORD=secret TIDEGATE_COPY_PASSWORD=s
 class Guide(Compared):
     def test_there_and_back(self) -> None:
         self.addCleanup(
-            self.theirs.script, "SET GLOBAL read_only = OFF", "DROP DATABASE shop"
+            self.theirs.script, "SET GLOBAL read_only = OFF, time_zone = DEFAULT", "DROP DATABASE shop"
         )
         self.theirs.script(
-            "CREATE DATABASE shop",
+            "SET GLOBAL time_zone = '+02:00'",
+            "CREATE DATABASE shop COLLATE utf8mb4_bin",
             "USE shop",
             "CREATE TABLE stores (id SERIAL, name TEXT, place POINT NOT NULL, SPATIAL KEY (place))",
             "CREATE TABLE audit (name TEXT)",
@@ -40,3 +42,6 @@ class Guide(Compared):
         self.assertEqual(len(steps), 5)
         for step in steps:
             step.run(self.primary.directory, PROGRAMS)
+        moved = self.enterContext(MySql(self.replica.mysql_port))
+        self.same("USE shop", "SELECT @@sql_mode, @@collation_database", on=moved)
+        self.assertEqual(moved.value("SELECT HOUR(FROM_UNIXTIME(0))"), 2)

@@ -1,6 +1,7 @@
 //! A plan, with what its session needs for warnings and counts.
 
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use sqlparser::ast::{
     Expr, ObjectName, ObjectNamePart, SetExpr, Statement, Value, visit_relations,
@@ -54,6 +55,8 @@ pub struct Outline {
     pub titles: Vec<(usize, Title)>,
     /// It fires triggers or calls stored functions, and can only run this way. Its [`Plan`] is a refusal.
     pub by_row: Option<Box<RowPlan>>,
+    /// The write that follows the steps of a CREATE TABLE … SELECT with stored functions, in their transaction.
+    pub filling: Option<Arc<Translation>>,
 }
 
 /// What a statement does.
@@ -82,7 +85,7 @@ impl Translation {
         let (plan, warnings, failure) = warnings::collect_with_failure(|| translate(&mut outline));
         let plan = plan.and_then(|plan| outline.check(failure).map(|()| plan));
         if plan.is_err() {
-            outline.by_row = None;
+            (outline.by_row, outline.filling) = (None, None);
         }
         Self {
             plan: plan.unwrap_or_else(Plan::Refuse),
@@ -113,6 +116,17 @@ impl From<Plan> for Translation {
 }
 
 impl Outline {
+    /// Returns the write that takes these rows for a statement with this outline.
+    pub(crate) fn filled_by(&self, rows: RowPlan) -> Arc<Translation> {
+        Arc::new(Translation {
+            outline: Self {
+                by_row: Some(Box::new(rows)),
+                ..self.clone()
+            },
+            ..Plan::Nothing.into()
+        })
+    }
+
     /// The error of a strict write for which a conversion has warned.
     pub fn check(&self, failure: Option<String>) -> Result<(), MysqlError> {
         let failure = failure.filter(|_| self.is_strict);

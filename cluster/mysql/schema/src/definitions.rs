@@ -4,7 +4,7 @@
 //! alike, so each table is first described from its own text, and its definition then adds what still holds.
 //! Foreign keys are always those of that text, where the engine follows renames.
 //!
-//! A view, a stored program and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
+//! A view, a stored program and the database's defaults are only such rows. What release 0.1.0 cannot read of a definition stands
 //! in a comment on its last line, so that it still reads the rest.
 
 mod partial;
@@ -38,6 +38,10 @@ pub const TABLE: &str = tidegate_sql::builtins::DEFINITIONS_TABLE;
 /// The name of the database's row. Its text is the character set and the collation, with a blank between them.
 pub const DATABASE_ROW: &str = "";
 
+/// The row of a variable's default has this text and the variable as its name. The engine allows no table such a name,
+/// and releases up to 0.4.0 pass over the row.
+pub const DEFAULT_PREFIX: &str = "sqlite_default ";
+
 /// Tables as MySQL knows them.
 #[derive(Debug, Clone, Default)]
 pub struct Definitions {
@@ -69,6 +73,8 @@ pub struct Definitions {
     is_entangled: bool,
     /// What ALTER DATABASE has set.
     charset: Charset,
+    /// The defaults that it has given to the variables of sessions, by their names.
+    variables: Arc<BTreeMap<String, String>>,
     /// A member of the cluster may run release 0.1.0.
     has_older_member: bool,
     /// The table that holds definitions is there.
@@ -232,6 +238,10 @@ impl Definitions {
         let mut orphans = Vec::new();
         for row in definitions {
             let (name, definition) = (text(row.first()), text(row.get(1)));
+            if let Some(variable) = name.strip_prefix(DEFAULT_PREFIX) {
+                Arc::make_mut(&mut found.variables).insert(variable.to_owned(), definition);
+                continue;
+            }
             let Some(known) = tables.get_mut(&name.to_lowercase()) else {
                 if let Some((charset, collation)) =
                     definition.split_once(' ').filter(|_| name == DATABASE_ROW)
@@ -564,6 +574,12 @@ impl Definitions {
     /// The default for new tables.
     pub fn charset(&self) -> &Charset {
         &self.charset
+    }
+
+    /// Returns the database's default for a variable of its sessions.
+    #[doc(hidden)]
+    pub fn variable(&self, name: &str) -> Option<&str> {
+        self.variables.get(name).map(String::as_str)
     }
 
     /// True when another client has made a trigger.

@@ -519,9 +519,9 @@ impl Connection {
         if is_comment(text) {
             return Box::pin(self.show(Answer::NOTHING, Form::Text, false)).await;
         }
-        let mut at = self.resume_at;
+        let (mut at, mut scanned_again) = (self.resume_at, None);
         loop {
-            let start = at;
+            let (start, rules) = (at, self.session.rules());
             self.resume_at = at;
             let first_bytes = if start == 0 { text.len() } else { 0 };
             let turn = match first_bytes > STEP_BYTES && !self.transaction.may_hold_locks() {
@@ -549,6 +549,11 @@ impl Connection {
                 return Ok(());
             }
             let environment = self.router().route(&statement, &[], None).await?;
+            // The default `sql_mode` of its database may read it differently.
+            if self.session.rules() != rules && scanned_again.replace(start) != Some(start) {
+                at = start;
+                continue;
+            }
             if start == 0
                 && has_more
                 && !self.session.checks_safety()
@@ -581,13 +586,16 @@ impl Connection {
     }
 
     async fn prepare(&mut self, text: &[u8]) -> Result<(), Broken> {
-        let mut at = 0;
-        let (statement, _held) = aside(text.len() / SCAN_SPEEDUP, || self.scan(text, &mut at))?;
+        let (mut at, rules) = (0, self.session.rules());
+        let (mut statement, _held) = aside(text.len() / SCAN_SPEEDUP, || self.scan(text, &mut at))?;
         if !is_over(text, at) {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
             return Err(MysqlError::of(errors::PARSE_ERROR, message).into());
         }
         let environment = self.router().route(&statement, &[], None).await?;
+        if self.session.rules() != rules {
+            statement = aside(text.len() / SCAN_SPEEDUP, || self.scan(text, &mut 0))?.0;
+        }
         let first = bulk::first_piece(&statement);
         let (checked, may_hold_locks) = (
             first.as_ref().unwrap_or(&statement),

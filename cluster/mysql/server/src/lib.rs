@@ -72,6 +72,8 @@ pub use tidegate_mysql_wire::fuzzing;
 pub use listener::serve;
 #[doc(hidden)]
 pub use script::Script;
+#[doc(hidden)]
+pub use session::defaults::NodeDefaults;
 pub use temporary::sweep;
 
 use plans::Plans;
@@ -91,6 +93,8 @@ pub struct MysqlServer {
     /// Who is let in.
     guards: Guards,
     config: MysqlConfig,
+    /// Only those of the server of `default` count.
+    defaults: NodeDefaults,
     plans: Plans,
     bodies: bodies::Bodies,
     claims: Claims,
@@ -123,6 +127,7 @@ impl MysqlServer {
             front,
             guards,
             config,
+            defaults: NodeDefaults::default(),
             plans: Plans::default(),
             bodies: bodies::Bodies::default(),
             claims: Claims::default(),
@@ -136,6 +141,13 @@ impl MysqlServer {
             empty: OnceLock::new(),
             is_swept: AtomicBool::new(false),
         }
+    }
+
+    /// Its sessions get these defaults in a database that has none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_defaults(self, defaults: NodeDefaults) -> Self {
+        Self { defaults, ..self }
     }
 
     /// The longest statement that the engine takes; 0 while it is closed.

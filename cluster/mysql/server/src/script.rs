@@ -66,6 +66,7 @@ impl Script {
     /// Runs a statement, and discards its rows.
     pub async fn run(&mut self, sql: &str) -> Result<(), MysqlError> {
         let (session, transaction, mut at) = (&mut *self.session, &mut *self.transaction, 0);
+        Router::new(session, transaction).take_defaults().await?;
         while let Some(statement) = next(sql.as_bytes(), &mut at, session.rules())? {
             bulk::check_size(&statement, || session.server().sql_bytes_max())?;
             check_dates(session.rules(), &statement, &[])?;

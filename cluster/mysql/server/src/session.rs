@@ -4,6 +4,7 @@
 //! Nothing here reaches the engine. A [`Transaction`](crate::transaction::Transaction) does that, and only reads the
 //! session. An [`Execution`](crate::statement::Execution) borrows both for one statement.
 
+pub(crate) mod defaults;
 mod packing;
 mod processes;
 mod programs;
@@ -35,6 +36,7 @@ use super::error::refusal_with;
 use super::history::History;
 use super::prepared::Prepared;
 use super::user_variables::{UserVariables, is_user_variable};
+use defaults::Defaults;
 use selection::Selection;
 
 /// Who is at the other end.
@@ -65,6 +67,7 @@ pub struct Session {
     /// Of the connection: it outlasts a reset and a change of user.
     activity: Activity,
     variables: Variables,
+    defaults: Defaults,
     user_variables: UserVariables,
     prepared: Prepared,
     history: History,
@@ -94,6 +97,7 @@ impl Session {
         Self {
             activity,
             variables: Variables::new(&server.variables()),
+            defaults: Defaults::default(),
             user_variables: UserVariables::new(server.front.bodies.retained()),
             prepared: Prepared::new(server.front.bodies.retained()),
             history: History::default(),
@@ -267,10 +271,11 @@ impl Session {
     /// The value of `@@x`.
     fn system_variable(&self, written: &str) -> Result<Value, MysqlError> {
         let count = self.history.diagnostics.variable(written);
+        let special = count.or_else(|| self.defaults.global(written));
         match system_name(written).as_str() {
             "identity" | "last_insert_id" => Ok(Value::Integer(self.history.last_id)),
             "pseudo_thread_id" => Ok(Value::Integer(self.client.connection.into())),
-            _ => count.map_or_else(|| self.variables.get(written), Ok),
+            _ => special.map_or_else(|| self.variables.get(written), Ok),
         }
     }
 

@@ -19,6 +19,7 @@ pub mod command;
 mod constants;
 mod control;
 mod decimals;
+pub mod defaults;
 pub mod delimited;
 pub mod delimiters;
 #[doc(hidden)]

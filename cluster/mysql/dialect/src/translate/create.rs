@@ -45,7 +45,7 @@ impl Writer<'_> {
     }
 
     /// The session has chosen the stored name of a temporary table. Until that exists, it hides no other.
-    fn plan_claimed(&self, create: &CreateTable, stored: &str) -> Result<Plan, MysqlError> {
+    fn plan_claimed(&mut self, create: &CreateTable, stored: &str) -> Result<Plan, MysqlError> {
         let definitions = self.context.definitions.without_temporary(stored);
         let context = Context {
             definitions: &definitions,
@@ -57,7 +57,10 @@ impl Writer<'_> {
             temporary: false,
             ..create.clone()
         };
-        writer.plan_new_table(&create, stored.to_owned())
+        writer.statement.fit = self.statement.fit;
+        let plan = writer.plan_new_table(&create, stored.to_owned());
+        self.filling = writer.filling;
+        plan
     }
 
     /// CREATE OR REPLACE TABLE of one that exists.

@@ -44,6 +44,10 @@ impl Writer<'_> {
         self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
         self.store_into(&table);
+        if self.statement.fit.is_some() {
+            self.filling = Some(self.fill_by_row(&table, &columns, query)?);
+            return Ok(Plan::Run(create_steps(&table)?));
+        }
         let (rows, ids) = self.selected(&table, &columns, query, false)?;
         let sql = compose(
             "INSERT INTO {} ({}) {}",

@@ -31,7 +31,7 @@ mod written_keys;
 
 use sqlparser::ast::{SetExpr, Statement};
 use tidegate_mysql_query::moments::TimeChecks;
-use tidegate_mysql_query::{Input, Scoped, Site, Variant, Within};
+use tidegate_mysql_query::{Fitter, Input, Scoped, Site, Variant, Within};
 use tidegate_mysql_schema::ddl::Ddl;
 use tidegate_mysql_schema::declared::is_call_in_write;
 use tidegate_mysql_schema::engine_text::ddl;
@@ -142,6 +142,22 @@ pub fn define(
     context: &Context<'_>,
     outline: &mut Outline,
 ) -> Result<Plan, MysqlError> {
+    match define_with(None, input, ddl, context, outline) {
+        Err(error) if is_call_in_write(&error) => {
+            define_with(Some(declared::fit), input, ddl, context, outline)
+        }
+        made => made,
+    }
+}
+
+/// The statement may call stored functions if it has `fit`.
+fn define_with(
+    fit: Option<Fitter>,
+    input: Input<'_>,
+    ddl: &Ddl,
+    context: &Context<'_>,
+    outline: &mut Outline,
+) -> Result<Plan, MysqlError> {
     let is_write = matches!(ddl, Ddl::CreateTable(_));
     let has_rows = matches!(ddl, Ddl::CreateTable(create) if create.query.is_some());
     let site = Site {
@@ -150,6 +166,7 @@ pub fn define(
         ..Site::READ
     };
     let mut writer = Writer::new(context, input, site);
+    writer.statement.fit = fit;
     let plan = match ddl {
         Ddl::CreateTable(create) => {
             let mut plan = writer.plan_create_table(create)?;
@@ -171,6 +188,7 @@ pub fn define(
         Ddl::RenameTables(renames) => writer.plan_renames(renames),
     };
     outline.copied = writer.copied.take();
+    outline.filling = writer.filling.take().map(|rows| outline.filled_by(rows));
     Ok(create::without_needless_moves(
         writer.with_renamed_rows(plan?),
     ))

@@ -12,6 +12,7 @@ use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{Content, Context, Step};
 
 use super::written_keys::WrittenKeys;
+use crate::row_plan::RowPlan;
 
 /// A [`Translator`], with what a write knows and its expressions do not.
 pub(super) struct Writer<'a> {
@@ -22,6 +23,8 @@ pub(super) struct Writer<'a> {
     pub assigning: Option<(Step, usize)>,
     /// The stored name of the table that an ALTER TABLE copies.
     pub copied: Option<String>,
+    /// The rows of a CREATE TABLE … SELECT that calls stored functions.
+    pub filling: Option<RowPlan>,
 }
 
 /// Of the table that is written.
@@ -80,6 +83,7 @@ impl<'a> Writer<'a> {
             upsert: Upsert::default(),
             assigning: None,
             copied: None,
+            filling: None,
         }
     }
 }

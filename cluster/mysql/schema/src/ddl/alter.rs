@@ -44,6 +44,8 @@ pub struct DatabaseChange {
     pub name: Option<String>,
     /// The default for new tables.
     pub charset: Charset,
+    /// The variables behind SET, in lower case, with their new defaults. `None` stands for DEFAULT.
+    pub variables: Vec<(String, Option<String>)>,
 }
 
 impl Clause {
@@ -128,13 +130,16 @@ impl Reader {
 
     fn alter_database(&mut self) -> Read<DatabaseChange> {
         let mut charset = Charset::default();
-        let name = match self.charset(&mut charset)? {
+        let mut variables = Vec::new();
+        let name = match self.is_at("SET") || self.charset(&mut charset)? {
             true => None,
             false => Some(self.name()?.value),
         };
         while !self.is_at_end() {
             if self.take("COMMENT") {
                 self.value()?;
+            } else if self.take("SET") {
+                variables.extend(self.list(Self::default_of_variable)?);
             } else if !self.charset(&mut charset)? {
                 self.take("DEFAULT");
                 let other = self.parser.next_token().token.to_string().to_uppercase();
@@ -146,7 +151,20 @@ impl Reader {
                 }
             }
         }
-        Ok(DatabaseChange { name, charset })
+        Ok(DatabaseChange {
+            name,
+            charset,
+            variables,
+        })
+    }
+
+    fn default_of_variable(&mut self) -> Read<(String, Option<String>)> {
+        let name = self.name()?.value.to_lowercase();
+        self.take("=");
+        match self.take("DEFAULT") {
+            true => Ok((name, None)),
+            false => Ok((name, Some(self.value()?))),
+        }
     }
 
     /// False when no option comes next.

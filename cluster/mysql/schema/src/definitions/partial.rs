@@ -9,7 +9,7 @@ use tidegate_sql::names;
 use tidegate_sql::shared_map::SharedMap;
 use tidegate_sql::value::Value;
 
-use super::{DATABASE_ROW, Definitions, TABLE, links_of};
+use super::{DATABASE_ROW, DEFAULT_PREFIX, Definitions, TABLE, links_of};
 
 type Rows = Vec<Vec<Value>>;
 
@@ -112,7 +112,9 @@ impl Definitions {
     pub fn read_again(&self, earlier: &Texts, texts: &Texts) -> Self {
         let changed = texts.differences(earlier);
         let is_changed = |name: &str| changed.contains(&name.to_lowercase());
-        let concerns_all = self.is_entangled || is_changed(DATABASE_ROW);
+        let concerns_all = self.is_entangled
+            || is_changed(DATABASE_ROW)
+            || changed.iter().any(|it| it.starts_with(DEFAULT_PREFIX));
         let part = (!concerns_all).then(|| texts.read(&changed));
         let Some(part) = part.filter(|part| !part.is_entangled) else {
             return texts.read(&texts.differences(&Texts::default()));
@@ -146,6 +148,7 @@ impl Definitions {
             programs: self.programs.updated(&changed, &part.programs),
             is_kept: part.is_kept || (self.is_kept && !is_changed(TABLE)),
             charset: self.charset.clone(),
+            variables: self.variables.clone(),
             ..Self::default()
         }
     }

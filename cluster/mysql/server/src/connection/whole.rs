@@ -69,6 +69,7 @@ impl Connection {
         {
             return None;
         }
+        self.router().take_defaults().await.ok()?;
         let statements = self.scan_to_commit(text, at)?;
         let (_, body) = statements.split_last()?;
         if !body

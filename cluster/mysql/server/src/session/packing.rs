@@ -4,6 +4,7 @@ use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_wire::pack_fields;
 
 use super::Session;
+use super::defaults::Defaults;
 use crate::diagnostics::EmptyPage;
 
 /// Fields of the same names in a session, its selection and its history.
@@ -26,13 +27,13 @@ pack_fields!(Settings: variables, database, was_dropped, used, created, has_lock
 impl Session {
     pub(crate) fn settings(&self) -> Settings {
         Settings {
-            variables: self.variables.settings(),
+            variables: self.defaults.pack(&self.variables),
             database: self.database.clone(),
             was_dropped: self.selection.was_dropped,
             used: self.selection.used.clone(),
             created: self.selection.created.clone(),
             has_lock_timeout: self.has_lock_timeout,
-            enforces_grouping: self.enforces_grouping,
+            enforces_grouping: self.enforces_grouping && self.defaults.has_own_mode(),
             last_id: self.history.last_id,
             row_count: self.history.row_count,
             found_rows: self.history.found_rows,
@@ -41,6 +42,7 @@ impl Session {
     }
 
     pub(crate) fn restore_settings(&mut self, settings: Settings) -> Result<(), MysqlError> {
+        self.defaults = Defaults::unpack(&settings.variables);
         self.variables.restore(settings.variables)?;
         self.database = settings.database;
         self.selection.was_dropped = settings.was_dropped;

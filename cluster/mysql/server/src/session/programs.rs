@@ -22,6 +22,7 @@ pub(crate) struct CallerSettings {
     values: [String; 3],
     database: Option<String>,
     enforces_grouping: bool,
+    has_own_mode: bool,
 }
 
 /// What a trigger or a function neither sees nor changes.
@@ -46,6 +47,7 @@ impl Session {
             values: SETTINGS.map(|name| self.variables.system(name).unwrap_or_default().to_owned()),
             database: self.database.clone(),
             enforces_grouping: self.enforces_grouping,
+            has_own_mode: self.defaults.has_own_mode(),
         }
     }
 
@@ -62,6 +64,7 @@ impl Session {
     }
 
     pub(crate) fn leave_program(&mut self, caller: CallerSettings) -> Result<(), MysqlError> {
+        self.defaults.set_own_mode(caller.has_own_mode);
         (self.database, self.enforces_grouping) = (caller.database, caller.enforces_grouping);
         self.take_settings(caller.values.each_ref().map(String::as_str))
     }

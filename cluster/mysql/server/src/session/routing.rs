@@ -20,6 +20,7 @@ use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::words::each_word;
 
 use super::Session;
+use super::defaults::depends_on_defaults;
 use super::selection::{Departure, remember};
 use crate::MysqlServer;
 use crate::credential::Credential;
@@ -168,6 +169,25 @@ impl Router<'_> {
     /// Before each statement. A prepared one has the [home](Session::home) in which it was prepared.
     pub(crate) async fn route(
         mut self,
+        statement: &Statement,
+        given: &[Value],
+        home: Option<Option<String>>,
+    ) -> Result<Environment, MysqlError> {
+        let environment = self.go_to_database(statement, given, home).await?;
+        if depends_on_defaults(statement) && !is_order(&statement.shape) {
+            self.take_defaults().await?;
+        }
+        Ok(environment)
+    }
+
+    /// Gives the session the defaults of the database in which it is.
+    pub(crate) async fn take_defaults(&mut self) -> Result<(), MysqlError> {
+        let schema = self.transaction.local_schema(self.session).await?;
+        self.session.take_defaults(&schema.definitions)
+    }
+
+    async fn go_to_database(
+        &mut self,
         statement: &Statement,
         given: &[Value],
         home: Option<Option<String>>,

@@ -47,7 +47,7 @@ impl Session {
             self.variables = before;
             transaction.set_next_read_only(next);
         }
-        applied
+        applied.and_then(|()| self.note_own_settings(settings))
     }
 
     fn apply(

@@ -30,7 +30,7 @@ pub(super) struct Outcome {
     pub raised: Raised,
     /// Of the plans that have ended.
     warnings: Warnings,
-    info: Info,
+    pub info: Info,
 }
 
 impl Outcome {

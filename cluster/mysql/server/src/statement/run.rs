@@ -492,7 +492,26 @@ impl Execution<'_> {
         }
         if place == Place::Inside {
             outcome.end_plan(made, self.session.counts_found());
+            if let Some(filling) = &made.outline.filling {
+                Box::pin(self.fill_new_table(filling, given, outcome)).await?;
+            }
         }
+        Ok(())
+    }
+
+    /// Adds the rows of a CREATE TABLE … SELECT with stored functions, in the frame that has made the table.
+    async fn fill_new_table(
+        &mut self,
+        filling: &Translation,
+        given: &[Value],
+        outcome: &mut Outcome,
+    ) -> Result<(), MysqlError> {
+        let schema = Schema {
+            definitions: self.transaction.definitions_seen(self.session).await?,
+            read_at: None,
+        };
+        outcome.answer = Some(self.write_by_row(&schema, filling, &[], given).await?);
+        outcome.info = std::mem::take(&mut self.session.history_mut().diagnostics.info);
         Ok(())
     }
 }

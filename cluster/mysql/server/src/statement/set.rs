@@ -101,7 +101,7 @@ impl Execution<'_> {
             return Ok(Vec::new());
         }
         if assignments.iter().any(|assignment| assignment.is_global) {
-            let message = "Access denied; you need SUPER privilege(s) for this operation (set it for the session)";
+            let message = "Access denied; you need SUPER privilege(s) for this operation (set it for the session; ALTER DATABASE … SET gives time_zone and sql_mode a default)";
             return Err(MysqlError::of(errors::SPECIFIC_ACCESS_DENIED, message));
         }
         let mut settings = Vec::new();

@@ -41,6 +41,12 @@ pub struct Extra {
     pub subscribers_max: usize,
     /// Permissions of the MySQL socket, instead of those that the umask leaves.
     pub mysql_socket_mode: Option<u32>,
+    /// The key `mysql.time_zone`. The MySQL server checks it.
+    #[doc(hidden)]
+    pub mysql_time_zone: String,
+    /// The key `mysql.sql_mode`. The MySQL server checks it.
+    #[doc(hidden)]
+    pub mysql_sql_mode: String,
     /// An empty data directory is restored from the archive at startup.
     pub restore_if_empty: bool,
     /// Named databases.
@@ -207,6 +213,8 @@ impl Extra {
             strict_quotes: read.flag("sql.strict_quotes"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
             mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
+            mysql_time_zone: read.text("mysql.time_zone"),
+            mysql_sql_mode: read.text("mysql.sql_mode"),
             is_ordinal: quiet.text("cluster.role") == "ordinal",
             restore_if_empty: read.flag("backup.restore_if_empty"),
             databases: DatabasesConfig {

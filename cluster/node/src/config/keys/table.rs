@@ -715,6 +715,22 @@ pub const KEYS: &[Key] = &[
         "\"tidegate\"",
         "Name under which MySQL clients see the database.",
     ),
+    cluster(
+        "mysql.time_zone",
+        "mysql-time-zone",
+        Kind::Text,
+        "\"SYSTEM\"",
+        "Default `time_zone` of MySQL sessions in a database that has none of its own: a name such as `Europe/Berlin`, \
+         or an offset such as `+02:00`. `SYSTEM` is UTC.",
+    ),
+    cluster(
+        "mysql.sql_mode",
+        "mysql-sql-mode",
+        Kind::Text,
+        "\"DEFAULT\"",
+        "Default `sql_mode` of MySQL sessions in a database that has none of its own: modes with commas between them, \
+         or nothing. `DEFAULT` is the default of MySQL 8.",
+    ),
     node(
         "mysql.connections_max",
         "mysql-connections-max",

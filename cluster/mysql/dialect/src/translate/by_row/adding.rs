@@ -1,6 +1,6 @@
 //! An INSERT or a REPLACE that adds its rows one by one.
 
-use sqlparser::ast::{Assignment, Expr, Insert, OnInsert, SetExpr, TableObject};
+use sqlparser::ast::{Assignment, Expr, Insert, OnInsert, Query, SetExpr, TableObject};
 use tidegate_mysql_query::scope::{id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
@@ -56,7 +56,7 @@ impl Writer<'_> {
             )
         } else {
             let sources = self.new_rows(&with_nulls(&table), &listed, insert, calls)?;
-            let rows = self.kept_row(&table, insert)?;
+            let rows = self.kept_row(&table, insert.ignore)?;
             (sources, self.adding(&table, rows, insert, replaces)?)
         };
         if self.statement.chosen_id.is_some() {
@@ -72,6 +72,27 @@ impl Writer<'_> {
             None => None,
         };
         Ok(Some((table, sources, Work::Insert(Box::new(adding)))))
+    }
+
+    /// Returns the source and the work for the rows of a query, which fill these columns of a new table.
+    pub(super) fn adding_selected(
+        &mut self,
+        table: &Table,
+        columns: &[ColumnDefinition],
+        query: &Query,
+    ) -> Result<(Step, Adding), MysqlError> {
+        let loose = with_nulls(table);
+        let filled = columns
+            .iter()
+            .filter_map(|it| loose.find(&it.name).cloned());
+        let (rows, _) = self.selected(&loose, &Vec::from_iter(filled), query, false)?;
+        let source = self.whole_rows(&loose, &rows)?;
+        let rows = self.kept_row(table, false)?;
+        let adding = Adding {
+            omitted: omitted(table, columns, &[]),
+            ..self.adding_by("INSERT", table, &rows, [Sql::EMPTY, Sql::number(0)])
+        };
+        Ok((source, adding))
     }
 
     fn adding_directly(
@@ -133,7 +154,7 @@ impl Writer<'_> {
     }
 
     /// The row that a step is given, with its generated columns computed anew.
-    fn kept_row(&mut self, table: &Table, insert: &Insert) -> Result<Rows, MysqlError> {
+    fn kept_row(&mut self, table: &Table, ignores: bool) -> Result<Rows, MysqlError> {
         let (mut quoted, mut values) = (Vec::new(), Vec::new());
         for (at, column) in table
             .columns
@@ -149,7 +170,7 @@ impl Writer<'_> {
             names: quoted,
             source: compose("VALUES ({})", &[&values.joined(", ")]),
         };
-        let strict = self.context.modes.strict && !insert.ignore;
+        let strict = self.context.modes.strict && !ignores;
         self.with_generated(table, rows, strict)
     }
 
@@ -172,6 +193,20 @@ impl Writer<'_> {
             verb = "INSERT OR REPLACE";
             rows = self.guard_replaced(table, rows)?;
         }
+        Ok(Adding {
+            check,
+            ..self.adding_by(verb, table, &rows, [clauses, noted])
+        })
+    }
+
+    /// `clauses` deal with a duplicate, and `noted` tells whether they have met one.
+    fn adding_by(
+        &mut self,
+        verb: &'static str,
+        table: &Table,
+        rows: &Rows,
+        [clauses, noted]: [Sql; 2],
+    ) -> Adding {
         let into = aliased(&table.name, called(&table.name));
         let sql = compose(
             "{} INTO {} ({}) {}{} RETURNING {}, {}",
@@ -186,14 +221,14 @@ impl Writer<'_> {
             ],
         );
         let write = self.step(sql, Answers::Count);
-        Ok(Adding {
-            check,
+        Adding {
+            check: None,
             write,
             direct: None,
             omitted: Vec::new(),
             update: None,
             replace: None,
-        })
+        }
     }
 
     /// The clauses of an upsert that changes nothing. A read before the INSERT would race with other writers of the key.

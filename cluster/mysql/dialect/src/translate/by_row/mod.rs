@@ -9,15 +9,15 @@ mod parts;
 use std::collections::HashSet;
 use std::ops::ControlFlow;
 
-use sqlparser::ast::{ObjectName, Statement, visit_relations};
+use sqlparser::ast::{ObjectName, Query, Statement, visit_relations};
 use tidegate_mysql_query::variables::{refusal, uses};
 use tidegate_mysql_schema::declared::RESULTS;
-use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
 use tidegate_mysql_schema::parsing::{parse, tokens};
-use tidegate_mysql_schema::types::{MysqlError, Parameter, Plan};
+use tidegate_mysql_schema::types::{MysqlError, Parameter, Plan, Step};
 
 use super::Writer;
-use crate::row_plan::RowPlan;
+use crate::row_plan::{RowPlan, Work};
 pub(super) use finding::names_one_row;
 
 impl Writer<'_> {
@@ -33,9 +33,30 @@ impl Writer<'_> {
             Statement::Delete(delete) => self.delete_by_row(delete, calls),
             _ => Ok(None),
         };
-        let Some((table, sources, work)) = made? else {
-            return Ok(None);
-        };
+        made?.map(|it| self.row_plan(statement, it)).transpose()
+    }
+
+    /// Returns the plan that adds the rows of a query to a table which the same statement creates.
+    pub(super) fn fill_by_row(
+        &mut self,
+        table: &Table,
+        columns: &[ColumnDefinition],
+        query: &Query,
+    ) -> Result<RowPlan, MysqlError> {
+        let (source, adding) = self.adding_selected(table, columns, query)?;
+        let parts = (table.clone(), vec![source], Work::Insert(Box::new(adding)));
+        Ok(RowPlan {
+            // A table of the same name may be about to be replaced.
+            triggers: Vec::new(),
+            ..self.row_plan(&Statement::Query(Box::new(query.clone())), parts)?
+        })
+    }
+
+    fn row_plan(
+        &mut self,
+        statement: &Statement,
+        (table, sources, work): (Table, Vec<Step>, Work),
+    ) -> Result<RowPlan, MysqlError> {
         if uses(statement) {
             return Err(refusal("in a write with triggers or stored functions"));
         }
@@ -51,7 +72,7 @@ impl Writer<'_> {
             _ => Vec::new(),
         };
         let triggers = definitions.triggers_on(&table.name).to_vec();
-        Ok(Some(RowPlan {
+        Ok(RowPlan {
             table,
             triggers,
             used,
@@ -59,7 +80,7 @@ impl Writer<'_> {
             is_limited_delete: matches!(statement, Statement::Delete(it) if it.limit.is_some()),
             work,
             checks,
-        }))
+        })
     }
 
     /// The tables that a statement names, also through views.
