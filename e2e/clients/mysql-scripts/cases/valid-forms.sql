@@ -122,3 +122,13 @@ SELECT TIME_TO_SEC(t), s FROM d ORDER BY t
 =! '-1' | '-1.5'
 =! '1' | '1.5'
 =! '1' | '1.7'
+
+-- The catalogue lists its own tables, and prints floating defaults as numbers.
+SHOW FULL TABLES FROM `information_schema` WHERE Tables_in_information_schema = 'VIEWS'
+=> 'VIEWS' | 'SYSTEM VIEW'
+CREATE TABLE floating (a DOUBLE DEFAULT '0.000000', b DOUBLE DEFAULT -1.50e-3, c FLOAT(6, 2) DEFAULT 1)
+=> ok
+SHOW COLUMNS FROM floating
+=> 'a' | 'double' | 'YES' | '' | '0' | ''
+=> 'b' | 'double' | 'YES' | '' | '-0.0015' | ''
+=> 'c' | 'float(6,2)' | 'YES' | '' | '1.00' | ''

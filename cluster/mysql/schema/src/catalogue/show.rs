@@ -57,6 +57,13 @@ impl Reader {
         Ok(())
     }
 
+    /// Takes `FROM information_schema`, if that follows.
+    fn take_catalogue(&mut self) -> bool {
+        let is_named = matches!(&self.parser.peek_nth_token_ref(1).token,
+            Token::Word(word) if word.value.eq_ignore_ascii_case("information_schema"));
+        is_named && self.take_one(&["FROM", "IN"]) && self.text().is_some()
+    }
+
     /// The tables that a LIKE names, or all.
     fn named(&mut self, context: &Context<'_>) -> Definitions {
         match self.take("LIKE") {
@@ -158,6 +165,7 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
     let word = words.peek();
     words.skip();
     match word.as_str() {
+        "TABLES" if words.take_catalogue() => words.filter(tables::shown_of_catalogue(full), 0),
         "TABLES" => {
             words.database(context)?;
             let title = format!("Tables_in_{}", context.database);

@@ -6,18 +6,29 @@ use tidegate_sql::value::Value;
 
 use super::super::definition::Table;
 use super::super::definitions::View;
-use super::Listing;
+use super::{Listing, description};
 
 /// `SHOW [FULL] TABLES`
 pub fn shown<'t>(title: &str, full: bool, tables: impl Iterator<Item = &'t Table>) -> Listing {
+    let named = tables.map(|table| (table.name.as_str(), table_type(table)));
+    listed(title, full, named)
+}
+
+/// `SHOW [FULL] TABLES FROM information_schema`
+pub fn shown_of_catalogue(full: bool) -> Listing {
+    let named = description::entries("table").map(|(name, _)| (name, "SYSTEM VIEW"));
+    listed("Tables_in_information_schema", full, named)
+}
+
+fn listed<'t>(title: &str, full: bool, named: impl Iterator<Item = (&'t str, &'t str)>) -> Listing {
     let mut listing = Listing::new("_");
     listing.columns[0].0 = title.to_owned();
     if full {
         listing.columns.extend(Listing::new("Table_type").columns);
     }
-    for table in tables {
-        let mut row: Vec<Value> = vec![table.name.as_str().into()];
-        row.extend(full.then(|| Value::from(table_type(table))));
+    for (name, kind) in named {
+        let mut row: Vec<Value> = vec![name.into()];
+        row.extend(full.then(|| Value::from(kind)));
         listing.push(row);
     }
     listing

@@ -89,6 +89,19 @@ impl ColumnDefinition {
         Ok(())
     }
 
+    /// Returns the default of a FLOAT or a DOUBLE as a number is printed. The definition keeps the declared digits.
+    pub(super) fn floating_default(&self) -> Option<DefaultValue> {
+        let (Class::Double, Some(DefaultValue::Text(text))) = (self.kind.class(), &self.default)
+        else {
+            return None;
+        };
+        let number = text.parse().ok().filter(|it: &f64| it.is_finite())?;
+        Some(DefaultValue::Text(match self.kind.scale {
+            Some(_) => convert::print_scaled(number, self.kind.decimals()),
+            None => convert::print_double(number),
+        }))
+    }
+
     /// What a hexadecimal constant means for this column.
     fn default_of_bytes(&self, bytes: &[u8]) -> Result<DefaultValue, MysqlError> {
         if self.kind.class().is_number() {

@@ -60,13 +60,15 @@ impl Table {
         }
     }
 
-    /// Takes out the indexes that foreign keys made, and that another key now serves for.
+    /// Takes out the indexes that foreign keys made, and that another key now begins with. As in MySQL, the parts
+    /// must be whole and ascending.
     pub fn take_superseded_keys(&mut self) -> Vec<Key> {
         let all = self.keys.clone();
         let is_superseded = |made: &mut Key| {
             let serves = |key: &Key| {
                 key != made
                     && key.begins_with(&made.columns())
+                    && key.descending.iter().all(|at| *at >= made.parts.len())
                     && key.parts[..made.parts.len()]
                         .iter()
                         .all(|part| part.1.is_none())

@@ -16,6 +16,7 @@ impl Table {
     pub fn shown_to_client(&self) -> String {
         let mut shown = self.with_sqlite_checks();
         shown.columns.retain(|column| !column.is_hidden());
+        (shown.foreign_keys).sort_by_key(|key| key.name.to_lowercase());
         let part = |name: &str| {
             self.expression_of(name)
                 .map_or_else(|| quote_name(name), |it| format!("({it})"))

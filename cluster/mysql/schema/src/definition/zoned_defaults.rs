@@ -40,7 +40,7 @@ impl ColumnDefinition {
     pub fn default_in(&self, zone: &Zone) -> Option<DefaultValue> {
         match self.default_instant(zone) {
             Some(utc) => self.default_at(zone.local(utc)),
-            None => self.default.clone(),
+            None => self.floating_default().or_else(|| self.default.clone()),
         }
     }
 
