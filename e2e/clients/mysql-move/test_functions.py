@@ -145,7 +145,8 @@ class Functions(Compared):
                     with self.subTest(create, begin=begin):
                         self.same("DROP TABLE IF EXISTS made", begin, create, "COMMIT", "SELECT * FROM made", on=session)
             self.same("DROP TABLE IF EXISTS made", on=session)
-        self.same("CREATE TABLE made (a INT)", f"CREATE OR REPLACE TABLE made {query}", "SELECT * FROM made")
+        self.assertIn("rename", self.refused("CREATE OR REPLACE TABLE prices SELECT share(1) AS s"))
+        self.same("SELECT * FROM prices ORDER BY id")
         self.refused(f"CREATE TABLE ruled (CHECK (share(id) > 0)) {query}")
 
     def test_a_query_has_one_time_and_one_snapshot(self) -> None:

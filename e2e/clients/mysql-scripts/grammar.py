@@ -182,13 +182,14 @@ def references(random: Random) -> list[str]:
     actions = ["CASCADE", "CASCADE", "CASCADE", "NO ACTION"]
     shared = sorted(random.sample([1, 2, 3, 4], random.randint(1, 3)))
     parents = [random.choice(shared) for _ in range(random.randint(1, 2))]
+    other = value(random.randint(1, 4))
     lines = [
         f"CREATE TABLE p (id {kind} PRIMARY KEY, n INT)",
         f"CREATE TABLE a (id {kind} PRIMARY KEY{key('id', 'p', actions)})",
         f"CREATE TABLE b (x {kind}, y {kind}{key('x', 'a', actions)}{key('y', 'p', [*actions, 'SET NULL'])})",
         f"INSERT INTO p VALUES {rows([1, 2, 3, 4], lambda n: f'{value(n)}, 0')}",
         f"INSERT INTO a VALUES {rows(shared, value)}",
-        "INSERT INTO b VALUES " + rows(parents, lambda n: f"{value(n)}, {random.choice([value(n), 'NULL'])}"),
+        "INSERT INTO b VALUES " + rows(parents, lambda n: f"{value(n)}, {random.choice([value(n), value(n), other, 'NULL'])}"),
     ]
     one, ignore = value(random.randint(1, 4)), maybe(random, "IGNORE ")
     tests = [f"id = {one}", f"id >= {one}", f"id <= {one}", f"id + 0 IN (SELECT {one} UNION SELECT 9)"]

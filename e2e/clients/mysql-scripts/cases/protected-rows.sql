@@ -87,6 +87,48 @@ DELETE FROM late WHERE plan = 2
 DELETE FROM team
 => 2 affected
 
+-- An earlier cascade frees a parent only from the children that it has removed.
+CREATE TABLE person (id INT PRIMARY KEY)
+=> ok
+CREATE TABLE post (author INT, editor INT, CONSTRAINT p1 FOREIGN KEY (author) REFERENCES person (id) ON DELETE CASCADE,
+  CONSTRAINT p2 FOREIGN KEY (editor) REFERENCES person (id))
+=> ok
+INSERT INTO person VALUES (1), (2), (3), (4), (5)
+=> 5 affected
+INSERT INTO post VALUES (1, 2), (2, NULL), (3, 3), (5, 4)
+=> 4 affected
+REPLACE INTO person VALUES (2)
+=> error 1451
+REPLACE INTO person VALUES (3)
+=> 1 affected
+=! 2 affected
+DELETE FROM person WHERE id >= 4
+=> error 1451
+DELETE FROM person WHERE id <= 2
+=> 2 affected
+SELECT * FROM post
+=> '5' | '4'
+
+-- The same order holds below a cascade.
+CREATE TABLE org (id INT PRIMARY KEY)
+=> ok
+ALTER TABLE team ADD org INT, ADD FOREIGN KEY (org) REFERENCES org (id) ON DELETE CASCADE
+=> ok
+INSERT INTO org VALUES (1), (2)
+=> 2 affected
+INSERT INTO team VALUES (1, 1), (2, 2)
+=> 2 affected
+INSERT INTO plan VALUES (1, 1), (2, 2)
+=> 2 affected
+INSERT INTO early VALUES (1, 1)
+=> 1 affected
+INSERT INTO late VALUES (2, 2)
+=> 1 affected
+DELETE FROM org WHERE id = 2
+=> error 1451
+DELETE FROM org WHERE id = 1
+=> 1 affected
+
 -- MySQL discards the foreign keys of other storage engines. Here they act, with a warning.
 CREATE TABLE mp (id INT PRIMARY KEY) ENGINE=MyISAM
 => ok

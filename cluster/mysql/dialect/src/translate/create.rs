@@ -77,7 +77,11 @@ impl Writer<'_> {
             Plan::Run(steps) => steps,
             other => return Ok(other),
         };
-        // The query would read the new, empty table.
+        // The query would read the new, empty table, and so might a function that it calls.
+        if self.filling.is_some() {
+            let what = "a stored function in CREATE OR REPLACE TABLE of a table that exists (create another, and rename it)";
+            return Err(MysqlError::unsupported(what));
+        }
         if let Some(query) = &create.query
             && self.query(query, true)?.0.reads_table(&old.name)
         {

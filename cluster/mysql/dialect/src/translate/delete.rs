@@ -12,7 +12,8 @@ use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Plan, Step};
 use tidegate_sql::names;
 
 use super::change::aliased;
-use super::{Scoped, Within, Writer, ddl};
+use super::restricting::Verdict;
+use super::{Scoped, Variant, Within, Writer, ddl};
 
 impl Writer<'_> {
     pub(super) fn plan_delete(&mut self, delete: &Delete) -> Result<Plan, MysqlError> {
@@ -78,7 +79,7 @@ impl Writer<'_> {
                     .map(|it| Some(it.marked(Trait::Query))),
             }
         })?;
-        let condition = self.guard_delete(table, alias, condition);
+        let condition = self.guard_delete((table, alias), condition, self.verdict());
         let filter = condition.map_or(Sql::EMPTY, |condition| {
             compose(" WHERE {condition}", &[&condition])
         });
@@ -202,9 +203,17 @@ impl Writer<'_> {
         Ok(Plan::Run(steps))
     }
 
+    /// Only the usual plan has a successor, which takes the rows one by one.
+    fn verdict(&self) -> Verdict {
+        match self.statement.variant {
+            Variant::Usual => Verdict::Tentative,
+            _ => Verdict::Final,
+        }
+    }
+
     fn delete_rows(&self, table: &Table, rows: &Sql) -> Sql {
         let condition = compose("{} IN ({})", &[&row_id(table), rows]).marked(Trait::Query);
-        let condition = self.guard_delete(table, &table.name, Some(condition));
+        let condition = self.guard_delete((table, &table.name), Some(condition), self.verdict());
         compose(
             "DELETE FROM {} WHERE {}",
             &[&names::quote(&table.name), &condition.unwrap_or_default()],

@@ -11,6 +11,7 @@ use tidegate_sql::{forms, names};
 
 use super::Writer;
 use super::references::{equal_in, forbid_unseen};
+use super::restricting::Verdict;
 
 /// The names of the new rows and of another table in these queries.
 const NEW: &str = "\"mysql_new\"";
@@ -169,7 +170,9 @@ impl Writer<'_> {
     /// For REPLACE: the same rows, which fail if the deletion of a duplicate would miss a child, or take its parent.
     pub(super) fn guard_replaced(&mut self, table: &Table, rows: Rows) -> Result<Rows, MysqlError> {
         let old = OTHER.trim_matches('"');
-        let protected = self.restrictions((table, old), None, true).into_iter();
+        let protected = self
+            .restrictions((table, old), None, true, Verdict::Final)
+            .into_iter();
         let protected = protected.map(|test| compose("NOT {}", &[&test]));
         let misses = Vec::from_iter(protected.chain(self.misses_child(table, old)));
         if misses.is_empty() {

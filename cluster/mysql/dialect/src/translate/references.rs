@@ -15,6 +15,7 @@ use tidegate_mysql_schema::keys::ForeignKey;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::{forms, names};
 
+use super::restricting::Verdict;
 use super::upsert::Set;
 use super::{Variant, Writer};
 
@@ -29,6 +30,7 @@ pub(super) const CASCADES_MAX: usize = 100;
 pub(super) type Fate<'t> = Option<&'t [String]>;
 
 /// A foreign key.
+#[derive(Clone)]
 pub(super) struct Link<'t> {
     pub child: &'t Table,
     pub key: &'t ForeignKey,
@@ -89,13 +91,21 @@ impl<'t> Link<'t> {
         self.exists(1, child, false).to_string()
     }
 
+    /// Returns the condition that finds the row `other`, which is a child (`side` 0) or a parent (1) of the row `own`.
+    pub fn joins(&self, side: usize, [other, own]: [&str; 2]) -> Sql {
+        let equal = self.pairs.iter().map(|pair| {
+            let other = Sql::column(other, &pair[side].name);
+            equal_in(pair[side], &other, &Sql::column(own, &pair[1 - side].name))
+        });
+        Vec::from_iter(equal).joined(" AND ")
+    }
+
     /// True if a row has a child (`side` 0) or a parent (1): `any`, or one that the engine does not see.
     pub fn exists(&self, side: usize, alias: &str, any: bool) -> Sql {
-        let (mut equal, mut unseen) = (Vec::new(), Vec::new());
+        let (mut equal, mut unseen) = (vec![self.joins(side, [OTHER, alias])], Vec::new());
         for pair in &self.pairs {
             let other = Sql::column(OTHER, &pair[side].name);
             let own = Sql::column(alias, &pair[1 - side].name);
-            equal.push(equal_in(pair[side], &other, &own));
             // The collation of the parent holds, as that of the left side does.
             let [parent, child] = if side == 0 {
                 [&own, &other]
@@ -161,14 +171,16 @@ pub(super) fn forbid_unseen(condition: &Sql) -> Sql {
 
 /// Has the statement planned again as [`Variant::Exact`] when it comes to this row.
 fn stop_at(table: &Table, alias: &str) -> Sql {
-    let error = names::literal(&errors::NOT_SUPPORTED_YET.text(UNEXPECTED));
-    compose(
-        "mysql_forbid({} NOTNULL, {})",
-        &[&id_of(table, alias), &error],
-    )
+    stop_if(&compose("{} NOTNULL", &[&id_of(table, alias)]))
 }
 
-fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
+/// Gives 1, or has the statement planned again as [`Variant::Exact`] if the condition is true.
+pub(super) fn stop_if(condition: &Sql) -> Sql {
+    let error = names::literal(&errors::NOT_SUPPORTED_YET.text(UNEXPECTED));
+    compose("mysql_forbid({}, {})", &[condition, &error])
+}
+
+pub(super) fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
     compose(
         "EXISTS (SELECT 1 FROM {} WHERE {})",
         &[&Sql::table(&table.name, alias), condition],
@@ -281,13 +293,13 @@ impl Writer<'_> {
     /// The condition of a DELETE, which fails at a row with an unseen or a protected child.
     pub(super) fn guard_delete(
         &self,
-        table: &Table,
-        alias: &str,
+        (table, alias): (&Table, &str),
         condition: Option<Sql>,
+        verdict: Verdict,
     ) -> Option<Sql> {
         let mut links = self.links_to(table, None);
         links.retain(|link| condition.is_some() || link.child.name != table.name);
-        let mut tests = self.restrictions((table, alias), None, false);
+        let mut tests = self.restrictions((table, alias), None, false, verdict);
         tests.extend(self.guards(&links, alias, None));
         if tests.is_empty() {
             return condition;
@@ -320,7 +332,7 @@ impl Writer<'_> {
                 Some(std::slice::from_ref(&column.name)),
             );
             let (links, is_random) = (self.links_to(table, fate), new.has(Trait::Random));
-            let mut tests = self.restrictions((table, alias), fate, true);
+            let mut tests = self.restrictions((table, alias), fate, true, Verdict::Final);
             tests.extend(self.guards(&links, alias, fate));
             for link in links
                 .iter()

@@ -1,25 +1,49 @@
 //! Foreign keys without an action, which InnoDB checks at each row and the engine only when the statement ends (ADR 457).
 //!
 //! By then another row may have taken the parent's key, or a cascade may have removed the child. So a write asks for the
-//! children of each parent that it changes, wherever the engine's check could miss them.
+//! children of each parent that it changes, wherever the engine's check could miss them. It leaves out the children
+//! that InnoDB has removed by an earlier action.
 
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_schema::definition::Table;
 use tidegate_sql::names;
 
 use super::Writer;
-use super::references::{CASCADES_MAX, DEPTH_MAX, Fate, Link};
+use super::references::{CASCADES_MAX, DEPTH_MAX, Fate, Link, any_row, stop_if};
+
+/// The alias of a child that may protect its parent.
+const PROTECTING: &str = "mysql_protecting";
+/// A key whose children earlier actions reach in more ways than this is left to the engine.
+const WAYS_MAX: usize = 16;
 
 /// A table whose rows an action deletes or changes.
 type Hit<'t> = (&'t Table, Fate<'t>);
 
-/// The keys that a walk along cascades leaves to the engine.
+/// What a test does at a protected child.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// It fails with error 1451.
+    Final,
+    /// It has the statement planned again row by row, because the cascades of an earlier row may remove the child.
+    Tentative,
+}
+
+/// An action that InnoDB has begun for the row that goes by `alias`.
+struct Begun<'t> {
+    link: Link<'t>,
+    alias: String,
+    fate: Fate<'t>,
+    /// What the action does, to the end of its cascades. `None` while those are being followed.
+    hits: Option<Vec<Hit<'t>>>,
+}
+
+/// The state of a walk along cascades, in InnoDB's order.
 struct Walk<'t> {
-    /// What the actions so far do. InnoDB may find no child there any more.
-    earlier: Vec<Hit<'t>>,
-    /// What all actions of a deletion do. No other child can go, so the engine finds it.
+    begun: Vec<Begun<'t>>,
+    /// What all actions do. No other child can go, so the engine finds it.
     all: Vec<Hit<'t>>,
     followed: usize,
+    verdict: Verdict,
 }
 
 impl Link<'_> {
@@ -47,33 +71,23 @@ impl Writer<'_> {
         (table, alias): (&'t Table, &str),
         fate: Fate<'t>,
         is_replaced: bool,
+        verdict: Verdict,
     ) -> Vec<Sql> {
-        let mut links = self.links_to(table, fate);
-        // InnoDB takes the parent's keys in their order, and the foreign keys of each by name.
-        links.sort_by_key(|link| {
-            let mut keys = table.keys.iter();
-            let key = keys.position(|key| key.begins_with(&link.key.parent_columns));
-            (key, link.key.name.clone())
-        });
+        let links = self.links_to(table, fate);
         let mut walk = Walk {
-            earlier: Vec::new(),
-            all: Vec::new(),
+            begun: Vec::new(),
+            all: self.hits_of(&links, fate),
             followed: 0,
+            verdict,
         };
-        for link in &links {
-            self.add_hits(link, fate, &mut walk.all);
-        }
-        let mut tests = Vec::new();
-        for link in &links {
-            self.add_hits(link, fate, &mut walk.earlier);
-            tests.extend(self.restriction((link, alias), fate, (0, is_replaced), &mut walk));
-        }
-        tests
+        self.tests_of((table, alias), fate, (0, is_replaced), &mut walk)
     }
 
-    /// Adds what the action of a key does, to the end of its cascades.
-    fn add_hits<'t>(&'t self, link: &Link<'t>, fate: Fate<'_>, hits: &mut Vec<Hit<'t>>) {
-        let mut open = Vec::from_iter(link.passed_on(fate).map(|next| (link.child, next)));
+    /// Returns what the actions of these keys do, to the end of their cascades.
+    fn hits_of<'t>(&'t self, links: &[Link<'t>], fate: Fate<'_>) -> Vec<Hit<'t>> {
+        let first = |it: &Link<'t>| Some((it.child, it.passed_on(fate)?));
+        let mut open = Vec::from_iter(links.iter().filter_map(first));
+        let mut hits: Vec<Hit<'t>> = Vec::new();
         while let Some((table, fate)) = open.pop() {
             if !hits
                 .iter()
@@ -84,46 +98,131 @@ impl Writer<'_> {
                 open.extend(links.filter_map(|it| Some((it.child, it.passed_on(fate)?))));
             }
         }
+        hits
     }
 
-    /// Returns the test for one key of the parent that goes by `alias`, or for the keys that its action reaches.
-    fn restriction<'t>(
+    /// Returns the tests for the keys that reference one row, and for the keys that their actions reach.
+    fn tests_of<'t>(
+        &'t self,
+        (table, alias): (&'t Table, &str),
+        fate: Fate<'t>,
+        (depth, is_replaced): (usize, bool),
+        walk: &mut Walk<'t>,
+    ) -> Vec<Sql> {
+        let mut links = self.links_to(table, fate);
+        // InnoDB takes the parent's keys in their order, and the foreign keys of each by name.
+        links.sort_by_key(|link| {
+            let mut keys = table.keys.iter();
+            let key = keys.position(|key| key.begins_with(&link.key.parent_columns));
+            (key, link.key.name.clone())
+        });
+        let (outer, mut tests) = (walk.begun.len(), Vec::new());
+        for link in links {
+            if link.restricts(fate) {
+                if is_replaced || link.is_hit(&walk.all) {
+                    tests.extend(self.restriction(&link, alias, walk));
+                }
+            } else if link.passed_on(fate).is_some() {
+                let at = walk.begun.len();
+                walk.begun.push(Begun {
+                    link: link.clone(),
+                    alias: alias.to_owned(),
+                    fate,
+                    hits: None,
+                });
+                tests.extend(self.tests_below((&link, alias), fate, depth, walk));
+                walk.begun[at].hits = Some(self.hits_of(&[link], fate));
+            }
+        }
+        walk.begun.truncate(outer);
+        tests
+    }
+
+    /// Returns the test for the children that the action of a key changes.
+    fn tests_below<'t>(
         &'t self,
         (link, alias): (&Link<'t>, &str),
         fate: Fate<'_>,
-        (depth, is_replaced): (usize, bool),
+        depth: usize,
         walk: &mut Walk<'t>,
     ) -> Option<Sql> {
-        if link.restricts(fate) {
-            // Another client may have declared the key DEFERRABLE.
-            let may_be_deferred = link.child.columns.iter().any(|it| it.is_of_other_client)
-                && self.context.definitions.unsaid(&link.child.name).is_some();
-            let is_needed = !may_be_deferred
-                && !link.is_hit(&walk.earlier)
-                && (is_replaced || link.is_hit(&walk.all));
-            return is_needed.then(|| link.forbid(&link.exists(0, alias, true), None, ""));
-        }
-        let next = link.passed_on(fate)?;
         walk.followed += 1;
         if depth == DEPTH_MAX || walk.followed > CASCADES_MAX {
             return None;
         }
         // Only a cascade of new values can give a child's key to another child.
-        let below = (
-            depth + 1,
-            fate.is_some() && link.action(fate) == Some("CASCADE"),
-        );
-        let child = format!("mysql_reached_{depth}");
-        let links = self.links_to(link.child, next);
-        let tests = links
-            .iter()
-            .filter_map(|it| self.restriction((it, &child), next, below, walk));
-        let tests = Vec::from_iter(tests);
+        let is_replaced = fate.is_some() && link.action(fate) == Some("CASCADE");
+        let (child, next) = (format!("mysql_reached_{depth}"), link.passed_on(fate)?);
+        let tests = self.tests_of((link.child, &child), next, (depth + 1, is_replaced), walk);
         tests.first()?;
         let fails = compose("NOT ({})", &[&tests.joined(" AND ")]);
         Some(compose(
             "NOT {}",
             &[&link.any_child((&child, alias), fails)],
         ))
+    }
+
+    /// Returns the test for a key without an action, unless the key is left to the engine.
+    fn restriction<'t>(&'t self, link: &Link<'t>, parent: &str, walk: &Walk<'t>) -> Option<Sql> {
+        // Another client may have declared the key DEFERRABLE.
+        if link.child.columns.iter().any(|it| it.is_of_other_client)
+            && self.context.definitions.unsaid(&link.child.name).is_some()
+        {
+            return None;
+        }
+        let mut terms = vec![link.joins(0, [PROTECTING, parent])];
+        for begun in &walk.begun {
+            for way in self.ways_to(link, begun)? {
+                let is_gone = is_reached(&way, [PROTECTING, &begun.alias]);
+                terms.push(compose("NOT coalesce({}, 0)", &[&is_gone]));
+            }
+        }
+        let protects = any_row(link.child, PROTECTING, &terms.joined(" AND "));
+        Some(match walk.verdict {
+            Verdict::Final => link.forbid(&protects, None, ""),
+            Verdict::Tentative => stop_if(&protects),
+        })
+    }
+
+    /// Returns the chains of keys by which an action has taken children of `goal`, unless they are too many or too long.
+    fn ways_to<'t>(&'t self, goal: &Link<'t>, begun: &Begun<'t>) -> Option<Vec<Vec<Link<'t>>>> {
+        if begun.hits.as_ref().is_some_and(|hits| !goal.is_hit(hits)) {
+            return Some(Vec::new());
+        }
+        let (mut open, mut ways) = (vec![(vec![begun.link.clone()], begun.fate)], Vec::new());
+        while let Some((way, fate)) = open.pop() {
+            let last = way.last()?;
+            let (table, next) = (last.child, last.passed_on(fate)?);
+            if begun.hits.is_some() {
+                for link in self.links_to(table, next) {
+                    if goal.is_hit(&self.hits_of(std::slice::from_ref(&link), next)) {
+                        open.push(([way.clone(), vec![link]].concat(), next));
+                    }
+                }
+            }
+            if way.len() > DEPTH_MAX || ways.len() + open.len() > WAYS_MAX {
+                return None;
+            }
+            if goal.is_hit(&[(table, next)]) {
+                ways.push(way);
+            }
+        }
+        Some(ways)
+    }
+}
+
+/// Returns the test that the row `last` descends from the row `first` along these keys.
+fn is_reached(way: &[Link<'_>], [last, first]: [&str; 2]) -> Sql {
+    match way {
+        [] => Sql::number(0),
+        [only] => only.joins(0, [last, first]),
+        [before @ .., link] => {
+            let parent = format!("mysql_way_{}", before.len());
+            let terms = [
+                link.joins(1, [&parent, last]),
+                is_reached(before, [&parent, first]),
+            ];
+            any_row(link.parent, &parent, &terms.joined(" AND "))
+        }
     }
 }

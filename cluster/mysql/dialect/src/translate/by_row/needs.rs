@@ -1,17 +1,14 @@
 //! The writes that take their rows one by one although they run no stored program.
 
-use sqlparser::ast::{
-    Assignment, Delete, FromTable, Insert, OnInsert, Statement, TableFactor, TableObject,
-    TableWithJoins,
-};
+use sqlparser::ast::{Assignment, Insert, OnInsert, Statement, TableObject};
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::parsing::ignores_errors;
 use tidegate_sql::names;
 
-use super::finding::names_one_row;
 use super::relations;
-use crate::translate::Writer;
 use crate::translate::insert::target;
+use crate::translate::restricting::Verdict;
+use crate::translate::{Variant, Writer};
 
 impl Writer<'_> {
     /// Returns true if IGNORE has to skip the rows that break a foreign key, or if the order of the rows decides which do.
@@ -38,13 +35,13 @@ impl Writer<'_> {
             Statement::Delete(delete) if ignores_errors(delete) => {
                 tables().any(|table| definitions.references_to(&table.name).next().is_some())
             }
-            // The cascades of one row may remove the children that protect a later one.
-            Statement::Delete(delete) => self.only_table(delete).is_some_and(|table| {
-                !names_one_row(table, delete.selection.as_ref())
-                    && !self
-                        .restrictions((table, &table.name), None, false)
-                        .is_empty()
-            }),
+            // The usual plan has stopped at a protected child, which the cascades of an earlier row may remove.
+            Statement::Delete(_) if self.statement.variant != Variant::Usual => {
+                tables().any(|it| {
+                    let tests = self.restrictions((it, &it.name), None, false, Verdict::Final);
+                    !tests.is_empty()
+                })
+            }
             _ => false,
         }
     }
@@ -56,18 +53,5 @@ impl Writer<'_> {
         let set = Vec::from_iter(sets.iter().filter_map(|it| target(it).ok()));
         own.chain(others.flat_map(|(_, key)| &key.parent_columns))
             .any(|column| set.iter().any(|it| names::same(it, column)))
-    }
-
-    fn only_table(&self, delete: &Delete) -> Option<&Table> {
-        let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
-        match &from[..] {
-            [
-                TableWithJoins {
-                    relation: TableFactor::Table { name, .. },
-                    joins,
-                },
-            ] if joins.is_empty() && delete.using.is_none() => self.table(name).ok(),
-            _ => None,
-        }
     }
 }

@@ -12,6 +12,7 @@ use tidegate_sql::names;
 
 use crate::row_plan::{Removing, Work};
 use crate::translate::Writer;
+use crate::translate::restricting::Verdict;
 
 /// The table, the sources and the work of a plan; `None` if the statement needs no such plan.
 pub(super) type Made = Result<Option<(Table, Vec<Step>, Work)>, MysqlError>;
@@ -68,7 +69,7 @@ impl Writer<'_> {
         });
         let is_it = self.is_kept_row(table, &table.name);
         let is_it = self
-            .guard_delete(table, &table.name, Some(is_it))
+            .guard_delete((table, &table.name), Some(is_it), Verdict::Final)
             .unwrap_or_default();
         let sql = compose(
             "DELETE FROM {} WHERE {} RETURNING {}",

@@ -196,7 +196,7 @@ impl RowWriter<'_> {
 
 fn refusal() -> MysqlError {
     MysqlError::unsupported(
-        "a DELETE with triggers or stored functions in which ON DELETE SET NULL changes which rows match (select the \
-         primary keys first, and delete by them)",
+        "a DELETE that takes its rows one by one, as for triggers, while ON DELETE SET NULL changes which rows match \
+         (select the primary keys first, and delete by them)",
     )
 }
