@@ -102,6 +102,23 @@ async fn a_page_keeps_its_best_rows_unless_its_limit_is_large() {
 }
 
 #[tokio::test]
+async fn a_left_join_by_a_unique_key_runs_only_for_the_rows_that_need_it() {
+    let (_node, mut session) = with_posts().await;
+    fill(&mut session, "a").await;
+    let alone = scanned(&mut session, "SELECT sum(up) FROM post").await;
+    let from = "FROM post p LEFT JOIN post q ON q.id = p.b + 1 LEFT JOIN post r ON r.id = q.b + 1";
+    let page = format!("SELECT p.id, r.id {from} ORDER BY p.b % 19990 DESC LIMIT 2");
+    for sql in [&format!("SELECT sum(p.up) {from}"), &page] {
+        assert!(scanned(&mut session, sql).await < alone + 100, "{sql}");
+    }
+    let rows = ok(&mut session, &page).await.rows;
+    assert_eq!(rows[0], [19989.into(), 19991.into()]);
+    // Three rows have b = 1, so this join adds rows.
+    let many = "SELECT count(*) FROM post p LEFT JOIN post q ON q.b = p.b WHERE p.id = 1";
+    assert_eq!(integer(&mut session, many).await, 3);
+}
+
+#[tokio::test]
 async fn a_transaction_is_replayed_under_the_plans_of_its_first_run() {
     let (node, mut session) = with_posts().await;
     fill(&mut session, "a").await;

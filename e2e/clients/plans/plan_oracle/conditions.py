@@ -83,6 +83,7 @@ class Conditions:
                 sign = self.pick("<", "<=", ">", ">=")
                 return self.pick(f"{name} BETWEEN {low} AND {high}", f"{name} {sign} {low}", f"{low} {sign} {name}")
             case "list":
+                rows += self.random.choices(source.table.rows, k=36 * self.chance(0.15))
                 # In SQLite, a CAST in the last row gives its affinity to all rows. On a node it does not.
                 members = [", ".join(self.value(source, c, it, may_cast=False) for c in key) for it in rows]
                 is_values = not self.is_mysql and self.chance(0.5 if key[1:] else 0.1)

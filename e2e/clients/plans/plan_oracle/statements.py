@@ -24,8 +24,8 @@ class Statement(Conditions):
     """Writes one statement."""
 
     def case(self) -> Case:
-        kinds = [self.read, self.page, self.best, self.summary, self.write, self.totals]
-        case = self.random.choices(kinds, [10, 4, 4, 4, 4, 3 if self.is_mysql else 1])[0]()
+        kinds = [self.read, self.page, self.best, self.summary, self.write, self.lookups, self.totals]
+        case = self.random.choices(kinds, [10, 4, 4, 4, 4, 3, 3 if self.is_mysql else 1])[0]()
         # The names of these columns have the number of their table, and need no qualifier unless it occurs twice.
         if self.chance(0.3) and len(named := re.findall(r"\b[tm]\d\b", case.sql)) == len(set(named)):
             case = replace(case, sql=re.sub(r"\bs\d+\.(?=[abc]\d)", "", case.sql))
@@ -131,6 +131,25 @@ class Statement(Conditions):
         directions = ["", " DESC"] + ([] if self.is_mysql else [" NULLS LAST", " DESC NULLS FIRST"])
         order = ", ".join(it + self.pick(*directions) for it in keys + ids)
         return Case(f"{start} {listed} {rest} ORDER BY {order} {self.limit()}", is_ordered=True)
+
+    def lookups(self) -> Case:
+        """Returns a query with LEFT JOINs, mostly by whole keys, of which it reads only some."""
+        sources = [self.source() for _ in range(self.random.randint(2, 4))]
+        first, joins, ties = sources[0], "", ""
+        for at, source in enumerate(sources[1:], 1):
+            other = self.random.choice(sources[:at])
+            by_id = f"{source.alias}.id = {self.pick(f'{other.alias}.id + 1', self.any_column(other))}"
+            link = self.pick(by_id, by_id, f"{by_id} AND {self.search(source, 1)}")
+            if self.chance(0.25):
+                link, ties = self.link(source, other), f"{ties}, {source.alias}.id"
+            joins += f" LEFT JOIN {self.named(source)} ON {link}"
+        some, column = self.random.choice(sources), self.any_column(self.random.choice([first, *sources]))
+        test = self.pick("", "", f" AND {some.alias}.id IS NULL", f" AND coalesce({some.alias}.id, 1) % 2 = 1")
+        rest = f"FROM {self.named(first)}{joins} WHERE {first.alias}.id % 7 <> 1{test}"
+        if self.chance(0.5):
+            return Case(f"SELECT {self.pick('count(*)', f'count({column})', column, f'{some.alias}.*')} {rest}")
+        order = f"length({column}), {first.alias}.id % 11, {first.alias}.id{ties}"
+        return Case(f"SELECT {self.pick('*', f'{some.alias}.*')} {rest} ORDER BY {order} {self.limit()}", is_ordered=True)
 
     def summary(self) -> Case:
         sources, start, rest = self.joined()

@@ -7,12 +7,12 @@
 use turso_parser::ast::*;
 
 use super::terms::{
-    Own, bracketed, calls_volatile, contains, is_constant, is_subquery, summarizes, unbracketed,
-    values,
+    Own, bracketed, calls_volatile, contains, hide, is_constant, is_subquery, summarizes,
+    unbracketed, values,
 };
 use crate::error::Result;
 use crate::walk::{self, Visitor};
-use crate::workarounds::forms::pair;
+use crate::workarounds::forms::{is_column, pair};
 use crate::workarounds::no_hash_join::reads_outside;
 use crate::workarounds::scope::Scope;
 use crate::workarounds::{expr_of, select_of};
@@ -102,19 +102,41 @@ fn as_subquery(test: &mut Expr, is_condition: bool, scope: &Scope<'_>) -> bool {
     if rhs.len() < LONG_LIST || may_seek || !rhs.iter().all(|value| is_constant(value)) {
         return false;
     }
-    let rows = std::mem::take(rhs).into_iter().map(|value| vec![value]);
+    *test = Expr::in_select(std::mem::take(lhs), *not, as_values(std::mem::take(rhs)));
+    true
+}
+
+/// Does the same, and adds the NULL, for a condition by whose list no index is searched after all.
+pub(super) fn as_unsearched(term: &mut Expr) -> bool {
+    let Expr::InList {
+        lhs,
+        not: false,
+        rhs,
+    } = term
+    else {
+        return false;
+    };
+    if rhs.len() < LONG_LIST || !is_column(lhs) || !rhs.iter().all(|value| is_constant(value)) {
+        return false;
+    }
+    rhs.push(Box::new(Expr::Literal(Literal::Null)));
+    *term = Expr::in_select(std::mem::take(lhs), false, as_values(std::mem::take(rhs)));
+    hide(term);
+    true
+}
+
+fn as_values(list: impl IntoIterator<Item = Box<Expr>>) -> Select {
+    let rows = list.into_iter().map(|value| vec![value]);
     let body = SelectBody {
         select: OneSelect::Values(rows.collect()),
         compounds: Vec::new(),
     };
-    let values = Select {
+    Select {
         with: None,
         body,
         order_by: Vec::new(),
         limit: None,
-    };
-    *test = Expr::in_select(std::mem::take(lhs), *not, values);
-    true
+    }
 }
 
 /// `(a, b) IN (VALUES …)` uses no index, but the `a IN (…)` that follows from it does.

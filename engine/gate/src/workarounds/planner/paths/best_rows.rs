@@ -11,9 +11,10 @@
 
 use turso_parser::ast::*;
 
-use super::bounds::{Operand, Test, reach_of};
+use super::bounds::{Operand, Test, bit, reach_of};
 use super::order::Choice;
 use super::query::{Query, written_sources};
+use super::spare_joins;
 use super::wishes::Wish;
 use crate::builtins::{BEST, PACK};
 use crate::error::Result;
@@ -42,6 +43,8 @@ pub(super) struct Page {
     ids: String,
     /// These joins read the tables again.
     joins: String,
+    /// The aliases of the LEFT JOINs that only the results need. They run for the page alone.
+    spare: Vec<String>,
 }
 
 /// Returns true if [`Page::of`] may apply, which only a sample can decide.
@@ -72,19 +75,30 @@ impl Page {
         if !is_worthwhile || !query.may_rebuild || is_correlated(core, order_by, scope) {
             return None;
         }
-        let (mut rules, mut packed) = (String::new(), Vec::new());
+        let (mut rules, mut keys) = (String::new(), Vec::new());
         for term in order_by {
             let (key, rule) = key_of(term, columns, scope)?;
-            if packed.is_empty() && is_served(key, query, wish, scope) {
+            if keys.is_empty() && is_served(key, query, wish, scope) {
                 return None;
             }
             rules += &rule;
-            packed.push(key.to_string());
+            keys.push(key);
         }
+        let mut packed = Vec::from_iter(keys.iter().map(ToString::to_string));
+        let others = query
+            .members
+            .iter()
+            .enumerate()
+            .filter(|it| it.1.table.is_none());
+        let others = others.fold(0, |all, (at, _)| all | bit(at));
+        let may_go = |_: &Expr, reads| reads & others == 0;
+        let spare = spare_joins::beside(keys.into_iter(), (query, choice), scope, may_go)
+            .unwrap_or_default();
         let results = results_of(columns, query)?;
         let (mut ids, mut joins) = (String::new(), String::new());
         let sources = query.members.iter().zip(written_sources(from));
-        for (place, (member, source)) in sources.filter(|it| it.0.table.is_some()).enumerate() {
+        let sources = sources.filter(|it| it.0.table.is_some() && !spare.contains(&it.0.alias));
+        for (place, (member, source)) in sources.enumerate() {
             let (Some(table), SelectTable::Table(name, alias, _)) = (&member.table, source) else {
                 return None;
             };
@@ -101,6 +115,7 @@ impl Page {
             results,
             ids,
             joins,
+            spare,
         })
     }
 
@@ -112,13 +127,20 @@ impl Page {
         if let OneSelect::Select { columns, .. } = &mut select.body.select {
             *columns = vec![ResultColumn::Expr(Box::new(self.aggregate), None)];
         }
+        let spare = spare_joins::take(&mut select.body.select, &self.spare);
         let (found, ids, joins) = (&select.body.select, self.ids, self.joins);
         let mut page = select_of(&format!(
             "SELECT 1 FROM (SELECT key AS \"~rank\"{ids} FROM json_each(({found})) {limit}) AS \"~best\"{joins} \
              ORDER BY \"~best\".\"~rank\""
         ))?;
-        if let OneSelect::Select { columns, .. } = &mut page.body.select {
+        if let OneSelect::Select {
+            columns,
+            from: Some(from),
+            ..
+        } = &mut page.body.select
+        {
             *columns = self.results;
+            from.joins.extend(spare);
         }
         (select.body, select.order_by) = (page.body, page.order_by);
         Ok(())

@@ -12,6 +12,7 @@
 //! | [`probes`] | count what rival searches find for the statement's own values |
 //! | [`order`] | puts the tables of a join in order |
 //! | [`writing`] | expresses the choice by INDEXED BY, CROSS JOIN and implied terms |
+//! | [`spare_joins`] | finds the LEFT JOINs that change no result |
 //! | [`pages`], [`best_rows`], [`computed_keys`] | restructure three kinds of SELECT for which no name of an index is enough |
 //!
 //! Each step gives up where it is not certain, and the engine then plans that SELECT alone.
@@ -26,6 +27,7 @@ mod prefixes;
 mod probes;
 mod query;
 mod routes;
+mod spare_joins;
 mod wishes;
 mod writing;
 
@@ -393,13 +395,20 @@ impl<'f> InScope<'f> for Pass<'_, 'f, '_, '_> {
                 }
                 return self.finish(core, order_by);
             }
+            let mut spare = Vec::new();
             if self.is_read {
                 let page = Page::of(&query, &choice, &wish, core, order_by, &mut self.scope);
                 self.page = page.filter(|_| self.has_small_counts());
-                self.changed |= self.page.is_some();
+                if self.page.is_none() {
+                    let (select, planned) = ((&*core, &*order_by), (&query, &choice));
+                    spare = spare_joins::of_select(select, planned, &mut self.scope)
+                        .unwrap_or_default();
+                }
+                self.changed |= self.page.is_some() || !spare.is_empty();
             }
             self.leading_order = writing::leading_order(&query, &choice);
             self.changed |= writing::write_select(query, &choice, core)?;
+            spare_joins::take(core, &spare);
         }
         self.changed |= computed_keys::apply(core)?;
         Ok(())

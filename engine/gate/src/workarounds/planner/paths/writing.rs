@@ -16,6 +16,7 @@ use crate::index_shapes::Index;
 use crate::names;
 use crate::walk;
 use crate::workarounds::parsed::{expr_of, select_of};
+use crate::workarounds::planner::membership;
 use crate::workarounds::planner::terms::{bracketed, has_type, hide};
 
 const CROSS: JoinOperator = JoinOperator::TypedJoin(Some(JoinType::INNER.union(JoinType::CROSS)));
@@ -180,6 +181,9 @@ impl<'f> Writer<'f> {
             changed: query.has_split,
             query,
         };
+        if let ([step], false) = (&choice.steps[..], writer.query.is_write) {
+            writer.look_up_lists(step);
+        }
         // In a join, the engine could also prefer a hash table or an index of its own.
         let is_join = writer.sources.len() > 1;
         for step in choice.steps.iter().filter(|it| it.needs_help || is_join) {
@@ -188,6 +192,23 @@ impl<'f> Writer<'f> {
             }
         }
         Ok(writer)
+    }
+
+    /// The engine would compare each row that the route finds with each value of the other lists.
+    fn look_up_lists(&mut self, step: &Step) {
+        let Some(route) = step
+            .route
+            .as_ref()
+            .filter(|it| it.is_seek() && !it.is_point)
+        else {
+            return;
+        };
+        let Query { terms, bounds, .. } = &mut self.query;
+        for (at, term) in terms.iter_mut().enumerate() {
+            if route.bounds.iter().all(|it| bounds[*it].term != at) {
+                self.changed |= membership::as_unsearched(&mut term.expr);
+            }
+        }
     }
 
     fn step(&mut self, step: &Step, route: &Route) -> Result<()> {
