@@ -276,11 +276,14 @@ impl Matcher {
     /// `pieces` are the pattern without its wildcards. They are spelled anew too.
     pub(crate) fn align(collation: Collation, pieces: &mut [&mut String], text: &str) -> String {
         let weights = collation.weights;
-        if weights.folds_ascii() && text.is_ascii() && pieces.iter().all(|piece| piece.is_ascii()) {
+        let folds = weights.folds_ascii() && pieces.iter().all(|piece| piece.is_ascii());
+        if folds {
             pieces
                 .iter_mut()
                 .for_each(|piece| piece.make_ascii_lowercase());
-            return text.to_ascii_lowercase();
+            if text.is_ascii() {
+                return text.to_ascii_lowercase();
+            }
         }
         let mut matcher = Self {
             weights,
@@ -292,6 +295,7 @@ impl Matcher {
         }
         let mut ascii = [None; 128];
         let spelled = text.chars().map(|c| match ascii.get_mut(c as usize) {
+            Some(_) if folds => c.to_ascii_lowercase(),
             Some(known) => *known.get_or_insert_with(|| matcher.spell(c, false)),
             None => matcher.spell(c, false),
         });
