@@ -115,7 +115,7 @@ class Functions(Compared):
                 "SELECT LENGTH(packed(UUID())), SUM(n) FROM items",
                 "SELECT COUNT(DISTINCT echo(RAND(), 1)), COUNT(DISTINCT echo(HEX(RANDOM_BYTES(40)), n)) FROM items",
                 "SELECT COUNT(DISTINCT packed(u)) FROM (SELECT UUID() AS u FROM items LIMIT 50) s",
-                "SELECT COUNT(DISTINCT echo(UUID(), n)) FROM items WHERE echo('', n) LIKE ' 1%'",
+                "SELECT COUNT(DISTINCT echo(UUID(), n)) FROM items WHERE LENGTH(echo('', n)) = 2",
                 "BEGIN",
                 "DELETE FROM marked WHERE mark = packed(UUID())",
                 "INSERT marked SELECT packed(UUID()), n FROM items",

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::functions::stored::Stop;
 use tidegate_engine::result::{Column, Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
@@ -319,9 +320,14 @@ fn take_state(state: pb::SessionState) -> SessionState {
 }
 
 fn put_failure(failure: Failure) -> pb::SessionError {
+    // The list of the stored functions that a query needs is an error's message, and is useless unless it is whole.
+    let message = match Stop::read(&failure.message) {
+        Some(_) => failure.message,
+        None => put_text(&failure.message),
+    };
     pb::SessionError {
         code: failure.code,
-        message: put_text(&failure.message),
+        message,
         retryable: failure.retryable,
     }
 }
