@@ -61,6 +61,8 @@ pub(crate) struct TemporaryTables {
     /// Those in its present database.
     here: Vec<Claim>,
     elsewhere: Vec<Claim>,
+    /// The last one that the open transaction has made and dropped. A sweep can see it only after the commit.
+    uncommitted: Option<Claim>,
 }
 
 impl TemporaryTables {
@@ -93,7 +95,16 @@ impl TemporaryTables {
 
     /// Gives up the claims in its present database whose stored names are meant.
     pub fn drop_where(&mut self, is_meant: impl Fn(&String) -> bool) {
-        self.here.retain(|claim| !is_meant(&claim.stored));
+        for claim in self.here.extract_if(.., |claim| is_meant(&claim.stored)) {
+            if claim.unsettled.is_some() {
+                self.uncommitted = Some(claim);
+            }
+        }
+    }
+
+    /// Asks for a sweep of the tables that the last transaction has made and dropped.
+    pub fn release_uncommitted(&mut self) {
+        self.uncommitted = None;
     }
 
     /// Returns false if it had tables in an earlier database of this name. Those hid tables of the same names, which

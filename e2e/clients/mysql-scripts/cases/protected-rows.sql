@@ -129,6 +129,24 @@ DELETE FROM org WHERE id = 2
 DELETE FROM org WHERE id = 1
 => 1 affected
 
+-- A key that is assigned its own value sets off no cascade.
+CREATE TABLE account (id VARCHAR(9) PRIMARY KEY, n INT)
+=> ok
+CREATE TABLE profile (id VARCHAR(9) PRIMARY KEY, FOREIGN KEY (id) REFERENCES account (id) ON UPDATE CASCADE)
+=> ok
+CREATE TABLE photo (profile VARCHAR(9), FOREIGN KEY (profile) REFERENCES profile (id))
+=> ok
+INSERT INTO account VALUES ('a', 0)
+=> 1 affected
+INSERT INTO profile VALUES ('a')
+=> 1 affected
+INSERT INTO photo VALUES ('a')
+=> 1 affected
+UPDATE account SET id = 'a', n = 1
+=> 1 affected
+UPDATE account SET id = 'b', n = 1
+=> error 1451
+
 -- MySQL discards the foreign keys of other storage engines. Here they act, with a warning.
 CREATE TABLE mp (id INT PRIMARY KEY) ENGINE=MyISAM
 => ok

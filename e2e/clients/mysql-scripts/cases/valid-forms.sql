@@ -123,6 +123,13 @@ SELECT TIME_TO_SEC(t), s FROM d ORDER BY t
 =! '1' | '1.5'
 =! '1' | '1.7'
 
+CREATE TABLE filled (a INT ZEROFILL, b TINYINT UNSIGNED ZEROFILL)
+=> ok
+INSERT INTO filled VALUES (1, 1)
+=> 1 affected
+SELECT a, CONCAT(b) FROM filled
+=> '0000000001' | '001'
+
 -- The catalogue lists its own tables, and prints floating defaults as numbers.
 SHOW FULL TABLES FROM `information_schema` WHERE Tables_in_information_schema = 'VIEWS'
 => 'VIEWS' | 'SYSTEM VIEW'

@@ -19,6 +19,9 @@ const WAYS_MAX: usize = 16;
 /// A table whose rows an action deletes or changes.
 type Hit<'t> = (&'t Table, Fate<'t>);
 
+/// A key, and the condition that it has a protected child.
+type Protection<'t> = (Link<'t>, Sql);
+
 /// What a test does at a protected child.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
@@ -43,7 +46,6 @@ struct Walk<'t> {
     /// What all actions do. No other child can go, so the engine finds it.
     all: Vec<Hit<'t>>,
     followed: usize,
-    verdict: Verdict,
 }
 
 impl Link<'_> {
@@ -78,9 +80,14 @@ impl Writer<'_> {
             begun: Vec::new(),
             all: self.hits_of(&links, fate),
             followed: 0,
-            verdict,
         };
-        self.tests_of((table, alias), fate, (0, is_replaced), &mut walk)
+        // The engine runs a subquery even in a branch of CASE that it does not take, so no subquery may fail.
+        let test = |(link, protects): Protection<'_>| match verdict {
+            Verdict::Final => link.forbid(&protects, None, ""),
+            Verdict::Tentative => stop_if(&protects),
+        };
+        let found = self.protections((table, alias), fate, (0, is_replaced), &mut walk);
+        found.into_iter().map(test).collect()
     }
 
     /// Returns what the actions of these keys do, to the end of their cascades.
@@ -101,14 +108,14 @@ impl Writer<'_> {
         hits
     }
 
-    /// Returns the tests for the keys that reference one row, and for the keys that their actions reach.
-    fn tests_of<'t>(
+    /// Returns those of the keys that reference one row, and of the keys that their actions reach.
+    fn protections<'t>(
         &'t self,
         (table, alias): (&'t Table, &str),
         fate: Fate<'t>,
         (depth, is_replaced): (usize, bool),
         walk: &mut Walk<'t>,
-    ) -> Vec<Sql> {
+    ) -> Vec<Protection<'t>> {
         let mut links = self.links_to(table, fate);
         // InnoDB takes the parent's keys in their order, and the foreign keys of each by name.
         links.sort_by_key(|link| {
@@ -116,11 +123,11 @@ impl Writer<'_> {
             let key = keys.position(|key| key.begins_with(&link.key.parent_columns));
             (key, link.key.name.clone())
         });
-        let (outer, mut tests) = (walk.begun.len(), Vec::new());
+        let (outer, mut found) = (walk.begun.len(), Vec::new());
         for link in links {
             if link.restricts(fate) {
                 if is_replaced || link.is_hit(&walk.all) {
-                    tests.extend(self.restriction(&link, alias, walk));
+                    found.extend(self.protects(&link, alias, walk).map(|it| (link, it)));
                 }
             } else if link.passed_on(fate).is_some() {
                 let at = walk.begun.len();
@@ -130,40 +137,37 @@ impl Writer<'_> {
                     fate,
                     hits: None,
                 });
-                tests.extend(self.tests_below((&link, alias), fate, depth, walk));
+                found.extend(self.protections_below((&link, alias), fate, depth, walk));
                 walk.begun[at].hits = Some(self.hits_of(&[link], fate));
             }
         }
         walk.begun.truncate(outer);
-        tests
+        found
     }
 
-    /// Returns the test for the children that the action of a key changes.
-    fn tests_below<'t>(
+    /// Returns those of the children that the action of a key changes.
+    fn protections_below<'t>(
         &'t self,
         (link, alias): (&Link<'t>, &str),
         fate: Fate<'_>,
         depth: usize,
         walk: &mut Walk<'t>,
-    ) -> Option<Sql> {
+    ) -> Vec<Protection<'t>> {
         walk.followed += 1;
-        if depth == DEPTH_MAX || walk.followed > CASCADES_MAX {
-            return None;
-        }
+        let is_near = depth < DEPTH_MAX && walk.followed <= CASCADES_MAX;
+        let Some(next) = link.passed_on(fate).filter(|_| is_near) else {
+            return Vec::new();
+        };
         // Only a cascade of new values can give a child's key to another child.
         let is_replaced = fate.is_some() && link.action(fate) == Some("CASCADE");
-        let (child, next) = (format!("mysql_reached_{depth}"), link.passed_on(fate)?);
-        let tests = self.tests_of((link.child, &child), next, (depth + 1, is_replaced), walk);
-        tests.first()?;
-        let fails = compose("NOT ({})", &[&tests.joined(" AND ")]);
-        Some(compose(
-            "NOT {}",
-            &[&link.any_child((&child, alias), fails)],
-        ))
+        let child = format!("mysql_reached_{depth}");
+        let below = self.protections((link.child, &child), next, (depth + 1, is_replaced), walk);
+        let lifted = |(key, protects)| (key, link.any_child((&child, alias), protects));
+        below.into_iter().map(lifted).collect()
     }
 
-    /// Returns the test for a key without an action, unless the key is left to the engine.
-    fn restriction<'t>(&'t self, link: &Link<'t>, parent: &str, walk: &Walk<'t>) -> Option<Sql> {
+    /// Returns the condition for a key without an action, unless the key is left to the engine.
+    fn protects<'t>(&'t self, link: &Link<'t>, parent: &str, walk: &Walk<'t>) -> Option<Sql> {
         // Another client may have declared the key DEFERRABLE.
         if link.child.columns.iter().any(|it| it.is_of_other_client)
             && self.context.definitions.unsaid(&link.child.name).is_some()
@@ -177,11 +181,7 @@ impl Writer<'_> {
                 terms.push(compose("NOT coalesce({}, 0)", &[&is_gone]));
             }
         }
-        let protects = any_row(link.child, PROTECTING, &terms.joined(" AND "));
-        Some(match walk.verdict {
-            Verdict::Final => link.forbid(&protects, None, ""),
-            Verdict::Tentative => stop_if(&protects),
-        })
+        Some(any_row(link.child, PROTECTING, &terms.joined(" AND ")))
     }
 
     /// Returns the chains of keys by which an action has taken children of `goal`, unless they are too many or too long.

@@ -94,6 +94,7 @@ impl<'p> Explanation<'p> {
             }
             _ => None,
         }));
+        let lines = without_pages(lines);
         let format = match columns {
             [only] if only.kind.length == JSON_LENGTH => Format::Json,
             [_] => Format::Tree,
@@ -267,6 +268,27 @@ impl<'p> Access<'p> {
         ];
         [&[number(id)][..], &texts.map(some), &rest].concat()
     }
+}
+
+/// Shows a query that keeps only its best rows as the search and the sort that it stands for. The lines that read the
+/// page once more by its row ids are left out.
+fn without_pages(mut lines: Vec<(i64, i64, &str)>) -> Vec<(i64, i64, &str)> {
+    while let Some(&(page, query, _)) = lines.iter().find(|line| line.2 == "SCAN ~best") {
+        let within = Vec::from_iter(lines.iter().filter(|it| it.1 == page).map(|it| it.0));
+        let searched = lines.iter().filter(|it| within.contains(&it.1));
+        let searched = Vec::from_iter(searched.filter_map(|it| Access::read(0, it.2)?.table));
+        let is_again = |detail| {
+            Access::read(0, detail)
+                .is_some_and(|it| it.table.is_some_and(|it| searched.contains(&it)))
+        };
+        lines.retain(|&(id, parent, detail)| {
+            id != page && parent != page && !(parent == query && is_again(detail))
+        });
+        for line in lines.iter_mut().filter(|it| within.contains(&it.1)) {
+            line.1 = query;
+        }
+    }
+    lines
 }
 
 /// MySQL's words for a line that reads no table, or the engine's.

@@ -1,5 +1,5 @@
-//! The types that depend on a column's character set: text in `binary` is bytes, and `TEXT(n)` is the smallest type that
-//! holds so many characters. A stored definition is never read this way, so its columns keep their form (G40).
+//! The types that MySQL completes: text in `binary` is bytes, `TEXT(n)` is the smallest type that holds so many
+//! characters, and ZEROFILL has a width. A stored definition is never read this way, so its columns keep their form (G40).
 
 use sqlparser::ast::{
     BinaryLength, CharacterLength, ColumnDef, ColumnOption, DataType, TypeModifier,
@@ -23,6 +23,7 @@ pub(crate) fn typed(column: &ColumnDef, default: &str) -> ColumnDef {
     let named = column.options.iter().find_map(|it| charset_of(&it.option));
     let charset = named.as_deref().unwrap_or(default);
     column.data_type = by_size(&column.data_type, charset).unwrap_or(column.data_type);
+    column.data_type = with_filled_width(&column.data_type).unwrap_or(column.data_type);
     if same(charset, "binary")
         && let Some(bytes) = of_bytes(&column.data_type)
     {
@@ -70,6 +71,20 @@ fn by_size(data: &DataType, charset: &str) -> Option<DataType> {
         .into_iter()
         .flatten()
         .nth(2 * place + usize::from(is_blob))
+}
+
+/// Returns a ZEROFILL integer without a width with that of its largest value.
+fn with_filled_width(data: &DataType) -> Option<DataType> {
+    let kind = ColumnType::read(data).ok()?;
+    let sized = match (kind.zerofill, kind.size, kind.word) {
+        (true, None, "tinyint") => DataType::TinyInt(Some(3)),
+        (true, None, "smallint") => DataType::SmallInt(Some(5)),
+        (true, None, "mediumint") => DataType::MediumInt(Some(8)),
+        (true, None, "int") => DataType::Int(Some(10)),
+        (true, None, "bigint") => DataType::BigInt(Some(20)),
+        _ => return None,
+    };
+    Some(DataType::Zerofill(Box::new(sized)))
 }
 
 /// Returns the binary type that a text type stands for in the character set `binary`.

@@ -44,11 +44,11 @@ impl Transaction {
 
     /// Between transactions: makes sure of the tables that the last one has made, however it has ended.
     pub(crate) async fn settle_temporary(&mut self, session: &Session) -> Result<(), MysqlError> {
-        if !self.temporary.has_unsettled()
-            || self.is_in_transaction()
-            || self.lost.is_some()
-            || self.read_lock.is_some()
-        {
+        if self.is_in_transaction() {
+            return Ok(());
+        }
+        self.temporary.release_uncommitted();
+        if !self.temporary.has_unsettled() || self.lost.is_some() || self.read_lock.is_some() {
             return Ok(());
         }
         Box::pin(async {
