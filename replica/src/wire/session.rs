@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_engine::functions::stored::Stop;
+use tidegate_engine::functions::{error_text, stored::Stop};
 use tidegate_engine::result::{Column, Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
@@ -321,7 +321,7 @@ fn take_state(state: pb::SessionState) -> SessionState {
 
 fn put_failure(failure: Failure) -> pb::SessionError {
     // The list of the stored functions that a query needs is an error's message, and is useless unless it is whole.
-    let message = match Stop::read(&failure.message) {
+    let message = match error_text::parse(&failure.message).and_then(|it| Stop::read(it.2)) {
         Some(_) => failure.message,
         None => put_text(&failure.message),
     };
