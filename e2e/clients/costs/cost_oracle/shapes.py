@@ -93,6 +93,11 @@ class Prefix:
         yield Search("alternatives", self.index, self.columns, (f"({alternatives})",))
         if not self.bound:
             return
+        arms = []
+        for row in rows:
+            values = _row(constant(self.contents.value(self.column, it)) for it in (row, row + 1))
+            arms.append(" AND ".join((*self._equal(self.bound, row), f"{self.name} IN {values}")))
+        yield Search("alternatives with lists", self.index, self.columns, (f"(({') OR ('.join(arms)}))",))
         keys = [_row(constant(self.contents.value(it, row)) for it in self.columns) for row in rows]
         outer = f"{self.row_value} = {_row(f'p.{it.name}' for it in self.columns)}"
         yield Search("row equality", self.index, self.columns, (f"{self.row_value} = {keys[0]}",), (outer,))

@@ -92,6 +92,10 @@ class Conditions:
                 return f"{left} {'NOT ' * self.chance(0.04)}IN ({'VALUES ' * is_values}{listed})"
             case "alternatives":
                 arms = [" AND ".join(f"{source.alias}.{c} = {self.value(source, c, it)}" for c in key) for it in rows]
+                for at in range(len(arms) * self.chance(0.4)):
+                    listed = ", ".join(self.value(source, key[-1], it) for it in rows[at : at + 3])
+                    equal = [f"{source.alias}.{c} = {self.value(source, c, rows[at])}" for c in key[:-1]]
+                    arms[at] = self.pick(arms[at], " AND ".join([*equal, f"{names[-1]} IN ({listed})"]))
                 return f"({' OR '.join(arms)})"
             case "pattern":
                 return self.pattern(name, row[source.table.columns.index(key[0])])

@@ -182,34 +182,42 @@ fn distinct(columns: &[Operand], rows: &str) -> Option<String> {
     ))
 }
 
-/// Each alternative must consist of equalities of the same columns with constants, in the same order.
+/// Each alternative must confine the same columns to constants, in the same order. One of them may have several.
 fn of_alternatives<'e>(
     term: &'e Expr,
     scope: &Scope<'_>,
 ) -> Option<(Vec<Operand>, Vec<Vec<&'e Expr>>)> {
-    let equality = |term: &'e Expr| {
-        let Expr::Binary(left, Operator::Equals, right) = term else {
-            return None;
-        };
-        let (column, value) = if is_value(right) {
-            (left, right)
-        } else {
-            (right, left)
-        };
-        Operand::of(column, scope).zip(is_value(value).then_some(&**value))
-    };
     let (mut columns, mut rows) = (Vec::new(), Vec::new());
     for alternative in operands(term, Operator::Or) {
         let terms = operands(alternative, Operator::And).into_iter();
-        let (named, row): (Vec<Operand>, Vec<&Expr>) =
-            terms.map(equality).collect::<Option<_>>()?;
-        if !columns.is_empty() && named != columns {
+        let (named, values): (Vec<Operand>, Vec<Vec<&Expr>>) =
+            terms.map(|it| confined(it, scope)).collect::<Option<_>>()?;
+        let has_two_lists = values.iter().filter(|it| it.len() > 1).count() > 1;
+        if has_two_lists || !columns.is_empty() && named != columns {
             return None;
         }
         columns = named;
-        rows.push(row);
+        for at in 0..values.iter().map(Vec::len).max()? {
+            rows.push(values.iter().map(|it| it[at.min(it.len() - 1)]).collect());
+        }
     }
     Some((columns, rows))
+}
+
+/// Returns the column of an equality or of an IN list, and its constants, of which there is at least one.
+fn confined<'e>(term: &'e Expr, scope: &Scope<'_>) -> Option<(Operand, Vec<&'e Expr>)> {
+    let (column, values) = match term {
+        Expr::Binary(left, Operator::Equals, right) if is_value(right) => (left, vec![&**right]),
+        Expr::Binary(left, Operator::Equals, right) => (right, vec![&**left]),
+        Expr::InList {
+            lhs,
+            not: false,
+            rhs,
+        } => (lhs, rhs.iter().map(|it| &**it).collect()),
+        _ => return None,
+    };
+    let are_values = !values.is_empty() && values.iter().all(|it| is_value(it));
+    Operand::of(column, scope).zip(are_values.then_some(values))
 }
 
 /// Returns the members of a row value, or a single value.
