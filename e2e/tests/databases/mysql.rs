@@ -179,6 +179,7 @@ async fn a_statement_or_transaction_uses_one_database() -> Result<()> {
         CREATE INDEX i ON b.u (x, y)
         UPDATE b.u SET x = 1, y = NULL
         SHOW TABLES FROM b => t,u
+        SHOW TABLES FROM information_schema LIKE 'VIEWS' => VIEWS
         SHOW COLUMNS FROM u FROM b LIKE 'none'
         DESCRIBE b.u none
         SELECT table_name FROM information_schema.tables WHERE table_schema = 'b' => t,u

@@ -75,6 +75,8 @@ pub struct StatementState<'a> {
     pub has_single_calls: bool,
     /// The numbers of those calls, in the order of their translation.
     pub(super) call_places: HashMap<String, usize>,
+    /// The last values of the assigned variables, by number, once no assignment can follow.
+    pub settled_variables: Vec<(usize, Typed)>,
     /// How many calls of `UUID_SHORT()` have been translated.
     pub(super) short_ids: usize,
     /// Done so far: see [`super::budget`].
@@ -138,6 +140,7 @@ impl<'a> Translator<'a> {
                 has_unchecked_types: false,
                 has_single_calls: false,
                 call_places: HashMap::new(),
+                settled_variables: Vec::new(),
                 short_ids: 0,
                 work: Cell::new(0),
             },

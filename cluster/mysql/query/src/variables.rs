@@ -5,10 +5,12 @@
 //! computes a select list once for each row in the order in which it reads them, so only there may a variable carry
 //! something from row to row.
 
+use std::ops::ControlFlow;
+
 use sqlparser::ast::{
     BinaryOperator, Expr, JoinConstraint, JoinOperator, LimitClause, OrderByKind, Query, Select,
     SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value as Literal, Visit,
-    WildcardAdditionalOptions,
+    WildcardAdditionalOptions, visit_expressions,
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::Form;
@@ -85,6 +87,10 @@ impl Translator<'_> {
         };
         let misplaced = || refusal("in this part of a statement (use SET)");
         let (number, before) = variable(name).ok_or_else(misplaced)?;
+        let mut settled = self.statement.settled_variables.iter();
+        if let Some((_, last)) = settled.find(|it| it.0 == number && value.is_none()) {
+            return Ok(last.clone());
+        }
         let reads = self
             .statement
             .variables
@@ -443,6 +449,20 @@ fn keep_whole(query: &mut Query) {
 /// True if it reads or assigns a variable that the statement assigns.
 pub fn uses(part: &impl Visit) -> bool {
     any_expression(part, &|expr, _| variable(expr).is_some())
+}
+
+/// Returns each such variable once, with its number.
+pub fn used_in(part: &impl Visit) -> Vec<(usize, Expr)> {
+    let mut found: Vec<(usize, Expr)> = Vec::new();
+    let _: ControlFlow<()> = visit_expressions(part, |expr| {
+        if let Some((number, _)) = variable(expr)
+            && found.iter().all(|it| it.0 != number)
+        {
+            found.push((number, expr.clone()));
+        }
+        ControlFlow::Continue(())
+    });
+    found
 }
 
 /// The error for `:=` in this place.

@@ -199,6 +199,8 @@ impl Mentions {
                 self.database(name.last())
             }
             [_, table] if of_table || what.is(&["CREATE"]) => self.table(table),
+            [_, name] if what.is(&["TABLES"]) && is_among(name.last(), &["information_schema"]) => {
+            }
             [.., _, name] if of_table || of_database => self.database(name.last()),
             _ => self.selected = of_database,
         }

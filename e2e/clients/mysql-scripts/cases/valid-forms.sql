@@ -123,6 +123,18 @@ SELECT TIME_TO_SEC(t), s FROM d ORDER BY t
 =! '1' | '1.5'
 =! '1' | '1.7'
 
+-- The update of an upsert reads what its only row has assigned.
+CREATE TABLE points (id INT PRIMARY KEY, q INT DEFAULT 0, a INT DEFAULT 2, total DECIMAL(6, 1))
+=> ok
+INSERT INTO points (id, q, total) VALUES ('2', @q := (SELECT COUNT(*) + 5 FROM s), 100 + 20 * @q)
+  ON DUPLICATE KEY UPDATE q = @q, total = 100 + 20 * @q + 40 * a
+=> 1 affected
+INSERT INTO points (id, q, total) VALUES ('2', @q := (SELECT COUNT(*) FROM s), @half := @q / 2)
+  ON DUPLICATE KEY UPDATE q = @q, total = 100 + @half + 40 * a
+=> 2 affected
+SELECT *, @q FROM points
+=> '2' | '1' | '2' | '180.5' | '1'
+
 CREATE TABLE filled (a INT ZEROFILL, b TINYINT UNSIGNED ZEROFILL)
 => ok
 INSERT INTO filled VALUES (1, 1)

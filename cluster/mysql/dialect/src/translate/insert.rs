@@ -265,6 +265,9 @@ impl Writer<'_> {
             self.spend(text.len())?;
             texts.push(text);
         }
+        if let ([_], Some(update)) = (rows, &insert.on) {
+            self.settle_variables(update)?;
+        }
         self.scopes.pop();
         self.assign_in_values()?;
         let source = compose("VALUES {}", &[&texts.joined(", ")]);

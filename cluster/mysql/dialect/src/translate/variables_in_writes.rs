@@ -3,13 +3,13 @@
 //! A query computes the values that use variables, and the write takes them from there. A first step runs that query for
 //! the session's sake. It keeps the values of `VALUES`; any other write runs the query again.
 
-use sqlparser::ast::{Expr, Update};
+use sqlparser::ast::{Expr, OnInsert, Update};
 use tidegate_mysql_query::scope::row_id;
 use tidegate_mysql_query::select::where_clause;
 use tidegate_mysql_query::sets::{column_at, numbered};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::Typed;
-use tidegate_mysql_query::variables::{check_subqueries, nulls, refusal, uses};
+use tidegate_mysql_query::variables::{check_subqueries, nulls, refusal, used_in, uses};
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::role::Role;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Plan};
@@ -57,6 +57,18 @@ impl Writer<'_> {
             false => self.bind(Parameter::Kept(at)),
         };
         Ok(Typed::of(typed.read_from(source, true), typed.computed()))
+    }
+
+    /// Keeps the values that an upsert's only row has left in the variables which its update reads.
+    pub(super) fn settle_variables(&mut self, update: &OnInsert) -> Result<(), MysqlError> {
+        if self.statement.variables.is_none() {
+            return Ok(());
+        }
+        for (number, variable) in used_in(update) {
+            let last = self.value_to_store(&variable, false)?;
+            self.statement.settled_variables.push((number, last));
+        }
+        Ok(())
     }
 
     /// After the last row of `VALUES`.
