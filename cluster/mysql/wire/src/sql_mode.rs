@@ -29,7 +29,8 @@ const ACCEPTED: [(&str, Option<&str>); 20] = [
     ("ALLOW_INVALID_DATES", None),
     ("ERROR_FOR_DIVISION_BY_ZERO", Some("TRADITIONAL")),
     ("TRADITIONAL", None),
-    ("NO_AUTO_CREATE_USER", Some("TRADITIONAL")),
+    // MySQL 8 refuses a dump that has this mode, so TRADITIONAL does not add it as in MariaDB.
+    ("NO_AUTO_CREATE_USER", None),
     ("HIGH_NOT_PRECEDENCE", None),
     ("NO_ENGINE_SUBSTITUTION", Some("TRADITIONAL")),
 ];
