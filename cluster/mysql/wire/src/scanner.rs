@@ -189,10 +189,10 @@ impl<'a> Scanner<'a> {
             return Ok(false);
         };
         // The parser takes any character behind `@@` for part of a name, also one that opens a string.
-        if matches!(byte, b'\'' | b'"' | b'`')
-            && self.shape.ends_with(b"@@")
-            && self.verb != Verb::Set
-        {
+        if matches!(byte, b'\'' | b'"' | b'`') && self.shape.ends_with(b"@@") {
+            if self.verb == Verb::Set && self.unquote_word() {
+                return Ok(true);
+            }
             self.separate();
         }
         match byte {
@@ -280,6 +280,25 @@ impl<'a> Scanner<'a> {
         if self.shape.last().is_some_and(|byte| !is_blank(*byte)) {
             self.write(self.at, b" ");
         }
+    }
+
+    /// Copies the word in the quotes that come next. Returns false if they hold anything else.
+    fn unquote_word(&mut self) -> bool {
+        let (quote, inner) = (self.peek(0), &self.text[self.at + 1..]);
+        let length = inner
+            .iter()
+            .take_while(|it| it.is_ascii() && is_word(**it))
+            .count();
+        let is_plain =
+            length > 0 && self.peek(length + 1) == quote && self.peek(length + 2) != quote;
+        if is_plain {
+            let start = self.at;
+            self.at += length + 2;
+            self.write(start, &inner[..length]);
+            self.separate_from_next();
+            self.last = Last::Named;
+        }
+        is_plain
     }
 
     /// Another word or operator for the next so many bytes.
