@@ -66,6 +66,8 @@ class Grammar:
         self.declared = self.type.replace("COLLATE", "CHARACTER SET utf8mb4 COLLATE")
         self.generated = self.pick("STORED", "VIRTUAL")
         self.functions: list[str] = []
+        # A query of tables cannot call a function that draws random values itself (docs/stored-programs.md).
+        self.may_draw = False
         self.triggers: list[str] = []
         self.joinable: list[str] = []
 
@@ -92,7 +94,7 @@ class Grammar:
     def number(self, names: Sequence[str] = ()) -> str:
         a, b = self.pick(*names, self.key()), self.pick(*names, self.key())
         forms = [f"({a} + {b}) % 9", f"COALESCE({a}, 0)", f"IF({a} > 3, {b}, 1)", f"NULLIF({a}, 2)"]
-        argument = self.pick(a, a, self.drawn(a))
+        argument = self.pick(a, a, self.drawn(a)) if self.may_draw else a
         return self.pick(a, a, *forms, *(f"{function}({argument})" for function in self.functions))
 
     def drawn(self, number: str) -> str:
@@ -131,6 +133,7 @@ class Grammar:
             yield f"CREATE FUNCTION {name}(i INT) RETURNS INT READS SQL DATA BEGIN\n{body};\nRETURN i;\nEND"
             if self.maybe(name):
                 self.functions.append(name)
+        self.may_draw = True
         yield "CREATE VIEW computed AS SELECT id, f0(v) AS n FROM a"
         for name, tables, result in ("p0", [], ""), ("p1", TABLES, "SELECT i, o, y;\n"):
             body = self.block(Scope(name, ["i", "o"], ["i", "o"], ["y"], tables, calls=bool(tables)), 2)
