@@ -43,14 +43,14 @@ class Conditions:
         self.values.append(value)
         return f"\0{len(self.values)}\0"
 
-    def value(self, source: Source, column: str, row: Row, may_be_typed: bool = True) -> str:
+    def value(self, source: Source, column: str, row: Row, may_cast: bool = True, may_collate: bool = True) -> str:
         value = row[source.table.columns.index(column)]
         text = self.constant(None if self.chance(0.02) else variant(self.random, value) if self.chance(0.15) else value)
         if self.is_mysql or self.chance(0.96):
             return text
-        cast = f"CAST({text} AS {self.pick('TEXT', 'INTEGER', 'REAL')})"
-        typed = [f"{text} COLLATE {self.pick(*COLLATIONS)}", cast] if may_be_typed else []
-        return self.pick(*typed, f"(SELECT {text})")
+        cast = f"CAST({text} AS {self.pick('TEXT', 'INTEGER', 'REAL')})" if may_cast else text
+        collated = f"{text} COLLATE {self.pick(*COLLATIONS)}" if may_collate else text
+        return self.pick(collated, cast, f"(SELECT {text})")
 
     def search(self, source: Source, depth: int = 0) -> str:
         """Confines the first columns of an index, mostly so that some row is found."""
@@ -85,10 +85,10 @@ class Conditions:
                 return self.pick(f"{name} BETWEEN {low} AND {high}", f"{name} {sign} {low}", f"{low} {sign} {name}")
             case "list":
                 rows += self.random.choices(source.table.rows, k=36 * self.chance(0.15))
-                # SQLite 3.40 gives the affinity and the collation of the last row to all rows. SQLite 3.53 and a node do not.
-                last = len(rows) - 1
-                members = [", ".join(self.value(source, c, it, at < last) for c in key) for at, it in enumerate(rows)]
                 is_values = not self.is_mysql and self.chance(0.5 if key[1:] else 0.1)
+                # Rows form a compound, whose affinity and collation SQLite leaves open: 3.40 and 3.53 differ in them.
+                is_plain = not is_values and not key[1:]
+                members = [", ".join(self.value(source, c, it, may_cast=False, may_collate=is_plain) for c in key) for it in rows]
                 listed = ", ".join(f"({it})" if is_values or key[1:] else it for it in members)
                 left = f"({', '.join(names)})" if key[1:] else name
                 return f"{left} {'NOT ' * self.chance(0.04)}IN ({'VALUES ' * is_values}{listed})"
