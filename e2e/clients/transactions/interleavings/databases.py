@@ -89,7 +89,9 @@ class Tidegate(Database):
     def all_wait(self, statements: int) -> bool:
         with Client(self.node.client_port) as client:
             sessions = {one["id"]: one for one in client.call("/admin/v1/activity").body["sessions"]}
-        running = [one for one in sessions.values() if not one["state"].startswith("idle")]
+        # The node's own sweep of temporary tables has no client, and may wait beside the script's statements.
+        clients = [one for one in sessions.values() if one["client"] or one["via"]]
+        running = [one for one in clients if not one["state"].startswith("idle")]
         heads = [head_of_waits(one, sessions) for one in running]
         holder = next((one["id"] for one in sessions.values() if is_idle(one) and one["write_lock_ms"]), None)
         # A concurrent transaction that is queued behind a pinned one may be listed as running.
