@@ -29,7 +29,8 @@ statement (EXPLAIN shows how) or rejects it.
 - A subquery, view or WITH table that is a UNION, EXCEPT or INTERSECT can have another affinity for a column in each
   SELECT. SQLite [leaves open](https://www.sqlite.org/datatype3.html#column_affinity_for_compound_views) which one applies,
   and its answer depends on the plan. Comparisons with such a column may differ, and an integer among reals stays 1
-  rather than 1.0. CAST the column to one type in each SELECT.
+  rather than 1.0. CAST the column to one type in each SELECT. The same holds for a CAST or a COLLATE in only some rows of
+  `(a, b) IN (…)`.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
 - A number in JSON becomes the nearest real. For rare numbers, such as `2.06996666666667e204`, SQLite is off by one bit.
   Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter. Likewise, a real
