@@ -75,6 +75,9 @@ impl Page {
         if !is_worthwhile || !query.may_rebuild || is_correlated(core, order_by, scope) {
             return None;
         }
+        if !has_sure_row_ids(query, choice) {
+            return None;
+        }
         let (mut rules, mut keys) = (String::new(), Vec::new());
         for term in order_by {
             let (key, rule) = key_of(term, columns, scope)?;
@@ -145,6 +148,18 @@ impl Page {
         (select.body, select.order_by) = (page.body, page.order_by);
         Ok(())
     }
+}
+
+/// Returns true if each LEFT JOIN of a table searches one named index. If the engine chooses, as a hash join before a
+/// search of several indexes, a row of NULLs can keep the row id of an earlier match.
+fn has_sure_row_ids(query: &Query<'_>, choice: &Choice) -> bool {
+    let is_named = |source: usize| {
+        let step = choice.steps.iter().find(|it| it.source == source);
+        let route = step.and_then(|it| it.route.as_ref());
+        route.is_some_and(|it| it.index.is_some() && it.list.is_none())
+    };
+    let mut members = query.members.iter().enumerate();
+    members.all(|(at, it)| !it.is_optional || it.table.is_none() || is_named(at))
 }
 
 /// Returns true if the SELECT may read a column of an enclosing one. It would then be set up for each outer row.
