@@ -170,8 +170,11 @@ def with_writes(random: Random) -> list[str]:
 
 def references(random: Random) -> list[str]:
     """A parent `p`, a child `a` that shares its key, and a child `b` of either or both."""
-    kind, value = random.choice([("INT", str), ("VARCHAR(9)", lambda n: f"'{n}'")])
+    kind, quote = random.choice([("INT", ""), ("VARCHAR(9)", "'")])
     names = random.sample(["k1", "k2", "k3"], 3)
+
+    def value(number: int) -> str:
+        return f"{quote}{number}{quote}"
 
     def key(column: str, parent: str, actions: list[str]) -> str:
         events = "".join(maybe(random, *(f" ON {it} {action}" for action in actions)) for it in ("DELETE", "UPDATE"))
