@@ -115,7 +115,12 @@ impl Passes {
             return Verdicts::new(true, self.nodes().map(ended));
         }
         let (replicas, age) = (self.replicas(status), now - self.asked);
+        let is_old = |it: &Value| it["proof"]["age_seconds"].as_f64() > Some(age.as_secs_f64());
         let has_passed = |it: &Value| it["passes"].as_u64() > self.passes_before(it);
+        // A repair breaks off the pass that it meets, and that pass is counted too.
+        let is_done = |it: &Value| {
+            has_passed(it) && !(self.is_repair && (is_old(it) || is_in_repair(it, status)))
+        };
         let is_lost = |it: &Value| {
             let is_away = it["state"] == "disconnected" && age > STATUS_AGE_MAX;
             match self.is_repair {
@@ -124,18 +129,18 @@ impl Passes {
                 false => is_away || status["stalled"].is_string(),
             }
         };
-        let is_busy = replicas
-            .iter()
-            .any(|it| !has_passed(it) && is_busy(it, status));
+        let is_busy = replicas.iter().any(|it| match self.is_repair {
+            true => !has_passed(it) || is_in_repair(it, status),
+            false => !has_passed(it) && is_busy(it, status),
+        });
         let is_over =
             self.is_idle(is_busy, now) || self.epoch.is_u64() && status["epoch"] != self.epoch;
         // A pass that was broken off ends too, and leaves the verdict of the pass before.
         let judge = |it: &&Value| {
-            let is_old = it["proof"]["age_seconds"].as_f64() > Some(age.as_secs_f64());
-            let counts = !is_old || it["proof"]["verdict"] != "equal";
+            let counts = !is_old(it) || it["proof"]["verdict"] != "equal";
             let mut verdict = verdict_of(it, has_passed(it) && counts);
             // An old divergence still holds, but it does not show that the other tables are equal now.
-            if is_old && verdict["verdict"] == "diverged" {
+            if is_old(it) && verdict["verdict"] == "diverged" {
                 verdict["differing"] = Value::Null;
             }
             let reported = (it["reason"] == "apply").then_some("its own status has the reason");
@@ -148,14 +153,14 @@ impl Passes {
         Verdicts::new(
             is_over
                 || replicas.len() == self.before.len()
-                    && replicas.iter().all(|it| has_passed(it) || is_lost(it)),
+                    && replicas.iter().all(|it| is_done(it) || is_lost(it)),
             replicas.iter().map(judge),
         )
     }
 
     fn is_idle(&self, is_busy: bool, now: Instant) -> bool {
         let mut busy = self.busy.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_busy || self.is_repair {
+        if is_busy {
             *busy = now;
         }
         now - *busy > IDLE_MAX
@@ -171,6 +176,11 @@ fn is_busy(replica: &Value, status: &Value) -> bool {
     let is_behind = replica["lag"]["seconds"].as_f64() > Some(STATUS_AGE_MAX.as_secs_f64());
     let is_attached = replica["state"] != "disconnected" && status["link"]["attached"] != false;
     replica["pass_rows"].is_u64() || replica["state"] == "snapshotting" || is_behind && is_attached
+}
+
+/// Returns whether a replica has left its stream for a repair, or is not through with what follows that.
+fn is_in_repair(replica: &Value, status: &Value) -> bool {
+    replica["state"] == "disconnected" || is_busy(replica, status)
 }
 
 fn verdict_of(replica: &Value, ended: bool) -> Value {
@@ -230,6 +240,29 @@ mod tests {
                 .judge(&status, asked + Duration::from_secs(seconds));
             assert_eq!(found.ended, ended, "{status}");
             assert_eq!(found.nodes[0]["verdict"], "inconclusive");
+        }
+    }
+
+    #[test]
+    fn a_repair_outlasts_the_pass_that_it_breaks_off() {
+        let started = json!({"nodes": [{"node": "n2", "started": true, "passes_before": 1}]});
+        for (state, verdict, proof_age, seconds, ended) in [
+            ("disconnected", "diverged", 2, 1, false),
+            ("disconnected", "equal", 0, 1, false),
+            ("disconnected", "diverged", 61, 60, false),
+            ("diverged", "diverged", 2, 1, false),
+            ("diverged", "diverged", 61, 60, true),
+            ("diverged", "diverged", 0, 1, true),
+            ("ready", "equal", 0, 1, true),
+        ] {
+            let proof = json!({"verdict": verdict, "age_seconds": proof_age});
+            let replica = json!({"node": "n2", "passes": 2, "state": state, "proof": proof});
+            let asked = Instant::now();
+            let found = Passes::of_repair(&started, asked).judge(
+                &json!({"replicas": [replica]}),
+                asked + Duration::from_secs(seconds),
+            );
+            assert_eq!(found.ended, ended, "{replica}");
         }
     }
 

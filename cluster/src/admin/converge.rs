@@ -1,6 +1,6 @@
 //! The routes that check and repair `default`. As for named databases, `POST` starts and `GET …/converge?id=` follows.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
@@ -167,6 +167,7 @@ impl Admin {
     ) -> Value {
         let status = self.status.borrow().clone();
         let follower = self.follower.borrow().clone();
+        let passes_before = self.passes_before(&status);
         let started: Vec<String> = match (status.role, &follower) {
             (Role::Replica, Some(follower)) if of_replica(follower) => vec![status.node.clone()],
             (Role::Replica, _) => Vec::new(),
@@ -175,29 +176,42 @@ impl Admin {
                 .map(ToString::to_string)
                 .collect(),
         };
-        answer(&status, &started)
+        answer(&status, passes_before, &started)
+    }
+
+    /// Counts each replica's passes, with the one under way: that may have compared already what was changed since.
+    fn passes_before(&self, status: &NodeStatus) -> BTreeMap<String, u64> {
+        let shown = status.replica_list().into_iter();
+        let mut counts = BTreeMap::from_iter(shown.map(|it| {
+            (
+                it.node,
+                it.passes.ended() + u64::from(it.pass_rows.is_some()),
+            )
+        }));
+        // The status of a primary lags behind its streams.
+        if status.role != Role::Replica {
+            for (node, it) in self.followers.status().borrow().iter() {
+                if let Some(count) = counts.get_mut(node.as_str()) {
+                    *count = it.passes.ended() + u64::from(it.pass.is_some());
+                }
+            }
+        }
+        counts
     }
 }
 
-/// A pass under way is none to wait for: it may have compared already what was changed since.
-fn answer(status: &NodeStatus, started: &[String]) -> Value {
-    let mut nodes: Vec<_> = status
-        .replica_list()
-        .into_iter()
-        .map(|replica| {
-            json!({
-                "node": replica.node,
-                "started": started.contains(&replica.node),
-                "passes_before": replica.passes.ended() + u64::from(replica.pass_rows.is_some()),
-            })
-        })
-        .collect();
+fn answer(
+    status: &NodeStatus,
+    mut passes_before: BTreeMap<String, u64>,
+    started: &[String],
+) -> Value {
     // The status may not show a replica that has just attached.
     for name in started {
-        if nodes.iter().all(|known| known["node"] != *name) {
-            nodes.push(json!({"node": name, "started": true, "passes_before": 0}));
-        }
+        passes_before.entry(name.clone()).or_default();
     }
+    let nodes = Vec::from_iter(passes_before.into_iter().map(|(node, passes)| {
+        json!({"started": started.contains(&node), "node": node, "passes_before": passes})
+    }));
     json!({"role": status.role, "epoch": status.epoch, "nodes": nodes})
 }
 
@@ -207,7 +221,12 @@ mod tests {
 
     #[test]
     fn a_replica_that_the_status_lacks_is_waited_for() {
-        let nodes = answer(&NodeStatus::starting("n1", "c"), &["n2".to_owned()])["nodes"].take();
+        let nodes = answer(
+            &NodeStatus::starting("n1", "c"),
+            BTreeMap::new(),
+            &["n2".to_owned()],
+        )["nodes"]
+            .take();
         assert_eq!(
             nodes,
             json!([{"node": "n2", "started": true, "passes_before": 0}])
