@@ -34,7 +34,7 @@ def create(session: MySql, table: str) -> None:
 
 def measure(sessions: list[MySql], table: str, other: str, seconds: float) -> int:
     """Prints the median times, and returns how many rows each server has changed."""
-    print(f"\n| {table} table | Tidegate, ms | {other}, ms | ratio |\n|---|--:|--:|--:|")
+    print(f"\n| {table} table | Tidegate, ms (middle half) | {other}, ms | ratio |\n|---|--:|--:|--:|")
     changed = 0
     for shape, (sql, rows) in SHAPES.items():
         times: dict[MySql, list[float]] = {session: [] for session in sessions}
@@ -46,21 +46,36 @@ def measure(sessions: list[MySql], table: str, other: str, seconds: float) -> in
                     session.run(sql.format(table=table, id=len(taken) % ROWS + 1))
                     taken.append(time.perf_counter() - began)
         changed += rows * len(times[sessions[0]])
-        ours, theirs = (1000 * median(taken) for taken in times.values())
-        print(f"| {shape} | {ours:.3f} | {theirs:.3f} | {ours / theirs:.2f} |", flush=True)
+        ours, theirs = times.values()
+        print(f"| {shape} | {spread_ms(ours)} | {spread_ms(theirs)} | {median(ours) / median(theirs):.2f} |", flush=True)
     return changed
+
+
+def spread_ms(seconds: list[float]) -> str:
+    """The median, followed by the range of the middle half."""
+    ordered, quarter = sorted(1000 * taken for taken in seconds), len(seconds) // 4
+    return f"{median(ordered):.3f} ({ordered[quarter]:.3f} to {ordered[-1 - quarter]:.3f})"
+
+
+def create_audited(session: MySql) -> None:
+    create(session, "audited")
+    session.run("CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, item INT, v INT, at DATETIME)")
+    for event in "INSERT", "UPDATE":
+        body = "INSERT INTO audit (item, v, at) VALUES (NEW.id, NEW.v, NOW())"
+        session.run(f"CREATE TRIGGER on_{event} AFTER {event} ON audited FOR EACH ROW {body}")
+
+
+def check_audit(session: MySql, changed: int) -> None:
+    if session.value("SELECT COUNT(*) FROM audit") != changed:
+        sys.exit("a trigger has not fired once for each row")
 
 
 def audited(sessions: list[MySql], seconds: float) -> None:
     for session in sessions:
-        create(session, "audited")
-        session.run("CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, item INT, v INT, at DATETIME)")
-        for event in "INSERT", "UPDATE":
-            body = "INSERT INTO audit (item, v, at) VALUES (NEW.id, NEW.v, NOW())"
-            session.run(f"CREATE TRIGGER on_{event} AFTER {event} ON audited FOR EACH ROW {body}")
+        create_audited(session)
     changed = measure(sessions, "audited", "MariaDB", seconds)
-    if any(session.value("SELECT COUNT(*) FROM audit") != changed for session in sessions):
-        sys.exit("a trigger has not fired once for each row")
+    for session in sessions:
+        check_audit(session, changed)
 
 
 def main() -> None:

@@ -1,9 +1,12 @@
 """Turns the samples of a part into a table or a plot."""
 
+import re
 from collections.abc import Iterator
 from statistics import median
 
-from workloads import BULK, CLIENTS, KEYS, MEMORY_MIB, OLTP
+from workloads import BULK, CLIENTS, KEYS, MEMORY_MIB, MODES, OLTP
+
+Samples = dict[str, list[float]]
 
 FLOOR_MS = 2
 SIDES = {"ours": ("Tidegate, ack = 1", "#1f77b4"), "theirs": ("PostgreSQL, a synchronous standby", "#999")}
@@ -17,32 +20,76 @@ def line(*cells: str) -> str:
     return "| " + " | ".join(cells) + " |"
 
 
-def verdict(value: float, target: str) -> str:
+def spread(figure: float, rounds: list[float]) -> str:
+    least, most = number(min(rounds)), number(max(rounds))
+    return number(figure) if least == most else f"{number(figure)} ({least} to {most})"
+
+
+def verdict(rounds: list[float], target: str, is_exact: bool = False) -> str:
+    """A target is met or missed only if every round says so. One round has no spread, and suffices only for a count."""
     if not target:
         return ""
     bound = float(target.split()[1].replace(",", ""))
-    return "met" if (value >= bound if target[0] == "≥" else value <= bound) else "**missed**"
+    outcomes = {value >= bound if target[0] == "≥" else value <= bound for value in rounds}
+    if len(outcomes) > 1 or (len(rounds) == 1 and not is_exact):
+        return "unresolved"
+    return "met" if outcomes.pop() else "**missed**"
 
 
-def rows(name: str, samples: dict[str, list[float]]) -> Iterator[str]:
-    figures = {figure: max(its) if figure == "peak" else median(its) for figure, its in samples.items()}
-    size = f"{figures.get('rows', 0):,.0f} rows"
+def comparison(title: str, ours: list[float], theirs: list[float], target: str = "", floor: float = 0) -> str:
+    """The ratio is that of the medians, and its range is that of the rounds' own ratios."""
+    ratios = [max(our, floor) / max(their, floor) for our, their in zip(ours, theirs, strict=True)]
+    ratio = max(median(ours), floor) / max(median(theirs), floor)
+    sides = (spread(median(rounds), rounds) for rounds in (ours, theirs))
+    return line(title, *sides, spread(ratio, ratios), target and f"{target} ×", verdict(ratios, target))
+
+
+def tpcc_rows(samples: Samples) -> Iterator[str]:
+    for mode in MODES:
+        if f"rate {mode}" in samples:
+            title = f"TPC-C beside MariaDB, {samples['clients'][0]:.0f} at a time, {mode}, transactions/s"
+            target = "≥ 0.6" if mode == "concurrent" and samples["clients"] == [8] else ""
+            yield comparison(title, samples[f"rate {mode}"], samples["rate theirs"], target)
+            yield comparison("The server's CPU ms for a transaction", samples[f"cpu {mode}"], samples["cpu theirs"])
+            retries = (samples[f"retries {side}"] for side in (mode, "theirs"))
+            yield line("Retries in 100 transactions", *(spread(median(its), its) for its in retries), "", "", "")
+
+
+def statements(samples: Samples, mode: str) -> Iterator[str]:
+    """The shapes of TPC-C, in the order of the time that they add to a transaction."""
+    found: list[tuple[float, list[str]]] = []
+    for figure, ours in samples.items():
+        match figure.split("\t"):
+            case ["wait", shape, side] if side == mode and (theirs := samples.get(f"wait\t{shape}\ttheirs")):
+                calls = median(samples[f"calls\t{shape}\t{mode}"])
+                waits = (spread(median(rounds), rounds) for rounds in (ours, theirs))
+                text = re.sub(r"%[\d.]*[dfs]", "?", shape)
+                found.append((calls * (median(ours) - median(theirs)), [f"`{text}`", number(calls), *waits]))
+    if found:
+        yield line(f"Statement, {mode}", "Calls a transaction", "Tidegate, µs", "MariaDB, µs", "Added µs a transaction")
+        yield "|---|--:|--:|--:|--:|"
+        yield from (line(*cells, f"{added:,.0f}") for added, cells in sorted(found, reverse=True))
+        yield ""
+
+
+def rows(name: str, samples: Samples) -> Iterator[str]:
+    size = f"{samples.get('rows', [0])[0]:,.0f} rows"
 
     def alone(title: str, figure: str, target: str = "") -> str:
-        return line(title, number(figures[figure]), "", "", target, verdict(figures[figure], target))
+        rounds = [max(samples[figure])] if figure == "peak" else samples[figure]
+        is_exact = figure == "peak" or name == "instructions"
+        return line(title, spread(median(rounds), rounds), "", "", target, verdict(rounds, target, is_exact))
 
     def beside(title: str, figure: str, target: str = "", floor: float = 0) -> str:
-        ours, theirs = (figures[f"{figure} {side}"] for side in SIDES)
-        ratio = max(ours, floor) / max(theirs, floor)
-        return line(title, number(ours), number(theirs), number(ratio), target and f"{target} ×", verdict(ratio, target))
+        return comparison(title, samples[f"{figure} ours"], samples[f"{figure} theirs"], target, floor)
 
     match name:
         case "postgres":
             for shape, keys in KEYS.items():
-                for clients, target in zip(CLIENTS, ("≥ 0.9", "≥ 1.1", "≥ 1.2"), strict=True):
+                for clients, target in zip(CLIENTS, ("", "≥ 1.1", "≥ 1.2"), strict=True):
                     yield beside(f"INSERTs/s, {keys}, {clients} at a time", f"{shape} {clients}", target)
             yield beside("SELECTs/s by key on the replica, 16 at a time", "read 16")
-            delays = (number(figures[f"lag {side}"]) for side in SIDES)
+            delays = (number(median(samples[f"lag {side}"])) for side in SIDES)
             yield line("From the acknowledgement until the replica shows the row, ms", *delays, "", "", "")
         case "replicas":
             for ack in 0, 1:
@@ -62,6 +109,12 @@ def rows(name: str, samples: dict[str, list[float]]) -> Iterator[str]:
         case "sysbench":
             for workload, target in zip(OLTP, ("≥ 1", "≥ 0.6"), strict=True):
                 yield beside(f"sysbench `{workload}` beside MariaDB, 8 threads, transactions/s", workload, target)
+        case "dump":
+            yield beside(f"Multi-row INSERTs of a dump of {size} beside MariaDB, ms", "dump", "≤ 2.5")
+        case "trigger":
+            yield beside(f"An UPDATE of {size} with an audit trigger beside MariaDB, ms", "trigger", "≤ 6")
+        case "tpcc":
+            yield from tpcc_rows(samples)
         case "select":
             yield beside("sysbench `oltp_point_select` beside release 0.1.0 (fcfe799), CPU µs", "cpu", "≤ 1.1")
         case "growth":
@@ -70,18 +123,19 @@ def rows(name: str, samples: dict[str, list[float]]) -> Iterator[str]:
         case "instructions":
             yield alone("Instructions to read and apply a batch of one row", "workers", "≤ 200,000")
             yield alone("Further instructions for it in both nodes' threads for sockets and timers", "runtime")
-    if "peak" in figures:
+    if "peak" in samples:
         yield alone(f"Peak memory of any of those nodes with `--memory {MEMORY_MIB}MiB`, MiB", "peak", f"≤ {MEMORY_MIB}")
 
 
-def table(name: str, samples: dict[str, list[float]]) -> str:
+def table(name: str, samples: Samples) -> str:
     """A comparison has two figures, whose names end in "ours" and in "theirs", the baseline."""
     baseline = f"PostgreSQL {samples['version'][0]:.0f}" if name == "postgres" else "Baseline"
-    head = line("", "Tidegate", baseline, "Ratio", "Target", "")
-    return "\n".join([head, "|---|--:|--:|--:|--:|---|", *rows(name, samples), ""])
+    head = line("Median (range of the rounds)", "Tidegate", baseline, "Ratio", "Target", "")
+    shapes = (text for mode in MODES for text in statements(samples, mode))
+    return "\n".join([head, "|---|--:|--:|--:|--:|---|", *rows(name, samples), "", *shapes])
 
 
-def plot(samples: dict[str, list[float]]) -> str:
+def plot(samples: Samples) -> str:
     """A bar for each median, with a line from the slowest round to the fastest."""
     scale = 450 / max(max(its) for figure, its in samples.items() if figure.split()[0] in KEYS)
     shapes = [

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Measures replication, bulk changes and sysbench on one daemon, by turns with PostgreSQL, SQLite and MariaDB.
+"""Measures replication, bulk changes, sysbench and TPC-C on one daemon, by turns with PostgreSQL, SQLite and MariaDB.
 
-Prints a table of medians for each part. Needs a quiet machine for about five minutes, PyMySQL, and Debian's
-postgresql, mariadb-server, sysbench and valgrind. Data goes under TMPDIR, which should be on a disk.
+Prints a table for each part, with the median of the rounds and their range. Needs a quiet machine for about seven
+minutes, PyMySQL, and Debian's postgresql, mariadb-server, sysbench and valgrind. Data goes under TMPDIR, which should
+be on a disk.
 """
 
 import argparse
@@ -12,10 +13,11 @@ import traceback
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "move"))
 sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
 
 from pages import plot, table
-from workloads import PARTS
+from workloads import MODES, PARTS
 
 
 def parse_options() -> argparse.Namespace:
@@ -28,10 +30,18 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seconds", type=int, default=2, help="of each load")
     parser.add_argument("--rows", type=int, default=1_000_000, help="of the largest table")
     parser.add_argument("--plot", type=Path, help="write an SVG file of the part `postgres`")
+    tpcc = parser.add_argument_group("the part `tpcc`")
+    tpcc.add_argument("--transactions", nargs="+", choices=MODES, default=MODES, help="a node runs in each of these modes")
+    tpcc.add_argument("--clients", type=int, default=8, help="default: %(default)s")
+    tpcc.add_argument("--warehouses", type=int, default=4, help="default: %(default)s")
+    tpcc.add_argument("--shrink", type=int, default=20, help="divides items, customers and orders (default: %(default)s)")
+    tpcc.add_argument("--statements", action="store_true", help="also print the time of each shape of statement")
     options = parser.parse_args()
     options.generator = options.generator or str(Path(options.daemon).with_name("tidegate-bench"))
     if min(options.rounds, options.seconds) < 1 or options.rows < 1000:
         parser.error("--rounds and --seconds must be at least 1, and --rows at least 1000")
+    if min(options.clients, options.warehouses) < 1 or not 1 <= options.shrink <= 100:
+        parser.error("--clients and --warehouses must be at least 1, and --shrink between 1 and 100")
     for option, parts in ("generator", {"postgres", "replicas", "lag"}), ("released", {"select"}):
         if parts.intersection(options.only) and not shutil.which(getattr(options, option) or ""):
             parser.error(f"--{option} must name a program")

@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import random
 import re
 import shutil
 import sqlite3
@@ -17,7 +18,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from harness.hrana import Client
-from harness.mysql import mariadb
+from harness.mysql import MySql, mariadb
 from harness.servers import CONCURRENT, QUIET, Node, Server, single_node
 from harness.sessions import Rows
 from harness.usage import cpu_seconds, peak_mib
@@ -25,7 +26,10 @@ from harness.waiting import wait_for
 from instructions import PATIENT
 from instructions import measure as count_instructions
 from postgres import Postgres
+from tpcc import Database, Scale
 from transactions import run_sysbench
+from triggers import ROWS as AUDITED_ROWS
+from triggers import check_audit, create_audited
 
 Samples = Iterator[tuple[str, float]]
 T = TypeVar("T")
@@ -47,6 +51,10 @@ LARGE = """
 UPDATE = "UPDATE t SET k = k + 999983 WHERE id <= {rows} / 100"
 BULK = {"ADD COLUMN": "ALTER TABLE t ADD COLUMN a INTEGER NOT NULL DEFAULT 0", "DELETE": "DELETE FROM t"}
 RUNS = itertools.count(1)
+MODES = ("concurrent", "serial")
+DUMP_TABLE = """CREATE TABLE sale (id BIGINT AUTO_INCREMENT PRIMARY KEY, email VARCHAR(100) NOT NULL, at DATETIME NOT NULL,
+    status VARCHAR(20), price DECIMAL(10, 2) NOT NULL, quantity INT, KEY (email))"""
+DUMP_INSERTS, DUMP_INSERT_ROWS = 5, 2000
 
 
 def by_turns(options: Namespace, sides: Iterable[T]) -> Iterator[T]:
@@ -219,14 +227,89 @@ def oltp(options: Namespace, server: Server, workload: str) -> tuple[int, float]
     return int(count), float(rate)
 
 
+@contextmanager
+def beside_mariadb(options: Namespace, *arguments: str) -> Iterator[dict[str, Server]]:
+    with single_node(QUIET, *arguments, program=options.daemon) as ours, mariadb() as theirs:
+        yield {"ours": ours, "theirs": theirs}
+
+
 def sysbench(options: Namespace) -> Samples:
-    with single_node(QUIET, *CONCURRENT, program=options.daemon) as ours, mariadb() as theirs:
-        sides = {"ours": ours, "theirs": theirs}
+    with beside_mariadb(options, *CONCURRENT) as sides:
         for server in sides.values():
             run_sysbench(server, "oltp_read_write", "prepare")
         for workload in OLTP:
             for side, server in by_turns(options, sides.items()):
                 yield f"{workload} {side}", oltp(options, server, workload)[1]
+
+
+def elapsed_ms(session: MySql, *statements: str) -> float:
+    start = time.perf_counter()
+    session.script(*statements)
+    return (time.perf_counter() - start) * 1e3
+
+
+def dump_inserts(first: int) -> Iterator[str]:
+    """The rows have text, fractions and scattered NULLs. Each value of `first` gives other ones."""
+    choices = random.Random(first)
+    for start in range(first, first + DUMP_INSERTS * DUMP_INSERT_ROWS, DUMP_INSERT_ROWS):
+        rows = (
+            f"({key},'u{key}@example.org','2020-01-{key % 28 + 1:02} 12:00:00',{choices.choice(['NULL', repr('new')])},"
+            f"{choices.randrange(100_000) / 100:.2f},{choices.choice(['NULL', key % 1000])})"
+            for key in range(start, start + DUMP_INSERT_ROWS)
+        )
+        yield f"INSERT INTO sale VALUES {','.join(rows)}"
+
+
+def dump(options: Namespace) -> Samples:
+    yield "rows", DUMP_INSERTS * DUMP_INSERT_ROWS
+    with beside_mariadb(options) as sides:
+        for server in sides.values():
+            with MySql(server.mysql_port) as session:
+                session.run(DUMP_TABLE)
+        for side, server in by_turns(options, sides.items()):
+            with MySql(server.mysql_port) as session:
+                before = session.value("SELECT COUNT(*) FROM sale")
+                yield f"dump {side}", elapsed_ms(session, *dump_inserts(before + 1))
+                if session.value("SELECT COUNT(*) FROM sale") != before + DUMP_INSERTS * DUMP_INSERT_ROWS:
+                    raise RuntimeError(f"{server.name} has not stored each row once")
+
+
+def trigger(options: Namespace) -> Samples:
+    yield "rows", AUDITED_ROWS
+    statements = ["UPDATE audited SET v = v + 1"] * 3
+    with beside_mariadb(options) as sides, ExitStack() as stack:
+        sessions = {side: stack.enter_context(MySql(server.mysql_port)) for side, server in sides.items()}
+        for session in sessions.values():
+            create_audited(session)
+            session.run(statements[0])
+        for side, session in by_turns(options, sessions.items()):
+            yield f"trigger {side}", elapsed_ms(session, *statements) / len(statements)
+        for session in sessions.values():
+            check_audit(session, AUDITED_ROWS * (1 + options.rounds * len(statements)))
+
+
+def tpcc(options: Namespace) -> Samples:
+    with ExitStack() as stack:
+        servers: dict[str, Server] = {
+            mode: stack.enter_context(single_node(QUIET, f"--transactions={mode}", program=options.daemon))
+            for mode in options.transactions
+        }
+        servers["theirs"] = stack.enter_context(mariadb())
+        sides = {side: Database(server, Scale(options.warehouses, options.shrink)) for side, server in servers.items()}
+        for database in sides.values():
+            database.run(options.clients, 1)
+        for side, database in by_turns(options, sides.items()):
+            turn = database.run(options.clients, options.seconds)
+            yield f"rate {side}", turn.rate
+            yield f"cpu {side}", turn.cpu_seconds * 1e3 / turn.transactions
+            yield f"retries {side}", turn.retries * 100 / turn.transactions
+            if options.statements:
+                for shape, (calls, seconds) in turn.shapes.items():
+                    yield f"wait\t{shape}\t{side}", seconds * 1e6 / calls
+                    yield f"calls\t{shape}\t{side}", calls / turn.transactions
+        for database in sides.values():
+            database.check()
+    yield "clients", options.clients
 
 
 def select(options: Namespace) -> Samples:
@@ -261,5 +344,6 @@ def growth(options: Namespace) -> Samples:
 
 
 PARTS = {
-    part.__name__: part for part in (postgres, replicas, lag, ready, bulk, update, sysbench, select, growth, instructions)
+    part.__name__: part
+    for part in (postgres, replicas, lag, ready, bulk, update, sysbench, dump, trigger, tpcc, select, growth, instructions)
 }
