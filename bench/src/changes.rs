@@ -18,6 +18,7 @@ use crate::lag;
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::load::{self, Plan};
 use crate::shape::Shape;
+use crate::spread::Spread;
 use crate::targets::median;
 
 const WRITERS: u64 = 16;
@@ -257,7 +258,6 @@ impl Subscriber {
 
 /// The section of `report.md`.
 pub(crate) fn section(out: &mut String, changes: &Changes, build: &str) -> Result<()> {
-    let verdict = |is_met| if is_met { "met" } else { "**missed**" };
     let Changes {
         latency, million, ..
     } = changes;
@@ -267,33 +267,28 @@ pub(crate) fn section(out: &mut String, changes: &Changes, build: &str) -> Resul
         "\n## The change feed\n\nBuild: {build}. One node and {WRITERS} clients that INSERT. Node, writers and subscribers share the \
          machine's cores.\n\n\
          **Commit to event.** One subscriber gets all {:.0} rows a second, and {} further writes are timed. From the \
-         acknowledgement to the event: p50 {p50:.2} ms, p99 {p99:.2} ms (target p50 < 5 ms: {}). From sending the \
+         acknowledgement to the event: p50 {p50:.2} ms, p99 {p99:.2} ms (one run; the target is a p50 under 5 ms). From sending the \
          write, which includes its commit: p50 {sent_p50:.2} ms, p99 {sent_p99:.2} ms.\n\n\
          **{SUBSCRIBERS} subscribers.** {ROUNDS} pairs of {ROUND_SECONDS} s without and with them. The loss is the \
          median over the pairs, with the least and the most; the target is under 10 %.\n\n\
          | each follows | INSERTs/s without | with | loss, % | received by all, MB/s | |\n|---|--:|--:|--:|--:|---|",
-        latency.writes_per_second,
-        latency.probes,
-        verdict(p50 < 5.0),
+        latency.writes_per_second, latency.probes,
     )?;
     let middle = |values: &[f64]| median(values.iter().copied()).unwrap_or(0.0);
     for cost in &changes.costs {
         let pairs = cost.writes_beside.iter().zip(&cost.writes_without);
-        let mut losses: Vec<f64> = pairs
+        let losses: Vec<f64> = pairs
             .map(|(with, alone)| 100.0 * (1.0 - with / alone))
             .collect();
-        losses.sort_by(f64::total_cmp);
+        let loss = Spread::of(&losses).context("a round")?;
         writeln!(
             out,
-            "| {} | {:.0} | {:.0} | {:.0} ({:.0} to {:.0}) | {:.1} | {} |",
+            "| {} | {:.0} | {:.0} | {loss:.0} | {:.1} | {} |",
             cost.follows,
             middle(&cost.writes_without),
             middle(&cost.writes_beside),
-            middle(&losses),
-            losses.first().context("a round")?,
-            losses.last().context("a round")?,
             middle(&cost.received_mb_per_second),
-            verdict(middle(&losses) < 10.0),
+            loss.at_most(10.0),
         )?;
     }
     writeln!(

@@ -20,6 +20,7 @@ pub mod process;
 pub mod results;
 pub mod shape;
 pub mod socket;
+mod spread;
 pub mod suite;
 pub mod targets;
 pub mod turns;

@@ -9,8 +9,9 @@ use crate::charts::charts;
 use crate::lag::{Lag, Percentiles};
 use crate::lane::LaneKind;
 use crate::shape::Shape;
+use crate::spread::Spread;
 use crate::suite::{CLIENTS, Part, Results, SHAPES, Sample};
-use crate::targets::{floor, median, select, targets};
+use crate::targets::{floor, median, rates, select, targets};
 use crate::{changes, growth, large};
 
 pub(crate) const LANES: [LaneKind; 4] = [
@@ -83,7 +84,7 @@ fn shape_table(out: &mut String, results: &Results, shape: Shape) -> Result<()> 
     let errors: u64 = samples.map(|s| s.load.errors).sum();
     writeln!(
         out,
-        "\n## {title}\n\nBuild: {}. Requests per second (p50 and p99 in ms). Errors: {errors}.\n\n\
+        "\n## {title}\n\nBuild: {}. Requests per second (range of the rounds); p50 and p99 in ms. Errors: {errors}.\n\n\
          | clients | {} |\n|--:|--:|--:|--:|--:|",
         results.build(Part::of(shape)),
         LANES.map(LaneKind::name).join(" | "),
@@ -93,9 +94,10 @@ fn shape_table(out: &mut String, results: &Results, shape: Shape) -> Result<()> 
             let of = |pick: fn(&Sample) -> f64| {
                 median(select(&results.throughput, lane, shape, clients).map(pick)).unwrap_or(0.0)
             };
+            let rate = Spread::of(&rates(results, lane, shape, clients));
             format!(
-                "{:.0} ({:.2}, {:.2})",
-                of(|s| s.load.rate),
+                "{}; {:.2}, {:.2}",
+                rate.map_or_else(|| "0".to_owned(), |rate| format!("{rate:.0}")),
                 of(|s| s.load.p50_us as f64 / 1e3),
                 of(|s| s.load.p99_us as f64 / 1e3),
             )

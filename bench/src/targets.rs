@@ -10,19 +10,21 @@ use crate::lane::LaneKind;
 use crate::large::Large;
 use crate::shape::Shape;
 use crate::socket::Socket;
+use crate::spread::{Outcome, Spread};
 use crate::suite::{CLIENTS, Idle, Part, Pass, Results, Sample};
 use crate::turns::Meetings;
 
 /// The targets that this suite can judge.
 pub(crate) fn targets(out: &mut String, results: &Results) -> Result<()> {
     out.push_str(
-        "\n## Targets\n\n[LIMITS.md](LIMITS.md) says why a target is missed.\n\n\
+        "\n## Targets\n\nA target that lies within the range of the rounds is unresolved. \
+         [LIMITS.md](LIMITS.md) says why a target is missed.\n\n\
          | benchmark | target | measured | | build |\n|---|---|---|---|---|\n",
     );
     let costs = &results.costs;
     let mut rows = |part: Part, verdicts: Vec<Option<Verdict>>| -> Result<()> {
         for verdict in verdicts.into_iter().flatten() {
-            let mark = if verdict.met { "met" } else { "**missed**" };
+            let mark = verdict.outcome;
             let build = results.build(part);
             writeln!(
                 out,
@@ -84,9 +86,10 @@ struct Verdict {
     target: &'static str,
     wanted: String,
     measured: String,
-    met: bool,
+    outcome: Outcome,
 }
 
+/// These judge figures of one run, and say so. `RESULTS.md` quotes none of them.
 impl Verdict {
     fn at_least(target: &'static str, measured: &[f64], wanted: f64, unit: &str) -> Self {
         let met = measured.iter().all(|figure| *figure >= wanted);
@@ -104,18 +107,20 @@ impl Verdict {
         Self {
             target,
             wanted,
-            measured,
-            met,
+            measured: format!("{measured} (one run)"),
+            outcome: Outcome::exact(met),
         }
     }
 }
 
 fn cost(target: &'static str, meetings: &Option<Meetings>, percent: u8) -> Option<Verdict> {
-    meetings.as_ref().map(|meetings| Verdict {
+    let meetings = meetings.as_ref()?;
+    let (share, doubt) = meetings.share();
+    Some(Verdict {
         target,
         wanted: format!("≥ {percent} % of those without"),
         measured: meetings.to_string(),
-        met: 100.0 * meetings.share().0 >= f64::from(percent),
+        outcome: Spread::around(share, doubt).at_least(f64::from(percent) / 100.0),
     })
 }
 
@@ -198,8 +203,8 @@ fn update_targets(large: &Large) -> [Verdict; 3] {
 }
 
 fn against_sqlite(results: &Results, clients: u64, factor: f64) -> Option<Verdict> {
-    let rate = |lane| median(rates(&results.throughput, lane, Shape::Insert, clients));
-    let (ours, sqlite) = (rate(LaneKind::Single)?, rate(LaneKind::Sqlite)?);
+    let rate = |lane| rates(results, lane, Shape::Insert, clients);
+    let ratio = Spread::ratio(&rate(LaneKind::Single), &rate(LaneKind::Sqlite))?;
     Some(Verdict {
         target: if clients == 16 {
             "durable INSERTs, 16 clients"
@@ -207,8 +212,8 @@ fn against_sqlite(results: &Results, clients: u64, factor: f64) -> Option<Verdic
             "durable INSERTs, 64 clients"
         },
         wanted: format!("≥ {factor} × SQLite"),
-        measured: format!("{:.1} × ({ours:.0}/s against {sqlite:.0}/s)", ours / sqlite),
-        met: ours >= factor * sqlite,
+        measured: format!("{ratio:.1} ×"),
+        outcome: ratio.at_least(factor),
     })
 }
 
@@ -220,38 +225,35 @@ fn longest_wait(results: &Results) -> Option<Verdict> {
             Shape::Insert,
             clients,
         );
-        own.map(|s| s.load.slowest_us as f64 / 1e3).reduce(f64::max)
+        let rounds: Vec<_> = own.map(|s| s.load.slowest_us as f64 / 1e3).collect();
+        Spread::of(&rounds)
     };
     let (sixteen, sixty_four) = (slowest(16)?, slowest(64)?);
     Some(Verdict {
-        target: "slowest INSERT, 16 and 64 clients",
+        target: "slowest INSERT of a round, 16 and 64 clients",
         wanted: "≤ 100 ms".into(),
         measured: format!("{sixteen:.1} ms, {sixty_four:.1} ms"),
-        met: sixteen.max(sixty_four) <= 100.0,
+        outcome: sixteen.at_most(100.0).max(sixty_four.at_most(100.0)),
     })
 }
 
 fn plateau(results: &Results) -> Option<Verdict> {
-    let rate = |clients| {
-        median(rates(
-            &results.throughput,
-            LaneKind::Single,
-            Shape::Insert,
-            clients,
-        ))
-    };
-    let best = CLIENTS.iter().filter_map(|&c| rate(c)).fold(0.0, f64::max);
-    let last = rate(256)?;
+    let rate = |clients| rates(results, LaneKind::Single, Shape::Insert, clients);
+    let last = rate(256);
+    let mut best = last.clone();
+    for clients in CLIENTS {
+        for (most, other) in best.iter_mut().zip(rate(clients)) {
+            *most = f64::max(*most, other);
+        }
+    }
+    let share = Spread::ratio(&last, &best)?;
     let own = select(&results.throughput, LaneKind::Single, Shape::Insert, 256);
     let errors: u64 = own.map(|s| s.load.errors).sum();
     Some(Verdict {
         target: "INSERTs at 256 clients",
-        wanted: "≥ 95 % of the best rate, 0 errors".into(),
-        measured: format!(
-            "{:.0} % ({last:.0}/s), {errors} errors",
-            100.0 * last / best
-        ),
-        met: last >= 0.95 * best && errors == 0,
+        wanted: "≥ 0.95 × the best rate, 0 errors".into(),
+        measured: format!("{share} ×, {errors} errors"),
+        outcome: share.at_least(0.95).max(Outcome::exact(errors == 0)),
     })
 }
 
@@ -261,112 +263,104 @@ pub(crate) fn floor(rounds: &[u64]) -> Option<f64> {
 
 fn lag_target(results: &Results) -> Option<Verdict> {
     let floor = floor(&results.fsync_us)?;
-    let of = |lags: &[Lag], pick: fn(&Percentiles) -> u64| {
+    let of = |lags: &[Lag], pick: fn(&Percentiles) -> u64, base: f64| {
         let picked = lags.iter().map(|lag| pick(&lag.acknowledged_to_applied));
-        median(picked.map(|us| us as f64))
+        let above = picked.map(|us| (us as f64 - base).max(0.0) / 1e3);
+        Spread::of(&above.collect::<Vec<_>>())
     };
-    let both = |lags| Some((of(lags, |p| p.p50_us)?, of(lags, |p| p.p99_us)?));
-    let (p50, p99) = both(&results.lag_loaded)?;
-    let apart = both(&results.lag_apart).map_or_else(String::new, |(p50, p99)| {
-        let (p50, p99) = (p50 / 1e3, p99 / 1e3);
-        format!("; {p50:.2} and {p99:.2} ms in all with the replica's files in memory")
+    let both = |lags: &[Lag], base: f64| {
+        Some((of(lags, |p| p.p50_us, base)?, of(lags, |p| p.p99_us, base)?))
+    };
+    let (p50, p99) = both(&results.lag_loaded, floor)?;
+    let apart = both(&results.lag_apart, 0.0).map_or_else(String::new, |(p50, p99)| {
+        format!("; {p50} and {p99} ms in all with the replica's files in memory")
     });
-    let above = |us: f64| (us - floor).max(0.0) / 1e3;
     Some(Verdict {
         target: "commit to applied, 16 clients, over the fsync floor",
         wanted: "p50 ≤ 2 ms, p99 ≤ 8 ms".into(),
-        measured: format!("p50 {:.2} ms, p99 {:.2} ms{apart}", above(p50), above(p99)),
-        met: above(p50) <= 2.0 && above(p99) <= 8.0,
+        measured: format!("p50 {p50} ms, p99 {p99} ms{apart}"),
+        outcome: p50.at_most(2.0).max(p99.at_most(8.0)),
     })
 }
 
 fn lone_target(results: &Results) -> Option<Verdict> {
-    let floor = floor(&results.fsync_rested_us)?;
+    let floor = floor(&results.fsync_rested_us)? / 1e3;
     let sent = results.lag_lone.iter();
-    let p50 = median(sent.map(|lag| lag.sent_to_applied.p50_us as f64))?;
+    let rounds = sent.map(|lag| lag.sent_to_applied.p50_us as f64 / 1e3);
+    let p50 = Spread::of(&rounds.collect::<Vec<_>>())?;
     Some(Verdict {
         target: "a lone write, sent to applied",
         wanted: "≤ 2 fsyncs + 1 ms".into(),
-        measured: format!("p50 {:.2} ms (fsync {:.2} ms)", p50 / 1e3, floor / 1e3),
-        met: p50 <= 2.0 * floor + 1_000.0,
+        measured: format!("p50 {p50} ms (fsync {floor:.2} ms)"),
+        outcome: p50.at_most(2.0 * floor + 1.0),
     })
 }
 
 fn read_latency(results: &Results) -> Option<Verdict> {
-    let p50 = |shape| {
-        let own = select(&results.throughput, LaneKind::Single, shape, 1);
-        median(own.map(|s| s.load.p50_us as f64))
-    };
-    let (read, empty) = (p50(Shape::Read)?, p50(Shape::Empty)?);
+    let p50 = |shape| lone_latencies(results, LaneKind::Single, shape);
+    let ratio = Spread::ratio(&p50(Shape::Read), &p50(Shape::Empty))?;
     Some(Verdict {
         target: "point SELECT, 1 client, p50",
         wanted: "≤ 1.5 × an empty reply".into(),
-        measured: format!("{:.2} × ({read} µs against {empty} µs)", read / empty),
-        met: read <= 1.5 * empty,
+        measured: format!("{ratio} ×"),
+        outcome: ratio.at_most(1.5),
     })
 }
 
 fn read_rate(results: &Results) -> Option<Verdict> {
-    let rate = |shape| median(rates(&results.throughput, LaneKind::Single, shape, 16));
-    let (read, empty) = (rate(Shape::Read)?, rate(Shape::Empty)?);
+    let rate = |shape| rates(results, LaneKind::Single, shape, 16);
+    let ratio = Spread::ratio(&rate(Shape::Read), &rate(Shape::Empty))?;
     Some(Verdict {
         target: "point SELECT, 16 clients",
-        wanted: "≥ 70 % of the rate of an empty reply".into(),
-        measured: format!(
-            "{:.0} % ({read:.0}/s of {empty:.0}/s)",
-            100.0 * read / empty
-        ),
-        met: read >= 0.7 * empty,
+        wanted: "≥ 0.7 × the rate of an empty reply".into(),
+        measured: format!("{ratio} ×"),
+        outcome: ratio.at_least(0.7),
     })
 }
 
 /// Reads at 1, 16 and 64 clients, as parts of what SQLite does.
 fn beside_sqlite(results: &Results, shape: Shape, wanted: [f64; 3]) -> Option<Verdict> {
     let mut parts = Vec::new();
-    for clients in [1, 16, 64] {
-        let rate = |lane| median(rates(&results.throughput, lane, shape, clients));
-        parts.push(rate(LaneKind::Single)? / rate(LaneKind::Sqlite)?);
+    let mut outcome = Outcome::Met;
+    for (clients, bound) in [1, 16, 64].into_iter().zip(wanted) {
+        let rate = |lane| rates(results, lane, shape, clients);
+        let part = Spread::ratio(&rate(LaneKind::Single), &rate(LaneKind::Sqlite))?;
+        outcome = outcome.max(part.at_least(bound));
+        parts.push(part.to_string());
     }
-    let told = |parts: &[f64]| {
-        let each: Vec<_> = parts.iter().map(|part| format!("{part:.2}")).collect();
-        each.join(" / ")
-    };
+    let wanted = wanted.map(|bound| format!("{bound:.2}"));
     Some(Verdict {
         target: match shape {
             Shape::Read => "one SELECT by key a request, 1 / 16 / 64 clients",
             _ => "ten SELECTs by key a request, 1 / 16 / 64 clients",
         },
-        wanted: format!("≥ {} × SQLite's rate", told(&wanted)),
-        measured: format!("{} ×", told(&parts)),
-        met: parts
-            .iter()
-            .zip(wanted)
-            .all(|(part, wanted)| *part >= wanted),
+        wanted: format!("≥ {} × SQLite's rate", wanted.join(" / ")),
+        measured: format!("{} ×", parts.join(" / ")),
+        outcome,
     })
 }
 
 fn lone_insert(results: &Results) -> Option<Verdict> {
-    let p50 = |lane| {
-        let own = select(&results.throughput, lane, Shape::Insert, 1);
-        median(own.map(|s| s.load.p50_us as f64))
-    };
-    let (ours, sqlite) = (p50(LaneKind::Single)?, p50(LaneKind::Sqlite)?);
+    let p50 = |lane| lone_latencies(results, lane, Shape::Insert);
+    let ratio = Spread::ratio(&p50(LaneKind::Single), &p50(LaneKind::Sqlite))?;
     Some(Verdict {
         target: "a lone durable INSERT, p50",
         wanted: "≤ 1.3 × SQLite's".into(),
-        measured: format!("{:.2} × ({ours} µs against {sqlite} µs)", ours / sqlite),
-        met: ours <= 1.3 * sqlite,
+        measured: format!("{ratio} ×"),
+        outcome: ratio.at_most(1.3),
     })
 }
 
 fn socket_target(results: &Results) -> Option<Verdict> {
-    let of = |pick: fn(&Socket) -> u64| median(results.socket.iter().map(|s| pick(s) as f64));
-    let (read, empty) = (of(|s| s.read_us)?, of(|s| s.empty_us)?);
+    let of = |pick: fn(&Socket) -> u64| -> Vec<f64> {
+        results.socket.iter().map(|s| pick(s) as f64).collect()
+    };
+    let ratio = Spread::ratio(&of(|s| s.read_us), &of(|s| s.empty_us))?;
     Some(Verdict {
         target: "point SELECT on an open WebSocket, p50",
         wanted: "≤ 1.5 × an empty reply there".into(),
-        measured: format!("{:.2} × ({read} µs against {empty} µs)", read / empty),
-        met: read <= 1.5 * empty,
+        measured: format!("{ratio} ×"),
+        outcome: ratio.at_most(1.5),
     })
 }
 
@@ -375,8 +369,8 @@ fn pass_rate(pass: &Pass) -> Verdict {
     Verdict {
         target: "consistency check",
         wanted: "≥ 1.5 M rows/s".into(),
-        measured: format!("{:.2} M rows/s ({} rows)", rate / 1e6, pass.rows),
-        met: rate >= 1.5e6,
+        measured: format!("{:.2} M rows/s ({} rows, one run)", rate / 1e6, pass.rows),
+        outcome: Outcome::exact(rate >= 1.5e6),
     }
 }
 
@@ -385,8 +379,8 @@ fn pass_cost(pass: &Pass) -> Verdict {
     Verdict {
         target: "writes during consistency checks, 16 clients",
         wanted: "lose ≤ 10 %".into(),
-        measured: format!("lose {:.0} %", 100.0 * (1.0 - share)),
-        met: share >= 0.9,
+        measured: format!("lose {:.0} % (one run)", 100.0 * (1.0 - share)),
+        outcome: Outcome::exact(share >= 0.9),
     }
 }
 
@@ -398,25 +392,26 @@ fn idle_target(idle: &Idle) -> Verdict {
         .map(|u| format!("{:.2} % and {:.0} MB", share(u.cpu_seconds), u.memory_mib))
         .collect();
     let connects = idle.connects.map_or("unknown".into(), |n| n.to_string());
+    let mut nodes = idle.usage.iter();
+    let is_quiet = nodes.all(|u| share(u.cpu_seconds) <= 1.0 && u.memory_mib <= 80.0);
     Verdict {
         target: "idle pair",
         wanted: "1 connect, ≤ 1 % of a core, ≤ 80 MB a node".into(),
         measured: format!("connects: {connects}; {}", each.join("; ")),
-        met: idle.connects == Some(1)
-            && idle
-                .usage
-                .iter()
-                .all(|u| share(u.cpu_seconds) <= 1.0 && u.memory_mib <= 80.0),
+        outcome: Outcome::exact(idle.connects == Some(1) && is_quiet),
     }
 }
 
-fn rates(
-    samples: &[Sample],
-    lane: LaneKind,
-    shape: Shape,
-    clients: u64,
-) -> impl Iterator<Item = f64> {
-    select(samples, lane, shape, clients).map(|s| s.load.rate)
+/// The rate of each round.
+pub(crate) fn rates(results: &Results, lane: LaneKind, shape: Shape, clients: u64) -> Vec<f64> {
+    let own = select(&results.throughput, lane, shape, clients);
+    own.map(|s| s.load.rate).collect()
+}
+
+/// The median latency of one client in each round, in microseconds.
+fn lone_latencies(results: &Results, lane: LaneKind, shape: Shape) -> Vec<f64> {
+    let own = select(&results.throughput, lane, shape, 1);
+    own.map(|s| s.load.p50_us as f64).collect()
 }
 
 pub(crate) fn select(
