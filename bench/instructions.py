@@ -1,201 +1,192 @@
 #!/usr/bin/env python3
-"""Counts the instructions of a write, its batch, its apply and a point read, on a pair of nodes under callgrind.
+"""Counts the instructions of statements, of their batches and of a replica's apply, and compares them with a record.
 
-Exits with 1 if a count is more than a tenth above that in instructions.json, which is of `cargo build --release`.
-Counts are taken by thread, so they need no symbols. A write and a read can run on the thread that serves the socket, so they
-are counted in all threads. For the batch and the apply, what replication adds in the other threads is shown apart and not
-checked. Timers inflate the counts on an overloaded machine, so record them on a quiet one. Needs valgrind and PyMySQL.
+It exits with 1 if a count is more than a tenth above that in instructions.json, or if the record is of another compiler.
+It exits with 77 if the daemon is of another profile or architecture, because it then compares nothing.
+It needs valgrind, readelf and PyMySQL. See "Instruction counts" in docs/testing.md.
 """
 
 import argparse
-import itertools
-import json
 import re
-import shutil
-import subprocess
 import sys
-import time
 from collections import Counter
-from collections.abc import Callable, Iterable
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
 
+from counting import application, record
+from counting.callgrind import ON_A_READER, PATIENT, CountedNode, Load, run_load
+from harness import sizes
 from harness.hrana import Client
 from harness.mysql import MySql
-from harness.servers import QUIET, Node
-from harness.sessions import SqlError
-from harness.waiting import DEADLINE_SECONDS, wait_for
+from harness.sessions import LOCK_WAIT_TIMEOUT, SqlError
+from harness.waiting import wait_for
 
-RECORDED = Path(__file__).with_suffix(".json")
-GROWTH_MAX = 1.1
-WINDOWS = 6
-REQUESTS = 20
-WORKER_THREADS = ("source-", "apply")
-PATIENT = [f"--{limit}=100s" for limit in ("ack-timeout", "permit-wait", "write-timeout", "statement-timeout")]
+__all__ = ["PATIENT", "measure"]
+
 BODY = "0123456789abcdef" * 7
+LINK_ERRORS = ("TIDEGATE_NOT_ENOUGH_REPLICAS", "TIDEGATE_INDETERMINATE", LOCK_WAIT_TIMEOUT)
+READS = 50
+READ_WINDOWS = 8
+SKIPPED = 77
+
+Loads = Callable[[MySql, Client], list[Load]]
 
 
 class Cost(NamedTuple):
+    """`runtime` is what replication adds in the threads that serve sockets. It includes timers, so it is not checked."""
+
     workers: int
     runtime: int
 
 
-class CountedNode(Node):
-    def __init__(self, daemon: str, role: str, *arguments: str) -> None:
-        super().__init__(role, f"--role={role}", "--cpus=2", QUIET, *PATIENT, *arguments, program=daemon)
-        self.pipes = f"--vgdb-prefix={self.directory}/vgdb"
-        options = ["--instr-atstart=no", "--separate-threads=yes", f"--callgrind-out-file={self.directory}/profile"]
-        # A node executes itself again, to configure its allocator.
-        self.command = ["valgrind", "--tool=callgrind", "--trace-children=yes", self.pipes, *options, *self.command]
+class Pair(NamedTuple):
+    primary: CountedNode
+    replica: CountedNode
+    keep: Path | None
 
-    def is_ready(self) -> bool:
-        time.sleep(0.5)  # Frequent requests would take most of its time.
-        return super().is_ready()
+    def count_replicated(self, loads: Loads) -> Iterator[tuple[str, Counter[str], Counter[str]]]:
+        """Starts both nodes under callgrind, and yields each load's counts on the primary and on the replica."""
+        self.stop()
+        self.primary.start_counted("--ack=1")
+        self.replica.start_counted()
+        self.primary.wait_ready()
+        self.replica.wait_ready()
+        with sessions(self.primary) as (mysql, hrana):
+            for load in loads(mysql, hrana):
+                hrana.close()  # The node may have closed it while it was idle.
+                on_primary, on_replica = run_load(retried(load), [self.primary, self.replica], self.keep)
+                yield load.name, on_primary, on_replica
 
-    def wait_ready(self) -> None:
-        # Under valgrind on a busy machine, the start can outlast one deadline.
-        with suppress(TimeoutError):
-            super().wait_ready()
-        super().wait_ready()
+    def count_alone(self, loads: Loads) -> Iterator[tuple[str, int]]:
+        """Starts only the primary, because the timers of a replica's link run on the threads that run statements."""
+        self.stop()
+        self.primary.start_counted()
+        self.primary.wait_ready()
+        with sessions(self.primary) as (mysql, hrana):
+            for load in loads(mysql, hrana):
+                hrana.close()
+                yield load.name, run_load(load, [self.primary], self.keep)[0]["statement"]
 
-    def monitor(self, *words: str) -> str:
-        command = ["vgdb", self.pipes, f"--pid={self.process.pid}", "--max-invoke-ms=10", *words]
-        ran = subprocess.run(command, check=False, capture_output=True, text=True, timeout=DEADLINE_SECONDS)
-        if ran.returncode != 0:
-            raise RuntimeError(f"vgdb failed:\n{ran.stderr}{self.log()[-2000:]}")
-        return ran.stdout
-
-    def threads(self) -> dict[int, str]:
-        names = {}
-        for number, task in re.findall(r"Thread (\d+):.*lwpid (\d+)", self.monitor("v.info", "scheduler")):
-            with suppress(OSError):  # It has just ended.
-                names[int(number)] = Path(f"/proc/{self.process.pid}/task/{task}/comm").read_text().strip()
-        return names
-
-    def counters(self) -> Counter[int]:
-        found = re.findall(r"events-(\d+): (\d+)", self.monitor("status", "internal"))
-        if not found:
-            raise RuntimeError("callgrind has counted nothing")
-        return Counter({int(thread): int(count) for thread, count in found})
-
-    def cost(self, readings: Iterable[Counter[int]]) -> Cost:
-        """Of one request in the cheapest window, because timers and checkpoints add to the others."""
-        workers = [thread for thread, name in self.threads().items() if name.startswith(WORKER_THREADS)]
-        costs = []
-        for before, after in itertools.pairwise(readings):
-            spent = after - before
-            of_workers = sum(spent[thread] for thread in workers)
-            costs.append(Cost(of_workers, spent.total() - of_workers))
-        return Cost(*(min(counts) // REQUESTS for counts in zip(*costs, strict=True)))
-
-    def keep_profiles(self, directory: Path, step: str) -> None:
-        directory.mkdir(parents=True, exist_ok=True)
-        self.monitor("dump")
-        names = self.threads()
-        for file in self.directory.glob("profile.*-*"):
-            thread = int(file.name.rpartition("-")[2])
-            shutil.move(file, directory / f"{step}.{self.name}.{names.get(thread, 'ended')}.{thread}")
+    def stop(self) -> None:
+        self.replica.stop()
+        self.primary.stop()
 
 
-def writer(client: Client) -> Callable[[int], object]:
-    def is_stored(sql: str, *values: str) -> bool:
+@contextmanager
+def sessions(node: CountedNode) -> Iterator[tuple[MySql, Client]]:
+    with MySql(node.mysql_port) as mysql, Client(node.client_port) as hrana:
+        yield mysql, hrana
+
+
+@contextmanager
+def pair_of(daemon: str, keep: Path | None) -> Iterator[Pair]:
+    with (
+        CountedNode(daemon, "primary") as primary,
+        CountedNode(daemon, "replica", f"--primary={primary.peer_url}") as replica,
+    ):
+        primary.wait_ready()
+        replica.wait_ready()
+        yield Pair(primary, replica, keep)
+
+
+def retried(load: Load) -> Load:
+    """While valgrind translates code, a node can be silent for so long that its link is dropped."""
+
+    def is_stored(number: int) -> bool:
         try:
-            client.run(sql, *values)
+            load.request(number)
         except SqlError as error:
-            # While valgrind translates code, a node can be silent for so long that the link is dropped.
-            if error.code not in ("TIDEGATE_NOT_ENOUGH_REPLICAS", "TIDEGATE_INDETERMINATE"):
+            if error.code not in LINK_ERRORS and "indeterminate" not in error.message:
                 raise
             return False
         return True
 
-    def write(sql: str, *values: str) -> None:
-        wait_for("the replica to attach", lambda: is_stored(sql, *values), pause=1)
-
-    write("CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY, name TEXT NOT NULL, body TEXT NOT NULL)")
-    return lambda number: write("INSERT INTO events (name, body) VALUES (?, ?)", f"item-{number}", BODY)
+    return load._replace(request=lambda it: wait_for("the replica to attach", lambda: is_stored(it), pause=1))
 
 
-def reader(run: Callable[[str, int], object]) -> Callable[[int], object]:
-    """`run` takes a column and a key.
+def plain_write(_: MySql, hrana: Client) -> list[Load]:
+    insert = "INSERT INTO events (name, body) VALUES (?, ?)"
+    return [Load("write", lambda it: hrana.run(insert, f"item-{it}", BODY), requests=5, warming=20)]
 
-    A statement that was slow goes to a reader thread for its next runs. So another statement bears valgrind's
-    translation of the code, and the counted one runs until its own preparation is forgiven.
-    """
-    for column, runs in ("id", 15), ("body", 100):
-        for number in range(runs):
-            run(column, number % REQUESTS + 1)
-    return lambda number: run("body", number + 1)
+
+def plain_loads(mysql: MySql, hrana: Client) -> list[Load]:
+    read = f"SELECT body FROM events WHERE id = {{}} {ON_A_READER}"
+    return [
+        *plain_write(mysql, hrana),
+        Load("point read, Hrana", lambda it: hrana.run(read.format("?"), it % 20 + 1), requests=10),
+        Load("point read, MySQL", lambda it: mysql.value(read.format(it % 20 + 1)), requests=10),
+    ]
 
 
 def measure(daemon: str, keep: Path | None = None) -> dict[str, Cost]:
-    def count(step: str, request: Callable[[int], object], *nodes: CountedNode) -> list[Cost]:
-        for node in nodes:
-            node.monitor("instrumentation", "on")
-        for number in range(5):
-            request(number)
-        for node in nodes:
-            node.monitor("zero")
-        readings = {node: [Counter[int]()] for node in nodes}
-        for _ in range(WINDOWS):
-            for number in range(REQUESTS):
-                request(number)
-            for node in nodes:
-                readings[node].append(node.counters())
-        if keep:
-            for node in nodes:
-                node.keep_profiles(keep, step)
-        return [node.cost(readings[node]) for node in nodes]
+    """Counts a database that has one plain table. bench/speed publishes the batch and the apply."""
+    with pair_of(daemon, keep) as pair:
+        with Client(pair.primary.client_port) as hrana:
+            hrana.run("CREATE TABLE events (id INTEGER PRIMARY KEY, name TEXT NOT NULL, body TEXT NOT NULL)")
+        ((_, shipped, applied),) = pair.count_replicated(plain_write)
+        costs = {name: Cost(spent, 0) for name, spent in pair.count_alone(plain_loads)}
+    batch = Cost(shipped["source"], shipped["statement"] - costs["write"].workers)
+    return costs | {"batch": batch, "apply": Cost(applied["apply"], applied["statement"])}
 
-    def replicated() -> list[Cost]:
-        with (
-            CountedNode(daemon, "primary", "--ack=1") as primary,
-            CountedNode(daemon, "replica", f"--primary={primary.peer_url}") as replica,
-            Client(primary.client_port) as client,
-        ):
-            primary.wait_ready()
-            replica.wait_ready()
-            return count("replicated", writer(client), primary, replica)
 
-    with ThreadPoolExecutor(1) as thread, CountedNode(daemon, "primary") as single:
-        pair = thread.submit(replicated)
-        single.wait_ready()
-        with Client(single.client_port) as hrana, MySql(single.mysql_port) as mysql:
-            (alone,) = count("write", writer(hrana), single)
-            request = reader(lambda column, key: hrana.run(f"SELECT {column} FROM events WHERE id = ?", key)[0])
-            (read,) = count("hrana", request, single)
-            request = reader(lambda column, key: mysql.value(f"SELECT {column} FROM events WHERE id = {key}"))
-            (select,) = count("mysql", request, single)
-    shipped, applied = pair.result()
-    return {
-        "write": Cost(sum(alone), 0),
-        "batch": Cost(shipped.workers, shipped.runtime - alone.runtime),
-        "apply": applied,
-        "point read, Hrana": Cost(sum(read), 0),
-        "point read, MySQL": Cost(sum(select), 0),
-    }
+def handed_over(node: CountedNode, load: Load) -> int:
+    """Returns how many of the reads went to a reader thread in the best window. One slow run sends the next few there."""
+
+    def inline_reads() -> int:
+        (total,) = re.findall(r"^tidegate_short_reads_total (\d+)", node.health("/metrics") or "", re.MULTILINE)
+        return int(total)
+
+    numbers, most = count(), 0
+    for _ in range(READ_WINDOWS):
+        before = inline_reads()
+        for _ in range(READS):
+            load.request(next(numbers))
+        most = max(most, inline_reads() - before)
+    return max(0, READS - most)
+
+
+def all_counts(daemon: str, keep: Path | None) -> dict[str, int]:
+    counts = {f"plain table: {name}": cost.workers for name, cost in measure(daemon, keep).items()}
+    with pair_of(daemon, keep) as pair:
+        with sessions(pair.primary) as (mysql, hrana):
+            application.install(mysql)
+            pair.primary.converge()
+            reads = application.light_reads(mysql, hrana)
+            handed = {f"handed over, of {READS}: {it.name}": handed_over(pair.primary, it) for it in reads}
+        for name, shipped, applied in pair.count_replicated(application.replicated):
+            counts |= {f"source: {name}": shipped["source"], f"apply: {name}": applied["apply"]}
+        counts |= {f"statement: {name}": spent for name, spent in pair.count_alone(application.alone)}
+    if idle := [name for name, spent in counts.items() if not spent]:
+        sys.exit(f"nothing was counted for {idle[0]}; compare the threads' names with GROUPS in counting/callgrind.py")
+    return counts | handed
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("daemon", help="the tidegate program")
-    parser.add_argument("--record", action="store_true", help=f"rewrite {RECORDED.name}")
-    parser.add_argument("--keep", type=Path, help=f"a directory for each thread's profile of {WINDOWS * REQUESTS} requests")
+    parser.add_argument("daemon", help=f"the tidegate program, from `cargo build --profile {record.PROFILE}`")
+    parser.add_argument("--record", action="store_true", help=f"rewrite {record.FILE.name} instead of comparing")
+    parser.add_argument("--keep", type=Path, help="a directory for each thread's profile of each load")
     options = parser.parse_args()
-    counts = measure(options.daemon, options.keep)
+    build, recorded = record.build_of(options.daemon), record.read()
+    if options.record and build.profile != record.PROFILE:
+        parser.error(f"--record needs a daemon from `cargo build --profile {record.PROFILE}`")
+    counts = all_counts(options.daemon, options.keep)
+    print(record.table(counts, recorded.counts), flush=True)
     if options.record:
-        RECORDED.write_text(json.dumps({step: cost.workers for step, cost in counts.items()}, indent=2) + "\n")
-        print(f"wrote {RECORDED}", file=sys.stderr)
-    recorded = json.loads(RECORDED.read_text())
-    print("| Instructions | Now | Recorded | Change | Sockets and timers |\n|---|--:|--:|--:|--:|")
-    for step, (now, runtime) in counts.items():
-        apart = f"{runtime:,}" if runtime else "included"
-        print(f"| {step} | {now:,} | {recorded[step]:,} | {now / recorded[step] - 1:+.0%} | {apart} |")
-    if grown := [step for step, cost in counts.items() if cost.workers > recorded[step] * GROWTH_MAX]:
-        sys.exit(f"grown by more than a tenth: {'; '.join(grown)}")
+        record.write(record.Record(build, counts))
+        print(f"wrote {record.FILE}")
+    elif build != recorded.build:
+        print(f"nothing was compared: the daemon has {build}, and the record {recorded.build}")
+        is_outdated = build._replace(compiler=recorded.build.compiler) == recorded.build
+        sys.exit("use the record's compiler, or rewrite the record with --record" if is_outdated else SKIPPED)
+    else:
+        sizes.count("compared", len(counts))
+        sys.exit("\n".join(record.problems(counts, recorded.counts)) or None)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,1 @@
+"""The nodes, loads and record of bench/instructions.py."""
