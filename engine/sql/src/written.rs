@@ -1,6 +1,6 @@
 //! What a write says of its row, for the message of an error.
 
-use turso_parser::ast::{Expr, InsertBody, Name, OneSelect, Stmt};
+use turso_parser::ast::{Expr, InsertBody, Name, OneSelect, Set, Stmt, UpsertDo};
 
 use crate::columns::constant;
 use crate::shape::parse_one;
@@ -13,6 +13,10 @@ pub struct Write {
     pub table: String,
     /// It is a DELETE.
     pub deletes: bool,
+    /// It is an UPDATE.
+    pub updates: bool,
+    /// The columns behind the SET of an UPDATE or an upsert.
+    pub assigned: Vec<String>,
     /// The columns that it gives a single constant or parameter, with that value.
     pub values: Vec<(String, Value)>,
 }
@@ -30,6 +34,8 @@ impl Write {
                 tbl_name
             }
             Stmt::Update(update) => {
+                write.updates = true;
+                write.add_assigned(&update.sets);
                 let sets = update.sets.iter();
                 write
                     .values
@@ -42,6 +48,16 @@ impl Write {
                 body,
                 ..
             } => {
+                let mut upsert = match &body {
+                    InsertBody::Select(_, upsert) => upsert.as_deref(),
+                    InsertBody::DefaultValues => None,
+                };
+                while let Some(clause) = upsert {
+                    if let UpsertDo::Set { sets, .. } = &clause.do_clause {
+                        write.add_assigned(sets);
+                    }
+                    upsert = clause.next.as_deref();
+                }
                 if let InsertBody::Select(select, _) = &body
                     && let OneSelect::Values(rows) = &select.body.select
                     && let [row] = rows.as_slice()
@@ -57,6 +73,11 @@ impl Write {
         };
         write.table = table.name.as_str().to_owned();
         Some(write)
+    }
+
+    fn add_assigned(&mut self, sets: &[Set]) {
+        let columns = sets.iter().flat_map(|set| &set.col_names);
+        (self.assigned).extend(columns.map(|name| name.as_str().to_owned()));
     }
 }
 

@@ -21,7 +21,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::activity::{Phase, TIME_LIMIT};
+use crate::activity::Phase;
 use crate::adapter::{Connection, cache_loan};
 use crate::change::Seq;
 use crate::error::{Error, Result};
@@ -29,6 +29,7 @@ use crate::log::logged::Ledger;
 use crate::memory;
 use crate::statement_gate::Kind;
 use crate::stats::Family;
+use crate::threads::cancel::Cancel;
 use crate::threads::commit::CommitFailure;
 use crate::threads::handing::hand_out;
 use crate::threads::jobs::{Whole, WriteJob};
@@ -309,8 +310,8 @@ impl Attempt<'_> {
         if self.careful && !alone && self.connection.execute(SAVEPOINT, &[]).is_err() {
             return Next::Unclear;
         }
-        let outcome =
-            passing::run(self.shared, self.connection, ledger, job, limits).map_err(with_advice);
+        let outcome = passing::run(self.shared, self.connection, ledger, job, limits)
+            .map_err(|error| with_advice(error, cancel));
         cancel.note(Phase::Committing);
         if self.connection.is_broken() || self.connection.is_autocommit() {
             let error = outcome.err().unwrap_or_else(|| Error::TransactionGone {
@@ -475,12 +476,12 @@ pub(crate) fn not_busy(error: Error, shared: &Shared) -> Error {
 }
 
 /// Tells a client whose write has run out of time how to get more.
-fn with_advice(mut error: Error) -> Error {
+fn with_advice(mut error: Error, cancel: &Cancel) -> Error {
     if let Error::Sql {
         code: "SQLITE_INTERRUPT",
         message,
     } = &mut error
-        && message.starts_with(TIME_LIMIT)
+        && !cancel.is_killed()
     {
         message.push_str(
             "; raise sql.write_timeout, or run it in key ranges with `tidegate backfill`",

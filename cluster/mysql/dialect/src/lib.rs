@@ -114,6 +114,7 @@ pub fn translation_among(
     if let Some(others) = others {
         others.list(context, &mut made.plan);
     }
+    made.outline.is_random = lookups.is_random.get().is_some();
     made.questions = lookups.time_contents.all();
     made
 }
@@ -152,7 +153,7 @@ fn plan_tokens(
         }
         return query_plan::explained_as(plan, format);
     }
-    if let Some(plan) = stored_programs::plan(input, &tokens, context) {
+    if let Some(plan) = stored_programs::plan(input, &tokens, context, outline) {
         return plan;
     }
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
@@ -189,9 +190,6 @@ fn plan_tokens(
     }
     let statement = parse(tokens, context.modes)?;
     outline.read_statement(&statement, context.modes);
-    if matches!(statement, sqlparser::ast::Statement::Query(_)) {
-        outline.is_strict = translate::is_strict_query(input.shape, context.modes);
-    }
     let plan = translate::translate(input, &statement, context, outline)?;
     let titles = input.lookups.and_then(|it| it.titles.get());
     outline.titles = titles.cloned().unwrap_or_default();

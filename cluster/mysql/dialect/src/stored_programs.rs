@@ -9,6 +9,7 @@ use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 
 use super::conditional::excused;
 use super::translate;
+use super::translation::Outline;
 
 const OBJECTS: [&str; 5] = ["VIEW", "PROCEDURE", "FUNCTION", "TRIGGER", "EVENT"];
 /// How the options in front of those words begin.
@@ -20,6 +21,7 @@ pub(super) fn plan(
     input: Input<'_>,
     tokens: &[TokenWithSpan],
     context: &Context<'_>,
+    outline: &mut Outline,
 ) -> Option<Result<Plan, MysqlError>> {
     let Header {
         verb,
@@ -36,7 +38,13 @@ pub(super) fn plan(
             .lookups
             .and_then(|it| it.authorship.as_deref())
             .unwrap_or(&nobody);
-        return Some(translate::define_program(reader, kind, author, context));
+        return Some(translate::define_program(
+            reader,
+            kind,
+            author,
+            context,
+            &mut outline.uses.targets,
+        ));
     }
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,

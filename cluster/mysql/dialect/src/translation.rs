@@ -1,21 +1,20 @@
 //! A plan, with what its session needs for warnings and counts.
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use sqlparser::ast::{
-    Expr, ObjectName, ObjectNamePart, SetExpr, Statement, Value, visit_relations,
-};
+use sqlparser::ast::{Expr, SetExpr, Statement, Value};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::warnings::{self, Warnings};
 use tidegate_mysql_query::found_rows::{counts_all, offset_of};
 use tidegate_mysql_schema::ddl::Ddl;
+use tidegate_mysql_schema::declared::Fitting;
 use tidegate_mysql_schema::parsing;
 use tidegate_mysql_schema::time_contents::Asked;
 use tidegate_mysql_schema::titles::Title;
+use tidegate_mysql_wire::uses::Uses;
 
 use crate::row_plan::RowPlan;
-use crate::{Modes, MysqlError, Parameter, Plan};
+use crate::{Modes, MysqlError, Parameter, Plan, Step};
 
 /// See the module's head.
 #[derive(Debug, Clone)]
@@ -30,11 +29,15 @@ pub struct Translation {
     pub questions: Vec<(usize, Asked)>,
 }
 
-/// What a statement is, as far as its warnings and counts depend on it.
+/// What a statement is, as far as its locks, warnings and counts depend on it.
 #[derive(Debug, Clone, Default)]
 pub struct Outline {
     /// What it does.
     pub action: Action,
+    /// Its tables, functions and locking clauses.
+    pub uses: Uses,
+    /// The engine draws random values for it.
+    pub is_random: bool,
     /// It has IGNORE.
     pub ignores: bool,
     /// A warning is its error.
@@ -79,6 +82,17 @@ pub enum Action {
 }
 
 impl Translation {
+    /// Returns every step that it may take.
+    pub fn steps(&self) -> Vec<&Step> {
+        let mut all = match (&self.outline.by_row, &self.plan) {
+            (Some(by_row), _) => by_row.steps(),
+            (None, Plan::Run(steps)) => steps.iter().collect(),
+            _ => Vec::new(),
+        };
+        all.extend(self.outline.filling.iter().flat_map(|it| it.steps()));
+        all
+    }
+
     /// Runs a translation, and keeps what it raises.
     pub(crate) fn of(translate: impl FnOnce(&mut Outline) -> Result<Plan, MysqlError>) -> Self {
         let mut outline = Outline::default();
@@ -173,6 +187,7 @@ impl Outline {
     }
 
     pub(crate) fn read_statement(&mut self, statement: &Statement, modes: Modes) {
+        self.uses = Uses::of(statement);
         (self.action, self.ignores) = match statement {
             Statement::Insert(insert) => {
                 let listed = match insert.source.as_ref().map(|source| &*source.body) {
@@ -184,16 +199,10 @@ impl Outline {
                 (Action::Insert { listed, updates }, insert.ignore)
             }
             Statement::Query(query) => {
-                let is_table = |name: &ObjectName| match &name.0[..] {
-                    [ObjectNamePart::Identifier(only)]
-                        if only.quote_style.is_none()
-                            && only.value.eq_ignore_ascii_case("DUAL") =>
-                    {
-                        ControlFlow::Continue(())
-                    }
-                    _ => ControlFlow::Break(()),
-                };
-                self.reads_no_table = visit_relations(query, is_table).is_continue();
+                self.reads_no_table = self.uses.tables.is_empty();
+                // A value that a stored program writes is converted by the rules of a write.
+                self.is_strict =
+                    modes.strict && self.uses.functions.contains(Fitting::Write.function());
                 self.offset = offset_of(query)
                     .filter(|_| !counts_all(query))
                     .and_then(number);
@@ -207,6 +216,7 @@ impl Outline {
     }
 
     pub(crate) fn read_definition(&mut self, ddl: &Ddl, modes: Modes) {
+        self.uses = Uses::of_definition(ddl);
         self.is_temporary = matches!(ddl, Ddl::CreateTable(create) if create.temporary);
         self.action = match ddl {
             Ddl::CreateTable(create) if create.query.is_some() => Action::Insert {

@@ -1,11 +1,13 @@
 //! The compiled form of a body.
 
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::program::Kind;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_mysql_wire::literals::Statement;
+use tidegate_mysql_wire::uses::Uses;
 
 use crate::condition::Pattern;
 use crate::leaf::{Expression, Leaf, Local};
@@ -25,6 +27,7 @@ pub struct Body {
     pub(crate) has_results: bool,
     /// The error for the first statement that a trigger or a function must not run.
     pub(crate) restriction: Option<MysqlError>,
+    pub(crate) uses: OnceLock<Vec<Uses>>,
 }
 
 /// A column of NEW or OLD.
@@ -177,6 +180,13 @@ impl Body {
             }
         }
         leaves.into_iter().map(|leaf| &*leaf.statement)
+    }
+
+    /// Returns what each of its [statements](Self::statements) uses.
+    #[doc(hidden)]
+    pub fn uses(&self) -> &[Uses] {
+        let read = || self.statements().map(Uses::of_scanned).collect();
+        self.uses.get_or_init(read)
     }
 
     /// Returns its CALL statements.

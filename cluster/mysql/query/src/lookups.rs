@@ -41,6 +41,8 @@ pub struct Lookups {
     pub measures: Measures,
     /// The parameters on whose contents its plan depends.
     pub time_contents: Questions,
+    /// It is set if the engine draws random values for the statement.
+    pub is_random: OnceLock<()>,
     /// The rows that it reads instead of those of its own database.
     pub gathered: Option<Arc<Gathered>>,
     /// What it takes from its session, if it defines a stored program.

@@ -47,8 +47,10 @@ impl Translator<'_> {
                     )
                 };
                 (
-                    self.draw()
-                        .map_or(Sql::fixed(RAND).marked(Trait::Random), scaled),
+                    match self.draw() {
+                        Some(digest) => scaled(digest),
+                        None => self.drawn_by_engine(Sql::fixed(RAND)),
+                    },
                     Class::Double,
                 )
             }
@@ -85,7 +87,15 @@ impl Translator<'_> {
             variables.is_random = true;
         }
         self.draw()
-            .unwrap_or_else(|| Sql::fixed(DIGITS).marked(Trait::Random))
+            .unwrap_or_else(|| self.drawn_by_engine(Sql::fixed(DIGITS)))
+    }
+
+    /// Marks a text that gives another value at each run.
+    pub(super) fn drawn_by_engine(&self, sql: Sql) -> Sql {
+        if let Some(lookups) = self.statement.lookups {
+            lookups.is_random.get_or_init(|| ());
+        }
+        sql.marked(Trait::Random)
     }
 
     /// The same where they are computed from the row.

@@ -6,6 +6,7 @@ use tidegate_mysql_functions::members::SEPARATOR;
 use tidegate_mysql_functions::prefixes::Order;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
+use tidegate_mysql_schema::time_contents::Asked;
 use tidegate_mysql_schema::types::{Content, Escape, Parameter};
 use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::{Value, names};
@@ -74,11 +75,7 @@ impl Translator<'_> {
     ) -> Option<[Sql; 2]> {
         let bound = self.statement.parameters.get(head.sql.as_parameter()?)?;
         let bounds = match (&head.shape, bound, escape) {
-            (Shape::Given(at), ..)
-                if self.statement.contents.get(*at) == Some(&Content::Unanchored) =>
-            {
-                return None;
-            }
+            _ if self.content_of(head, Asked::Anchor) == Some(Content::Unanchored) => return None,
             (&Shape::Given(pattern), ..) => [false, true].map(|is_end| Parameter::Bound {
                 pattern,
                 escape,

@@ -69,7 +69,7 @@ impl Translator<'_> {
             }
         }
         self.statement.variables = Some(Variables {
-            head: compose("{}, random()", &[&run]).marked(Trait::Random),
+            head: self.drawn_by_engine(compose("{}, random()", &[&run])),
             known,
             carrying: Vec::new(),
             reads: Vec::new(),

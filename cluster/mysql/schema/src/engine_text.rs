@@ -175,3 +175,8 @@ pub fn ddl(sql: impl Into<String>) -> Step {
         place: Place::Inside,
     }
 }
+
+/// Returns the tokens of a text for the engine, each with its place.
+pub fn words(sql: &str) -> impl Iterator<Item = (usize, &str)> {
+    tidegate_sql::stored_text::words(sql).map(|(_, place)| (place.start, &sql[place]))
+}

@@ -1,7 +1,7 @@
-//! What the type of a date function takes from a parameter: `TIME('1:2:3.45')` is a TIME(2).
+//! What a plan takes from the text of a parameter: `TIME('1:2:3.45')` is a TIME(2), and no index serves `LIKE '%a'`.
 //!
 //! Each [`Content`] has a plan of its own. So that other statements keep a single one, a statement is first planned for
-//! plain values. That plan names the parameters that its date functions have asked about.
+//! plain values. That plan names the parameters that it has asked about.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -25,6 +25,8 @@ pub enum Asked {
     FractionOfDate,
     /// The type that it gives STR_TO_DATE.
     Format,
+    /// Whether it is a pattern that begins with a wildcard.
+    Anchor,
 }
 
 /// What one translation has asked, by the place of the parameter.
@@ -62,8 +64,15 @@ fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 /// The answers that call for another plan than that for plain values.
 pub fn answers(questions: &[(usize, Asked)], given: &[Value]) -> Vec<(usize, Content)> {
     let answer = |&(at, asked): &(usize, Asked)| {
-        let text = short_text(given.get(at)?)?;
+        let value = given.get(at)?;
+        let text = match asked {
+            Asked::Anchor => value.as_text().filter(|text| !text.contains('\0'))?,
+            _ => short_text(value)?,
+        };
         let content = match asked {
+            Asked::Anchor => text
+                .starts_with(['%', '_'])
+                .then_some(Content::Unanchored)?,
             Asked::Format => Content::Format(Parsed::by(text)),
             // Behind the day, the hour or the minute, a point is a separator.
             Asked::FractionOfDate

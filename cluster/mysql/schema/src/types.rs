@@ -156,7 +156,7 @@ pub enum Content {
     Bytes,
     /// Bytes of a session in latin1: its text, or data for a binary column.
     Latin1,
-    /// Plain text that begins with a wildcard, in a statement with LIKE.
+    /// A pattern of LIKE that begins with a wildcard.
     Unanchored,
     /// An integer of at most 15 digits.
     Integer,

@@ -8,6 +8,7 @@
 //! | [`sql_mode`], [`charsets`] | the settings that change how that text is read |
 //! | [`session_commands`], `control`, [`variables`] | statements that the session answers itself |
 //! | [`load_data`], [`delimited`], [`load_inserts`] | LOAD DATA: the statement, the rows of its file, and their INSERTs |
+//! | `uses` | the tables, functions and locks in the tree of a statement |
 //! | [`pack`] | the parts of a session as bytes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
@@ -39,6 +40,8 @@ pub mod session_commands;
 pub mod sql_mode;
 mod time_limit;
 pub mod tokens;
+#[doc(hidden)]
+pub mod uses;
 pub mod value;
 pub mod variables;
 pub mod words;

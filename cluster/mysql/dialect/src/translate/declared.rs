@@ -7,24 +7,20 @@ use tidegate_mysql_query::moments::TimeChecks;
 use tidegate_mysql_query::sql::Sql;
 use tidegate_mysql_query::typed::Typed;
 use tidegate_mysql_query::{Input, Scoped, Site, Translator};
-use tidegate_mysql_schema::declared::Fitting;
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
+use tidegate_mysql_schema::types::{Context, MysqlError, Plan};
 
 use super::Writer;
 use super::stored::Manner;
 
-/// Returns true for a query whose warnings are errors.
-pub fn is_strict_query(shape: &str, modes: Modes) -> bool {
-    modes.strict && shape.contains(Fitting::Write.function())
-}
-
+/// The warnings of a query that `is_strict` are errors.
 pub(super) fn plan_query(
     input: Input<'_>,
     query: &Query,
     context: &Context<'_>,
+    is_strict: bool,
 ) -> Result<Plan, MysqlError> {
-    let site = match is_strict_query(input.shape, context.modes) {
+    let site = match is_strict {
         true => Site {
             refuses_zero: context.modes.division_errors,
             refuses_words: true,

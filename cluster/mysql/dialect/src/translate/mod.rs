@@ -41,7 +41,6 @@ use tidegate_mysql_schema::{parsing, upgrade};
 use crate::translation::Outline;
 pub use broken_rows::broken_rows;
 pub use create::{create_steps, drop_steps};
-pub use declared::is_strict_query;
 pub use programs::define_program;
 pub use views::define_view;
 use writer::Writer;
@@ -54,7 +53,7 @@ pub fn translate(
     outline: &mut Outline,
 ) -> Result<Plan, MysqlError> {
     if let Statement::Query(query) = statement {
-        return declared::plan_query(input, query, context);
+        return declared::plan_query(input, query, context, outline.is_strict);
     }
     let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
     writer.written.takes_rows = writer.needs_rows(statement);

@@ -19,15 +19,17 @@ use tidegate_sql::names;
 use super::create::{definitions_step, forget, row_step, row_steps, schema_moving_steps};
 use crate::conditional::excused;
 
-/// Plans a statement about a program of this kind. The reader stands at its first word.
+/// Plans a statement about a program of this kind. The reader stands at its first word. The table of a trigger is
+/// added to `targets`.
 pub fn define_program(
     mut reader: Reader,
     kind: Kind,
     author: &Authorship,
     context: &Context<'_>,
+    targets: &mut Vec<String>,
 ) -> Result<Plan, MysqlError> {
     if reader.take("CREATE") {
-        return create(reader, kind, author, context);
+        return create(reader, kind, author, context, targets);
     }
     let drops = reader.take("DROP");
     let is_known = drops || (kind != Kind::Trigger && reader.take("ALTER"));
@@ -45,6 +47,7 @@ pub fn define_program(
         return excused(if_exists, unknown(kind, context.database, &name));
     };
     if drops {
+        targets.extend(known.trigger.iter().map(|it| it.table.clone()));
         let steps = [
             removal(known),
             numbered(siblings(known, definitions)),
@@ -68,6 +71,7 @@ fn create(
     kind: Kind,
     author: &Authorship,
     context: &Context<'_>,
+    targets: &mut Vec<String>,
 ) -> Result<Plan, MysqlError> {
     let definitions = context.definitions;
     let replaces = reader.take("OR REPLACE");
@@ -93,6 +97,7 @@ fn create(
     };
     let neighbour = reader.program_header(&mut program, context.database)?;
     let table = table_of(&mut program, context)?;
+    targets.extend(table.map(|it| it.name.clone()));
     tidegate_mysql_programs::check(&program, table)?;
     check_not_sqlite(kind, &program.name, definitions)?;
     let mut steps = vec![definitions_step(), ddl(programs_sql())];

@@ -33,9 +33,6 @@ impl Execution<'_> {
             }
             self.session.note_database_charset(&definitions);
         }
-        if self.session.history().empty_page.is_some() && !self.transaction.is_lost() {
-            Box::pin(self.count_skipped_rows(&statement.shape)).await?;
-        }
         let answer = match command {
             Some(command) => {
                 self.session
@@ -144,7 +141,7 @@ impl Execution<'_> {
             }
             SessionCommand::Use(name) => Box::pin(self.router().choose(&name)).await?,
             SessionCommand::Set(assignments) => Box::pin(self.set(assignments, given)).await?,
-            SessionCommand::Ask(items) => return self.session.ask(&items),
+            SessionCommand::Ask(items) => return self.ask(&items).await,
             SessionCommand::Warnings {
                 only_errors,
                 offset,

@@ -3,10 +3,12 @@
 //! An empty page does not tell how many those were. Few clients ask, so they are counted only then.
 
 use tidegate_engine::Value;
-use tidegate_mysql_dialect::{MysqlError, Plan, Translation};
+use tidegate_mysql_dialect::{MysqlError, Parameter, Plan, Step, Translation};
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::session_commands::{Asked, Item};
 use tidegate_mysql_wire::words::words;
 
-use super::Execution;
+use super::{Boxed, Execution};
 use crate::diagnostics::EmptyPage;
 use crate::session::Session;
 
@@ -14,14 +16,34 @@ use crate::session::Session;
 const BYTES_MAX: usize = 16 << 10;
 
 impl Execution<'_> {
-    /// Counts the rows before an empty page, if this statement calls the function.
-    pub(super) async fn count_skipped_rows(&mut self, shape: &str) -> Result<(), MysqlError> {
-        let asks = |_: &mut EmptyPage| {
-            (words(shape, BYTES_MAX).windows(2))
-                .any(|call| call[0].is("FOUND_ROWS") && call[1].is("("))
-        };
-        let Some(EmptyPage { offset, query }) = self.session.history_mut().empty_page.take_if(asks)
-        else {
+    /// Counts the rows before an empty page, if this plan reads the function's value.
+    pub(super) async fn count_skipped_rows_for(
+        &mut self,
+        made: &Translation,
+    ) -> Result<(), MysqlError> {
+        let asks = |step: &&Step| step.parameters.contains(&Parameter::FoundRows);
+        match self.session.history().empty_page.is_some() && made.steps().iter().any(asks) {
+            true => self.count_skipped_rows().await,
+            false => Ok(()),
+        }
+    }
+
+    /// Answers a question about the session, which may be that for the function's value.
+    pub(super) async fn ask(&mut self, items: &[Item]) -> Result<Answer, MysqlError> {
+        let asks =
+            |item: &Item| matches!(&item.asks, Asked::Function(name) if name == "FOUND_ROWS");
+        if items.iter().any(asks) && !self.transaction.is_lost() {
+            self.count_skipped_rows().await?;
+        }
+        self.session.ask(items)
+    }
+
+    fn count_skipped_rows(&mut self) -> Boxed<'_, ()> {
+        Box::pin(self.run_counting_query())
+    }
+
+    async fn run_counting_query(&mut self) -> Result<(), MysqlError> {
+        let Some(EmptyPage { offset, query }) = self.session.history_mut().empty_page.take() else {
             return Ok(());
         };
         let counting = query.and_then(|(shape, given)| Some((counting(&shape)?, given)));
@@ -30,8 +52,11 @@ impl Execution<'_> {
                 "FOUND_ROWS() after this query with an offset beyond its rows (use COUNT)",
             )
         })?;
-        self.planned(&shape, &given).await?;
-        self.session.history_mut().diagnostics.raised = Default::default();
+        let raised = std::mem::take(&mut self.session.history_mut().diagnostics.raised);
+        Execution::new(self.session, self.transaction, self.environment)
+            .answer_part(&shape, &given)
+            .await?;
+        self.session.history_mut().diagnostics.raised = raised;
         self.session.history_mut().found_rows = self.session.history().found_rows.min(offset);
         Ok(())
     }

@@ -19,12 +19,13 @@ use tidegate_mysql_schema::program::{Authorship, Kind};
 use tidegate_mysql_schema::time_contents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
-use tidegate_mysql_wire::words::{each_word, words};
+use tidegate_mysql_wire::uses::Uses;
+use tidegate_mysql_wire::words::words;
 
 use super::{Destination, Execution};
 use crate::MysqlServer;
 use crate::error::{is_schema_changed, schema_changed};
-use crate::locks::{clause_of, mark_locking_reads, mark_row_locks};
+use crate::locks::mark_locking_reads;
 use crate::mentions::defined_program;
 use crate::plans::Key;
 use crate::verb::Verb;
@@ -157,8 +158,9 @@ impl Execution<'_> {
             self.transaction.begin_implicitly(self.session).await?;
         }
         // A fresh read must not wait for a replica that lags.
-        let is_fresh =
-            verb == Verb::Reads && !self.session.freshness().is_any() && clause_of(shape).is_none();
+        let is_fresh = verb == Verb::Reads
+            && !self.session.freshness().is_any()
+            && Uses::of_shape(shape).locking.is_none();
         if self.transaction.is_in_concurrent_transaction() && verb != Verb::Defines && !is_fresh {
             return self.planned_when_current(shape, given).await;
         }
@@ -236,15 +238,9 @@ impl Execution<'_> {
 
     fn key_of(&self, shape: &str, given: &[Value]) -> Key {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
-        let has_like = std::sync::LazyLock::new(|| each_word(shape).any(|word| word.is("LIKE")));
         let has_zone = self.session.variables().zone_name().is_some();
         let content = |value: &Value| match value {
             _ if has_zone && let Some(content) = time_contents::with_offset(value) => content,
-            Value::Text(text)
-                if text.starts_with(['%', '_']) && *has_like && !text.contains('\0') =>
-            {
-                Content::Unanchored
-            }
             Value::Blob(_) if self.session.variables().rules().latin1 => Content::Latin1,
             Value::Integer(whole) if whole.unsigned_abs() < 10_u64.pow(15) => Content::Integer,
             Value::Integer(_) => Content::LongInteger,
@@ -352,10 +348,7 @@ fn make(
         lookups,
         others,
     );
-    mark_locking_reads(&key.shape, &mut made.plan);
-    if let Some(by_row) = &mut made.outline.by_row {
-        mark_row_locks(&key.shape, by_row);
-    }
+    mark_locking_reads(Verb::of(&key.shape), &mut made);
     let made = Arc::new(made);
     // It may hold the session's variables.
     if !is_show(&key.shape) && lookups.is_reusable() && others.is_none_or(|it| it.all.is_none()) {

@@ -79,6 +79,7 @@ impl Execution<'_> {
             return Box::pin(self.in_pieces(schema, &pieces, given)).await;
         }
         let mut plan = self.plan_for(&schema.definitions, shape, given).await;
+        self.count_skipped_rows_for(&plan).await?;
         self.waiting.on_locked = impatience_of(&plan);
         self.transaction.replace_waiting(self.waiting);
         let verb = Verb::of(shape);
@@ -211,6 +212,7 @@ impl Execution<'_> {
         let mut outcome = Outcome::new(schema.read_at);
         for piece in pieces {
             let (plan, values) = self.plan_piece(schema, piece, given).await;
+            self.count_skipped_rows_for(&plan).await?;
             let ran = match &plan.plan {
                 Plan::Refuse(refusal) => Err(refusal.clone()),
                 _ => {
@@ -406,7 +408,7 @@ impl Execution<'_> {
         (first, given): Part<'_>,
         outcome: &mut Outcome,
     ) -> Result<(), MysqlError> {
-        for lock in locks_of_definition(shape, &self.session.server().plans.known()) {
+        for lock in locks_of_definition(&first.outline.uses, &self.session.server().plans.known()) {
             match self.transaction.run(self.session, &lock).await {
                 // Another client has dropped it.
                 Err(refusal) if refusal.is(errors::NO_SUCH_TABLE) => {}

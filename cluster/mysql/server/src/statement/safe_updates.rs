@@ -4,7 +4,8 @@ use tidegate_engine::Value;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::reply::Answer;
-use tidegate_mysql_wire::words::{Word, each_word, verb_of};
+use tidegate_mysql_wire::uses::Uses;
+use tidegate_mysql_wire::words::{Word, each_word};
 
 use super::Execution;
 
@@ -22,10 +23,19 @@ impl Execution<'_> {
         given: &[Value],
     ) -> Result<(), MysqlError> {
         let usual = self.session.variables().usual();
-        if usual.has_safe_updates && begins_with(shape, &["UPDATE", "DELETE"]) {
-            let is_safe = has_clause(shape, "LIMIT")
-                || (has_clause(shape, "WHERE")
-                    && !scans_target(shape, &self.explained(shape, given).await?));
+        let is_judged = |verb: Word<'_>| {
+            ["SELECT", "WITH", "UPDATE", "DELETE"]
+                .iter()
+                .any(|it| verb.is(it))
+        };
+        if !each_word(shape).next().is_some_and(is_judged) {
+            return Ok(());
+        }
+        let made = self.plan(shape, given).await?;
+        let uses = &made.outline.uses;
+        if let Some(filter) = uses.filter.filter(|_| usual.has_safe_updates) {
+            let is_safe = filter.has_limit
+                || (filter.has_where && !scans_target(uses, &self.explained(shape, given).await?));
             if !is_safe {
                 let message = "You are using safe update mode and you tried to update a table without a WHERE that \
                                uses a KEY column (add one or a LIMIT, or SET sql_safe_updates = 0)";
@@ -36,7 +46,7 @@ impl Execution<'_> {
             }
         }
         if let Some(max) = usual.examined_rows_max
-            && reads_tables(shape)
+            && (uses.reads_tables && !uses.writes)
         {
             let plan = match self.explained(shape, given).await {
                 // The query reports such an error itself, unless only its EXPLAIN has it.
@@ -75,37 +85,21 @@ impl Execution<'_> {
     }
 }
 
-fn begins_with(shape: &str, verbs: &[&str]) -> bool {
-    verb_of(shape).is_some_and(|first| verbs.iter().any(|verb| first.is(verb)))
-}
-
-fn reads_tables(shape: &str) -> bool {
-    begins_with(shape, &["SELECT", "WITH"]) && each_word(shape).any(|word| word.is("FROM"))
-}
-
-fn has_clause(shape: &str, keyword: &str) -> bool {
-    let mut depth = 0_i32;
-    each_word(shape).any(|word| {
-        depth += i32::from(word.is("(")) - i32::from(word.is(")"));
-        depth == 0 && word.is(keyword)
-    })
-}
-
 /// Tells whether a write reads all of a table, other than one that only its subqueries name.
-fn scans_target(shape: &str, plan: &[Vec<Value>]) -> bool {
+fn scans_target(uses: &Uses, plan: &[Vec<Value>]) -> bool {
     let mut scans = plan
         .iter()
         .filter(|row| matches!(row[TYPE].as_text(), Some("ALL" | "index")));
     scans.any(|row| {
         let table = row[TABLE].as_text().unwrap_or_default();
-        let names_it = |word: Word<'_>| {
-            word.name()
-                .split('.')
-                .any(|it| it.eq_ignore_ascii_case(table))
-        };
-        let mut head = each_word(shape).take_while(|word| !word.is("SET") && !word.is("WHERE"));
+        let names_it = |name: &String| name.eq_ignore_ascii_case(table);
+        let is_named = uses.tables.iter().chain(&uses.aliases).any(names_it);
         // A stored table has an estimate, also under a name that the translation gave it.
-        head.any(names_it) || (row[ROWS].as_integer().is_some() && !each_word(shape).any(names_it))
+        uses.targets
+            .iter()
+            .chain(&uses.target_aliases)
+            .any(names_it)
+            || (row[ROWS].as_integer().is_some() && !is_named)
     })
 }
 

@@ -158,7 +158,7 @@ impl Execution<'_> {
             Some(SessionCommand::Ask(items))
                 if each_word(written).last().is_some_and(|it| it.is(")")) =>
             {
-                self.session.ask(&items)?
+                self.ask(&items).await?
             }
             _ => {
                 self.used_variables = UsedVariables::of(&statement);

@@ -38,6 +38,7 @@ impl Execution<'_> {
             wants_rows,
             may_stream,
             read_at,
+            is_random: outline.is_random,
         };
         let bind = |this: &Self| {
             this.bind(
@@ -234,10 +235,9 @@ pub(super) fn in_mysql_words(
         errors::NO_REFERENCED_ROW => {
             let write = write();
             // An UPDATE may run as an upsert, and an upsert as an UPDATE.
-            let adds_rows = outline.action != Action::Update && !step.sql.starts_with("UPDATE");
+            let adds_rows = outline.action != Action::Update && !write.updates;
             if write.deletes
-                || (!step.is_ddl
-                    && violation::is_of_parent(&step.sql, adds_rows, &write.table, &tables))
+                || (!step.is_ddl && violation::is_of_parent(&write, adds_rows, &tables))
             {
                 let message =
                     "Cannot delete or update a parent row: a foreign key constraint fails";

@@ -1,52 +1,63 @@
 //! The user variables that a statement shares with its stored functions.
 
-use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
-use tidegate_mysql_wire::words::each_word;
+use tidegate_mysql_wire::uses::Uses;
 
 use crate::user_variables::is_user_variable;
 
 /// The user variables of the running statement, which reads them before its functions run and assigns them afterwards.
 #[derive(Clone, Default)]
 pub(crate) struct UsedVariables {
-    /// MySQL may read these after a function has run.
-    pub read_late: BTreeSet<String>,
+    /// Each has its place among the parameters.
+    read: Vec<(usize, String)>,
+    /// The shape, if it reads any. That of the plan may have their values in their places.
+    shape: String,
     pub assigned: BTreeSet<String>,
 }
 
 impl UsedVariables {
     pub fn of(statement: &Statement) -> Self {
-        let shape = statement.shape.as_str();
-        // In a bare select list, no call has run before the first bracket closes.
-        let early = LazyCell::new(|| {
-            let is_list = each_word(shape)
-                .next()
-                .is_some_and(|it| it.is("SELECT") || it.is("DO"))
-                && !each_word(shape).any(|it| it.is("WHERE") || it.is("HAVING"));
-            each_word(shape)
-                .take_while(|it| is_list && !it.is(")"))
-                .filter(|it| it.is("?"))
-                .count()
-        });
-        let late = statement
-            .slots
-            .iter()
-            .enumerate()
-            .filter_map(|(at, slot)| match slot {
-                Slot::Variable(name) if is_user_variable(name) && at >= *early => {
-                    Some(variable_key(name))
-                }
-                _ => None,
-            });
+        let slots = statement.slots.iter().enumerate();
+        let read = Vec::from_iter(slots.filter_map(|(at, slot)| match slot {
+            Slot::Variable(name) if is_user_variable(name) => Some((at, variable_key(name))),
+            _ => None,
+        }));
         Self {
-            read_late: late.collect(),
+            shape: match read.is_empty() {
+                true => String::new(),
+                false => statement.shape.clone(),
+            },
+            read,
             assigned: statement
                 .assigned
                 .iter()
                 .map(|it| variable_key(it))
                 .collect(),
         }
+    }
+
+    /// Returns all that it reads.
+    pub fn read(&self) -> BTreeSet<String> {
+        self.read_from(0)
+    }
+
+    /// Returns those that MySQL may read after a function of a query has run.
+    pub fn read_late(&self) -> BTreeSet<String> {
+        if self.read.is_empty() {
+            return BTreeSet::new();
+        }
+        let uses = Uses::of_shape(&self.shape);
+        // A bare select list is computed in the order of its text.
+        match uses.writes || uses.has_condition {
+            true => self.read(),
+            false => self.read_from(uses.leading_parameters),
+        }
+    }
+
+    fn read_from(&self, first: usize) -> BTreeSet<String> {
+        let late = self.read.iter().filter(|(at, _)| *at >= first);
+        late.map(|(_, name)| name.clone()).collect()
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct Request {
     pub may_stream: bool,
     /// Where the schema was read that it was made for, if the engine is to check that.
     pub read_at: Option<u64>,
+    /// It gives other values at each run.
+    pub is_random: bool,
 }
 
 impl Request {
@@ -33,6 +35,7 @@ impl Request {
         wants_rows: true,
         may_stream: false,
         read_at: None,
+        is_random: false,
     };
 }
 
@@ -60,6 +63,7 @@ impl Transaction {
             wants_rows,
             may_stream,
             read_at,
+            ..
         } = request;
         let rows = self.rows(session)?;
         rows.set_lock_timeout(of_rows);

@@ -15,7 +15,6 @@ use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
-use tidegate_mysql_wire::words::words;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use xxhash_rust::xxh3::Xxh3;
 
@@ -78,12 +77,7 @@ impl Reading {
 
     fn remember(&mut self, sql: &str, values: Vec<Value>, result: &ResultSet) {
         self.bytes += READ_BYTES + sql.len() + values.iter().map(Value::size_bytes).sum::<usize>();
-        let is_random = self.is_fixed()
-            && (words(sql, usize::MAX).iter())
-                .any(|word| word.is("random") || word.is("randomblob"));
         match &mut self.reads {
-            // It would differ although nothing has changed.
-            Some(_) if is_random => self.reads = None,
             Some(reads) if self.bytes <= BYTES_MAX && self.memory.resize(self.bytes) => {
                 reads.push((sql.to_owned(), values, digest(result)));
             }
@@ -202,6 +196,8 @@ impl Transaction {
         if let Some(reading) = &mut self.current.reading {
             match self.streamed {
                 Some(_) => reading.reads = None,
+                // It would differ although nothing has changed.
+                None if request.is_random && reading.is_fixed() => reading.reads = None,
                 None => reading.remember(sql, values, &result),
             }
         }

@@ -6,11 +6,11 @@ use tidegate_engine::Freshness;
 use tidegate_mysql_dialect::{Definitions, MysqlError, Plan, Temporary};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
+use tidegate_mysql_wire::uses::Uses;
 use tidegate_mysql_wire::words::words;
 
 use super::Transaction;
 use crate::error::{ends_transaction, is_schema_changed, schema_changed};
-use crate::locks::clause_of;
 use crate::plans::Schema;
 use crate::session::Session;
 use crate::verb::Verb;
@@ -37,7 +37,7 @@ impl Transaction {
         let may_be_older = self.has_snapshot(session)
             && !Arc::ptr_eq(&local.definitions, &self.current.before_snapshot)
             && Verb::of(shape) == Verb::Reads
-            && (self.current.reading.is_none() || clause_of(shape).is_none());
+            && (self.current.reading.is_none() || Uses::of_shape(shape).locking.is_none());
         if !may_be_older {
             return Ok(local);
         }

@@ -27,10 +27,11 @@ impl Execution<'_> {
         self.transaction.set_next_read_only(None);
         self.transaction.begin_writing(self.session).await?;
         self.transaction.pass_on_foreign_keys(self.session).await?;
-        let read = self.used_variables.read_late.iter();
-        let bound = Vec::from_iter(
-            read.map(|name| (name.clone(), self.session.user_variables().get(name))),
-        );
+        let read = self.used_variables.read().into_iter();
+        let bound = Vec::from_iter(read.map(|name| {
+            let value = self.session.user_variables().get(&name);
+            (name, value)
+        }));
         let used = made
             .outline
             .by_row

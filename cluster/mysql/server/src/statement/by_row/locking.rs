@@ -6,10 +6,8 @@ use std::sync::Arc;
 use tidegate_engine::locking::LockMode;
 use tidegate_mysql_dialect::{Definitions, MysqlError};
 use tidegate_mysql_schema::program::{Kind, Program};
-use tidegate_mysql_wire::words::each_word;
 
 use crate::session::Session;
-use crate::verb::Verb;
 
 /// Adds the tables that the triggers of the written ones reach. The first table that a write names is its target.
 pub(crate) fn with_tables_of_triggers(
@@ -46,19 +44,13 @@ pub(crate) fn with_tables_of_triggers(
             body.procedures()
                 .filter_map(|name| definitions.program(Kind::Procedure, name)),
         );
-        for statement in body.statements() {
-            let mut target =
-                (Verb::of(&statement.shape) == Verb::Writes).then_some(LockMode::Exclusive);
-            for word in each_word(&statement.shape) {
-                let name = word.name();
-                let name = name.rsplit('.').next().unwrap_or_default();
-                programs.extend(definitions.program(Kind::Function, name));
-                if let Some(table) = definitions.table(name) {
-                    tables.push((
-                        table.name.clone(),
-                        target.take().unwrap_or(LockMode::Shared),
-                    ));
-                }
+        for uses in body.uses() {
+            let called = uses.functions.iter();
+            programs.extend(called.filter_map(|name| definitions.program(Kind::Function, name)));
+            let written = uses.targets.first().map(|it| (it, LockMode::Exclusive));
+            let read = uses.tables.iter().map(|it| (it, LockMode::Shared));
+            for (name, mode) in written.into_iter().chain(read) {
+                tables.extend(definitions.table(name).map(|it| (it.name.clone(), mode)));
             }
         }
     }

@@ -5,7 +5,7 @@
 //! change only the unused argument of [`SHARED`].
 
 use tidegate_mysql_functions::stored::{SHARED, calls_in};
-use tidegate_mysql_wire::words::each_word;
+use tidegate_mysql_schema::engine_text::words;
 
 use crate::statement::function_results::Calls;
 
@@ -32,22 +32,22 @@ pub(super) fn deferred_forms(sql: &str, calls: &Calls) -> Vec<String> {
 fn deferred(sql: &str, scans: impl Fn(&str) -> bool) -> String {
     let (mut text, mut copied) = (String::new(), 0);
     let (mut is_in_where, mut outer) = (false, Vec::new());
-    for word in each_word(sql) {
-        match word.text {
+    for (at, word) in words(sql) {
+        match word {
             "(" => outer.push(is_in_where),
             ")" => is_in_where = outer.pop().unwrap_or(false),
             "WHERE" => is_in_where = true,
             "SELECT" | "GROUP" | "HAVING" | "ORDER" => is_in_where = false,
             _ => {}
         }
-        let call = &sql[word.at..];
-        if word.text == SHARED
-            && word.at >= copied
+        let call = &sql[at..];
+        if word == SHARED
+            && at >= copied
             && !names_column(call)
             && let Some((name, _)) = calls_in(call).next()
             && let Some(unused) = call.find(UNUSED)
         {
-            let end = word.at + unused + UNUSED.len();
+            let end = at + unused + UNUSED.len();
             text.push_str(&sql[copied..end]);
             text.push_str(match is_in_where && scans(&name) {
                 true => "_rowid_ WHEN 0 THEN ",
@@ -62,11 +62,11 @@ fn deferred(sql: &str, scans: impl Fn(&str) -> bool) -> String {
 /// Returns true if the call at the start of this text has a quoted name among its arguments.
 fn names_column(call: &str) -> bool {
     let mut depth = 0;
-    each_word(call)
+    words(call)
         .skip(1)
-        .take_while(|word| {
-            depth += i32::from(word.is("(")) - i32::from(word.is(")"));
+        .take_while(|(_, word)| {
+            depth += i32::from(*word == "(") - i32::from(*word == ")");
             depth > 0
         })
-        .any(|word| word.text.starts_with('"'))
+        .any(|(_, word)| word.starts_with('"'))
 }

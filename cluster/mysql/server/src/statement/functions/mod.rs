@@ -188,6 +188,7 @@ impl Execution<'_> {
             let has_effects = calls.are_single && calls.usage.calls > 0;
             let request = Request {
                 read_at: read_at.filter(|_| !has_effects),
+                is_random: outline.is_random,
                 ..Request::ROWS
             };
             values[0] = calls.results.parameter();
@@ -274,11 +275,12 @@ impl Execution<'_> {
             ));
         };
         let used = &self.used_variables;
-        let watched = used
-            .read_late
-            .union(&used.assigned)
-            .filter(|_| calls.are_single);
+        let watched = match calls.are_single {
+            true => &used.read_late() | &used.assigned,
+            false => Default::default(),
+        };
         let before: Vec<_> = watched
+            .iter()
             .map(|name| (name.clone(), self.session.user_variables().get(name)))
             .collect();
         let result = Interpreter::new(self.session, self.transaction, inner)

@@ -1,4 +1,4 @@
-//! Finds what stored functions may do, through all routines and views that they name.
+//! Finds what stored functions may do, through all routines and views that they use.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -6,23 +6,21 @@ use std::sync::Arc;
 use tidegate_mysql_dialect::{Definitions, MysqlError};
 use tidegate_mysql_schema::program::{Kind, Program};
 use tidegate_mysql_wire::literals::{Slot, variable_key};
-use tidegate_mysql_wire::words::words;
+use tidegate_mysql_wire::uses::Uses;
 
-use crate::locks::clause_of;
 use crate::session::Session;
-use crate::verb::Verb;
 
 /// The built-in functions for which it matters how often they are called.
 const VOLATILE: [&str; 9] = [
-    "RAND",
-    "UUID",
-    "UUID_SHORT",
-    "RANDOM_BYTES",
-    "SYS_GUID",
-    "SLEEP",
-    "GET_LOCK",
-    "RELEASE_LOCK",
-    "RELEASE_ALL_LOCKS",
+    "rand",
+    "uuid",
+    "uuid_short",
+    "random_bytes",
+    "sys_guid",
+    "sleep",
+    "get_lock",
+    "release_lock",
+    "release_all_locks",
 ];
 
 #[derive(Default)]
@@ -58,12 +56,16 @@ impl Reach {
                 .procedures()
                 .filter_map(|name| definitions.program(Kind::Procedure, name));
             reach.open.extend(called.cloned());
-            for statement in body.statements() {
-                reach.add(&statement.shape, definitions);
-                for slot in &statement.slots {
-                    if let Slot::Variable(name) = slot {
-                        reach.variables.insert(variable_key(name));
-                    }
+            for uses in body.uses() {
+                let mut views = reach.add(uses, definitions);
+                while let Some(query) = views.pop() {
+                    let uses = session.server().bodies.uses_of_view(query);
+                    views.extend(reach.add(&uses, definitions));
+                }
+            }
+            for slot in body.statements().flat_map(|it| &it.slots) {
+                if let Slot::Variable(name) = slot {
+                    reach.variables.insert(variable_key(name));
                 }
             }
             reach.has_effects |= body.has_effects() || reach.writes;
@@ -71,28 +73,17 @@ impl Reach {
         Ok(reach)
     }
 
-    fn add(&mut self, shape: &str, definitions: &Definitions) {
-        let mut texts = vec![shape];
-        while let Some(text) = texts.pop() {
-            self.writes |= Verb::of(text) != Verb::Reads || clause_of(text).is_some();
-            let all = words(text, usize::MAX);
-            for (at, word) in all.iter().enumerate() {
-                let qualified = word.name();
-                let name = match word.text.starts_with('`') {
-                    true => qualified.as_str(),
-                    false => qualified.rsplit('.').next().unwrap_or_default(),
-                };
-                self.reads |= word.is("FROM");
-                if all.get(at + 1).is_some_and(|next| next.is("(")) {
-                    self.has_effects |= VOLATILE.iter().any(|it| word.is(it));
-                    self.open
-                        .extend(definitions.program(Kind::Function, name).cloned());
-                } else if let Some(view) = definitions.view(name)
-                    && self.views.insert(view.table.name.clone())
-                {
-                    texts.push(view.query.as_str());
-                }
-            }
+    /// Adds a statement, and returns the queries of the views that it is the first to read.
+    fn add<'d>(&mut self, uses: &Uses, definitions: &'d Definitions) -> Vec<&'d str> {
+        self.reads |= !uses.tables.is_empty();
+        self.writes |= uses.writes || uses.locking.is_some();
+        for name in &uses.functions {
+            self.has_effects |= VOLATILE.contains(&name.as_str());
+            self.open
+                .extend(definitions.program(Kind::Function, name).cloned());
         }
+        let views = uses.tables.iter().filter_map(|name| definitions.view(name));
+        let new = views.filter(|view| self.views.insert(view.table.name.clone()));
+        new.map(|view| view.query.as_str()).collect()
     }
 }
