@@ -138,6 +138,8 @@ pub struct Connection {
     pub(crate) cache_share: Option<CacheShare>,
     guard: Opaque<Option<Arc<Guard>>>,
     remembered: Option<Remembered>,
+    /// The AUTOINCREMENT counters as it read them last.
+    pub(crate) counters: Opaque<crate::batch::counters::Counters>,
     schemas: Opaque<Arc<SchemaVersions>>,
     /// The version that `schemas` has of this connection's open transaction.
     own_schema: Option<i64>,
@@ -266,6 +268,7 @@ impl Database {
             cache: Opaque::new(StatementCache::default()),
             guard: self.guard.clone(),
             remembered: None,
+            counters: Opaque::new(Default::default()),
             schemas: self.schemas.clone(),
             own_schema: None,
             types: result_types::KnownTypes::default(),

@@ -27,6 +27,7 @@ use crate::value::ValueRef;
 pub mod apply;
 pub mod batch_reader;
 mod cache_budget;
+pub(crate) mod counters;
 #[doc(hidden)]
 pub mod deferred;
 pub mod finals;
@@ -111,6 +112,12 @@ pub enum Record<'a> {
         /// Rows in the batch.
         rows: u64,
     },
+}
+
+/// A record, with the sequences left as their encoded list.
+pub(crate) enum Part<'a> {
+    Record(Record<'a>),
+    Counters(&'a [u8]),
 }
 
 /// Writes records into a spool.
@@ -209,11 +216,13 @@ impl BatchWriter {
 
     /// All sequences.
     pub fn sequences(&mut self, sequences: &[Sequence]) -> Result<()> {
-        codec::put_varint(&mut self.body, sequences.len() as u64);
-        for sequence in sequences {
-            codec::put_bytes(&mut self.body, sequence.name.as_bytes());
-            codec::put_value(&mut self.body, sequence.value.as_ref());
-        }
+        put_sequences(&mut self.body, sequences);
+        self.flush(SEQUENCES)
+    }
+
+    /// The same from their encoded list.
+    pub(crate) fn counters(&mut self, list: &[u8]) -> Result<()> {
+        self.body.extend_from_slice(list);
         self.flush(SEQUENCES)
     }
 
@@ -299,9 +308,17 @@ impl<'a> BatchReader<'a> {
 
     /// The next record. After `End` nothing may be read.
     pub fn read(&mut self) -> Result<Record<'_>> {
+        match self.read_part()? {
+            Part::Record(record) => Ok(record),
+            Part::Counters(list) => parse_sequences(list).map(Record::Sequences),
+        }
+    }
+
+    /// The same without decoding the sequences.
+    pub(crate) fn read_part(&mut self) -> Result<Part<'_>> {
         let (tag, hash_before) = self.record()?;
         self.check_order(tag)?;
-        match tag {
+        let record = match tag {
             INTERVAL => parse_interval(self.body()).map(Record::Item),
             DDL => parse_ddl(self.body()).map(Record::Item),
             TABLE => {
@@ -313,14 +330,15 @@ impl<'a> BatchReader<'a> {
                 self.rows += 1;
                 parse_row(self.body(), self.columns)
             }
-            SEQUENCES => parse_sequences(self.body()).map(Record::Sequences),
+            SEQUENCES => return Ok(Part::Counters(self.body())),
             PRAGMAS => parse_pragmas(self.body()).map(Record::Pragmas),
             TRIGGERS => parse_triggers(self.body()).map(Record::Triggers),
             END => self.parse_end(hash_before),
             other => Err(Error::Format(format!(
                 "a record of unknown type {other}; a newer version wrote this batch"
             ))),
-        }
+        };
+        record.map(Part::Record)
     }
 
     fn body(&self) -> &[u8] {
@@ -472,6 +490,14 @@ fn parse_row(body: &[u8], columns: usize) -> Result<Record<'_>> {
         .collect::<Result<Vec<_>>>()?;
     reader.finish()?;
     Ok(Record::Row { rowid, values })
+}
+
+fn put_sequences(body: &mut Vec<u8>, sequences: &[Sequence]) {
+    codec::put_varint(body, sequences.len() as u64);
+    for sequence in sequences {
+        codec::put_bytes(body, sequence.name.as_bytes());
+        codec::put_value(body, sequence.value.as_ref());
+    }
 }
 
 fn parse_sequences(body: &[u8]) -> Result<Vec<Sequence>> {

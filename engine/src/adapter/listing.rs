@@ -6,16 +6,18 @@
 //! is a column of another table. A table function can stand for both. It reads what it needs by
 //! queries of its own, inside the statement and so in its snapshot.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
 use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
-use turso_core as tc;
+use tidegate_sql::stored_text::unquoted;
+use turso_core::{self as tc, IOExt};
 use turso_ext::{
     ConstraintInfo, ConstraintOp, ConstraintUsage, IndexInfo, OrderByInfo, ResultCode,
 };
+use turso_parser::ast::{Expr, Literal};
 
 use super::result_types::{Origin, origin};
 use super::schema_versions::SchemaVersions;
@@ -194,26 +196,68 @@ impl Connection {
         schema.get_indices(tc::NamespaceId::ROOT, table).count()
     }
 
-    /// For each column of a table, whether a UNIQUE index holds it. `None` where an index or a column is made of an
-    /// expression, so that others count as well.
-    pub(crate) fn unique_columns(&self, table: &str) -> Option<Vec<bool>> {
+    /// Returns the folded names of the columns that a UNIQUE index holds, or that an index's expression or condition or a
+    /// generated column reads. `None` stands for all of them.
+    pub(crate) fn entangled_columns(&self, table: &str) -> Option<HashSet<String>> {
         let schema = self.inner.current_schema();
-        let table_found = schema.get_btree_table(tc::NamespaceId::ROOT, table)?;
-        let columns = table_found.columns();
-        if columns.iter().any(|column| column.is_virtual_generated()) {
-            return None;
-        }
-        let mut unique = vec![false; columns.len()];
+        let found = schema.get_btree_table(tc::NamespaceId::ROOT, table)?;
+        let columns = found.columns();
+        let name_at = |at: usize| Some(fold(columns.get(at)?.name.as_deref()?));
+        let mut expressions = Vec::from_iter(columns.iter().filter_map(|it| it.generated_expr()));
+        let mut names = HashSet::new();
         for index in schema.get_indices(tc::NamespaceId::ROOT, table) {
-            let is_plain = index.columns.iter().all(|column| column.expr.is_none());
-            if !is_plain || index.where_clause.is_some() || index.index_method.is_some() {
+            if index.index_method.is_some() {
                 return None;
             }
-            for column in index.columns.iter().filter(|_| index.unique) {
-                unique[column.pos_in_table] = true;
+            expressions.extend(index.where_clause.as_deref());
+            for part in &index.columns {
+                match &part.expr {
+                    Some(expression) => expressions.push(expression),
+                    None if index.unique => drop(names.insert(name_at(part.pos_in_table)?)),
+                    None => {}
+                }
             }
         }
-        Some(unique)
+        for expression in expressions {
+            let walked = tc::walk_expr_mut(&mut expression.clone(), &mut |part: &mut Expr| {
+                names.extend(match part {
+                    Expr::Id(name)
+                    | Expr::Name(name)
+                    | Expr::Qualified(_, name)
+                    | Expr::DoublyQualified(_, _, name) => Some(fold(name.as_str())),
+                    // The term of an index may name its column by a string.
+                    Expr::Literal(Literal::String(text)) => Some(fold(&unquoted(text))),
+                    Expr::Column { column, .. } => name_at(*column),
+                    _ => None,
+                });
+                Ok(tc::WalkControl::Continue)
+            });
+            walked.ok()?;
+        }
+        Some(names)
+    }
+
+    /// Returns the first page of a table.
+    pub(crate) fn root_page(&self, table: &str) -> Option<u32> {
+        let schema = self.inner.current_schema();
+        let table = schema.get_btree_table(tc::NamespaceId::ROOT, table)?;
+        u32::try_from(table.root_page).ok()
+    }
+
+    /// Returns a page as the open transaction sees it, with that one's own changes. `None` if none is open.
+    pub(crate) fn page_in_transaction(&mut self, number: u32) -> Result<Option<Vec<u8>>> {
+        let pager = self.inner.get_pager();
+        if self.is_autocommit() || !pager.holds_read_lock() {
+            return Ok(None);
+        }
+        let read = contain(|| {
+            let (page, reading) = pager.io.block(|| pager.read_page(number.into()))?;
+            if let Some(reading) = reading {
+                pager.io.wait_for_completion(reading)?;
+            }
+            Ok(page.get_contents().as_ptr().to_vec())
+        });
+        read.map(Some).map_err(|error| self.note(error))
     }
 }
 

@@ -12,7 +12,7 @@
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::adapter::Connection;
-use crate::batch::BatchWriter;
+use crate::batch::{BatchWriter, counters, parse_sequences, put_sequences};
 use crate::change::Seq;
 use crate::codec;
 use crate::error::{Error, Result};
@@ -113,16 +113,20 @@ impl FinalsKnown {
         writer: &mut BatchWriter,
         has_same_triggers: bool,
     ) -> Result<Self> {
-        let (sequences, header) = (read_sequences(connection)?, read_header(connection)?);
+        let header = read_header(connection)?;
+        let sequences = counters::with_list(connection, |list| {
+            let hash = xxh3_128(list);
+            match self.sequences == Some(hash) {
+                true => Ok(hash),
+                false => writer.counters(list).map(|()| hash),
+            }
+        })??;
         let mut next = Self {
-            sequences: Some(hash_sequences(&sequences)),
+            sequences: Some(sequences),
             header: Some(header),
             triggers: self.triggers,
             read_at: None,
         };
-        if next.sequences != self.sequences {
-            writer.sequences(&sequences)?;
-        }
         if next.header != self.header {
             writer.pragmas(header)?;
         }
@@ -187,6 +191,14 @@ pub fn write_sequences(connection: &mut Connection, wanted: &[Sequence]) -> Resu
     }
 }
 
+/// Does the same for their encoded list.
+pub(super) fn write_counters(connection: &mut Connection, wanted: &[u8]) -> Result<()> {
+    match counters::with_list(connection, |present| present == wanted)? {
+        true => Ok(()),
+        false => write_sequences(connection, &parse_sequences(wanted)?),
+    }
+}
+
 fn named<'s>(sorted: &'s [Sequence], name: &str) -> &'s [Sequence] {
     let rest = &sorted[sorted.partition_point(|it| it.name.as_str() < name)..];
     &rest[..rest.partition_point(|it| it.name == name)]
@@ -227,10 +239,7 @@ pub fn write_header(connection: &mut Connection, wanted: HeaderValues) -> Result
 
 fn hash_sequences(sequences: &[Sequence]) -> u128 {
     let mut bytes = Vec::new();
-    for sequence in sequences {
-        codec::put_bytes(&mut bytes, sequence.name.as_bytes());
-        codec::put_value(&mut bytes, sequence.value.as_ref());
-    }
+    put_sequences(&mut bytes, sequences);
     xxh3_128(&bytes)
 }
 

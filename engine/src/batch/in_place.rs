@@ -2,10 +2,11 @@
 //!
 //! Deleting a row and putting it again takes it out of every index and puts it back, each time in a page of its own.
 //! An UPDATE of many rows of a large table took a replica ten times as long as its primary for that. So a batch that names
-//! many keys is read twice. The first time, here, each row is compared with the one that this copy has: what is equal stays,
+//! many keys, or rows of a table with indexes, is read twice. The first time, here, each row is compared with the one that this copy has: what is equal stays,
 //! and of the others only the columns that differ are set. All that is left is deleted and put as in any batch.
 //!
 //! A column of a UNIQUE index is never set here, because its new value may still belong to a row that the batch takes away.
+//! Nor is one that an index's expression or condition or a generated column reads.
 
 use std::collections::HashMap;
 
@@ -14,15 +15,16 @@ use crate::batch::page_limit::PageLimit;
 use crate::batch::plan::Plan;
 use crate::batch::rows::{self, json_list};
 use crate::batch::spool::Spool;
-use crate::batch::{BatchReader, Record};
+use crate::batch::{BatchReader, Part, Record};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
+use crate::names;
 use crate::schema::TableShape;
 use crate::schema::objects::Objects;
 use crate::schema::row_statements::{list_query, range_query, update};
 use crate::value::{Value, ValueRef};
 
-/// Fewer keys of rows that may be here are not worth a second reading.
+/// Fewer keys of rows that may be here are not worth a second reading, unless their table has indexes.
 const KEYS_MIN: usize = 64;
 /// Rows compared at a time.
 const ROWS_MAX: usize = 1024;
@@ -40,24 +42,33 @@ pub(super) fn settle(
     limit: &mut PageLimit,
 ) -> Result<Settled> {
     let mut settled = Settled::new();
-    if plan.puts.values().all(|keys| keys.len() < KEYS_MIN) {
+    let mut tables = Vec::new();
+    for (name, keys) in &plan.puts {
+        tables.extend(InPlace::begin(connection, name, keys)?);
+    }
+    if tables.is_empty() {
         return Ok(settled);
     }
     let (mut reader, _) = BatchReader::open(batch)?;
     let mut table: Option<InPlace> = None;
     loop {
-        match reader.read()? {
-            Record::Item(_) => {}
-            Record::Row { rowid, values } => {
+        match reader.read_part()? {
+            Part::Record(Record::Item(_)) => {}
+            Part::Record(Record::Row { rowid, values }) => {
                 if let Some(table) = &mut table {
                     table.take(connection, rowid, &values)?;
                     limit.note(connection, 1)?;
                 }
             }
-            Record::Table { name, columns } => {
+            Part::Record(Record::Table { name, columns }) => {
                 end(connection, table.take(), &mut settled)?;
-                let keys = plan.puts.get(&fold(name)).map_or(&[][..], Vec::as_slice);
-                table = InPlace::begin(connection, name, &columns, keys)?;
+                // What does not fit is told when the rows are put.
+                let fits =
+                    |it: &InPlace| names::same(&it.shape.name, name) && it.shape.columns == columns;
+                table = tables
+                    .iter()
+                    .position(fits)
+                    .map(|at| tables.swap_remove(at));
             }
             // Final values follow the rows.
             _ => {
@@ -88,29 +99,25 @@ struct InPlace {
 
 impl InPlace {
     /// `None` where deleting and putting is as good, or the only way.
-    fn begin(
-        connection: &mut Connection,
-        name: &str,
-        columns: &[&str],
-        keys: &[i64],
-    ) -> Result<Option<Self>> {
-        if keys.len() < KEYS_MIN {
+    fn begin(connection: &mut Connection, name: &str, keys: &[i64]) -> Result<Option<Self>> {
+        let keys_min = match connection.index_count(name) {
+            0 => KEYS_MIN,
+            _ => 1,
+        };
+        if keys.len() < keys_min {
             return Ok(None);
         }
-        // What does not fit is told when the rows are put.
-        let shape = Objects::of(connection)?.shape(name)?;
-        let Some(shape) = shape.filter(|shape| shape.columns == columns) else {
+        let Some(table) = Objects::of(connection)?.statements(name)? else {
             return Ok(None);
         };
-        let unique = connection.unique_columns(&shape.name);
-        let Some(unique) = unique.filter(|unique| unique.len() == columns.len()) else {
+        let highest = rows::highest_key(connection, &table.shape)?;
+        if keys.partition_point(|key| Some(*key) <= highest) < keys_min {
             return Ok(None);
-        };
-        let highest = rows::highest_key(connection, &shape)?;
-        let present = keys.partition_point(|key| Some(*key) <= highest);
-        Ok((present >= KEYS_MIN).then(|| Self {
-            is_free: unique.into_iter().map(|is_unique| !is_unique).collect(),
-            shape,
+        }
+        let columns = table.shape.columns.iter();
+        Ok(connection.entangled_columns(name).map(|entangled| Self {
+            is_free: columns.map(|it| !entangled.contains(&fold(it))).collect(),
+            shape: table.shape.clone(),
             waiting: Vec::new(),
             waiting_bytes: 0,
             settled: Vec::new(),

@@ -1,7 +1,7 @@
 //! What a batch does to a copy, in this order:
 //!
-//! 1. every touched row is deleted, under the table names valid at the start; of many, those that
-//!    both copies have are changed in place instead (`in_place`), if the schema stays;
+//! 1. every touched row is deleted, under the table names valid at the start; those that
+//!    both copies have may be changed in place instead (`in_place`), if the schema stays;
 //! 2. the schema statements are run again (triggers are not among them);
 //! 3. the rows are put, under the names valid at the end;
 //! 4. sequences, `user_version`, `application_id` and the dormant triggers are set;
@@ -16,13 +16,13 @@ use std::sync::Arc;
 
 use crate::adapter::{Connection, INSERT_LOG_ROW};
 use crate::batch::deferred::Deferred;
-use crate::batch::finals::{self, HeaderValues, Sequence};
+use crate::batch::finals::{self, HeaderValues};
 use crate::batch::in_place::{self, Settled};
 use crate::batch::page_limit::{PageLimit, STEP_ROWS};
 use crate::batch::plan::{self, Plan};
 use crate::batch::rows::{self, Puts};
 use crate::batch::spool::Spool;
-use crate::batch::{BatchReader, Header, Record};
+use crate::batch::{BatchReader, Header, Part, Record, counters};
 use crate::change::{LogItem, Seq, Touched};
 use crate::codec;
 use crate::ddl::parse_one;
@@ -52,7 +52,8 @@ pub(super) fn check_open(connection: &Connection) -> Result<()> {
 /// The final values that a batch carried.
 #[derive(Default)]
 struct Final {
-    sequences: Option<Vec<Sequence>>,
+    /// They are encoded as in the batch.
+    sequences: Option<Vec<u8>>,
     header: Option<HeaderValues>,
     triggers: Option<Vec<Trigger>>,
 }
@@ -92,7 +93,7 @@ pub(super) struct Apply<'c> {
     settled: Settled,
     limit: PageLimit,
     /// `None` if neither its rows nor its statements can move one.
-    sequences_before: Option<Vec<Sequence>>,
+    sequences_before: Option<Vec<u8>>,
     /// What this copy alone has touched since the batch's start, if it is to be given up.
     pub(super) tail: Option<Touched>,
     pub(super) deferred: Option<&'c mut Deferred>,
@@ -125,11 +126,18 @@ impl<'c> Apply<'c> {
         let (mut is_former, mut former) = (false, 0);
         let batch = reader.spool();
         loop {
-            let record = reader.read()?;
-            if in_log && !matches!(record, Record::Item(_)) {
+            let part = reader.read_part()?;
+            if in_log && !matches!(part, Part::Record(Record::Item(_))) {
                 in_log = false;
                 keys = self.begin_rows(batch)?;
             }
+            let record = match part {
+                Part::Record(record) => record,
+                Part::Counters(list) => {
+                    last.sequences = Some(list.to_vec());
+                    continue;
+                }
+            };
             match record {
                 Record::Item(item) => self.items.push(item),
                 Record::Table { name, columns } => {
@@ -142,7 +150,7 @@ impl<'c> Apply<'c> {
                     self.limit.note(self.connection, 1)?;
                     former += u64::from(is_former);
                 }
-                Record::Sequences(sequences) => last.sequences = Some(sequences),
+                Record::Sequences(_) => unreachable!("they are a part of their own"),
                 Record::Pragmas(header) => last.header = Some(header),
                 Record::Triggers(triggers) => last.triggers = Some(triggers),
                 Record::End { rows } => {
@@ -174,7 +182,12 @@ impl<'c> Apply<'c> {
         }
         let mut tables = self.plan.puts.keys();
         if self.plan.has_ddl || tables.any(|table| self.connection.may_have_sequence(table)) {
-            self.sequences_before = Some(finals::read_sequences(self.connection)?);
+            self.sequences_before = Some(counters::with_list(self.connection, <[u8]>::to_vec)?);
+            for table in self.plan.puts.keys() {
+                if self.connection.may_have_sequence(table) {
+                    counters::bring_near(self.connection, table)?;
+                }
+            }
         }
         let changes_schema =
             |item: &LogItem| matches!(item, LogItem::Ddl(ddl) if !ddl.sql.starts_with(CLEARED));
@@ -262,7 +275,7 @@ impl<'c> Apply<'c> {
     /// an UPDATE of the key did not.
     fn set_finals(&mut self, last: Final) -> Result<()> {
         if let Some(sequences) = last.sequences.or(self.sequences_before.take()) {
-            finals::write_sequences(self.connection, &sequences)?;
+            finals::write_counters(self.connection, &sequences)?;
         }
         if let Some(header) = last.header {
             finals::write_header(self.connection, header)?;
