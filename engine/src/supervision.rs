@@ -9,6 +9,8 @@
 //! on, because any of them may copy it. Statements [take turns](Duty::for_statement) for such steps, so that no two
 //! count on the same free memory.
 
+mod tick;
+
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,6 +20,7 @@ use crate::memory::duties::Duty;
 use crate::memory::pressure::{ceiling, measure};
 use crate::memory::usage::{ThreadUsage, resident_bytes};
 use crate::memory::{self, Reservation};
+use tick::{Heard, Tick};
 
 /// The kernel is asked this often. In this time a thread can fill a few megabytes.
 const INTERVAL: Duration = Duration::from_millis(1);
@@ -55,8 +58,10 @@ thread_local! {
 struct Run {
     /// When the kernel is asked next. Most statements end before that.
     due: Option<Instant>,
+    /// It tells of that time, once the statement has run for so long.
+    tick: Option<Tick>,
     start: Option<Start>,
-    /// Its time limit. The engine's own does not reach into a trigger.
+    /// Its time limit. The engine's own does not reach into a trigger, and reads the clock at each question.
     deadline: Option<Instant>,
     /// The engine drops an interrupt that arrives while it still prepares the statement.
     cancel: Option<Arc<dyn Cancellation>>,
@@ -286,11 +291,20 @@ impl Run {
             || self.cancel.as_ref().is_some_and(|it| it.is_cancelled())
     }
 
+    #[inline]
     fn should_stop(&mut self) -> bool {
+        let has_ticked = match self.tick.as_mut().map(Tick::listen) {
+            // A few copies of a large value are too many to wait for a tick that may be late.
+            Some(Heard::Nothing) if self.large_bytes == 0 && self.own_bytes == 0 => return false,
+            heard => matches!(heard, Some(Heard::Tick)),
+        };
         let now = Instant::now();
-        if now < *self.due.get_or_insert(now + INTERVAL) {
-            return false;
-        }
+        (has_ticked || now >= *self.due.get_or_insert(now + INTERVAL)) && self.is_over(now)
+    }
+
+    /// Looks at all reasons to stop.
+    fn is_over(&mut self, now: Instant) -> bool {
+        self.tick = Tick::order();
         (self.due, self.read_back_bytes) = (Some(now + INTERVAL), 0);
         let expired = TURN.with_borrow_mut(|turn| turn.take_if(|it| now - it.1 > TURN_MAX));
         if let Some((turn, _)) = expired {

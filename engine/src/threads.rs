@@ -61,6 +61,7 @@ pub(crate) mod view_tables;
 mod whole;
 mod write;
 pub(crate) mod writer;
+pub(crate) mod writing_loan;
 
 #[doc(hidden)]
 pub use idempotency as once;

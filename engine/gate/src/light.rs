@@ -3,6 +3,7 @@
 //! The engine looks at the time between two of its instructions. Functions, subqueries and comparisons with a pattern
 //! can make a single one long, and views hide them, so a read with any of these is never run where others wait.
 //! Nor is one of a listing such as `sqlite_schema`: to stop the queries inside it would end its transaction.
+//! Plain aggregates take one row at a time, and a collation's key is made of a short parameter or read from an index.
 
 use turso_parser::ast::*;
 
@@ -10,14 +11,25 @@ use super::schema_facts::SchemaFacts;
 use super::walk::{self, Visitor};
 use crate::error::Result;
 
-/// True for a SELECT of columns from tables, with conditions that only compare.
+/// True for a SELECT of columns from tables, or of their plain aggregates, with conditions that only compare.
 pub(super) fn is_light(statement: &mut Stmt, facts: &SchemaFacts) -> bool {
     let Stmt::Select(select) = statement else {
         return false;
     };
     let is_simple = select.with.is_none() && select.body.compounds.is_empty();
+    let is_filtered = match &mut select.body.select {
+        OneSelect::Select {
+            where_clause: Some(filter),
+            ..
+        } => {
+            let mut search = Columns(false);
+            walk::expr(filter, &mut search).is_ok() && search.0
+        }
+        _ => false,
+    };
     let mut search = Search {
         facts,
+        is_filtered,
         is_light: is_simple,
     };
     walk::parts_of_select(select, &mut search).is_ok() && search.is_light
@@ -25,12 +37,29 @@ pub(super) fn is_light(statement: &mut Stmt, facts: &SchemaFacts) -> bool {
 
 struct Search<'a> {
     facts: &'a SchemaFacts,
+    /// Its WHERE reads a column. Otherwise the engine counts all rows in one instruction.
+    is_filtered: bool,
     is_light: bool,
+}
+
+/// Finds whether an expression reads a column.
+struct Columns(bool);
+
+impl Visitor for Columns {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        self.0 |= matches!(
+            expr,
+            Expr::Id(_) | Expr::Qualified(..) | Expr::DoublyQualified(..)
+        );
+        Ok(())
+    }
 }
 
 impl Visitor for Search<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.is_light &= is_operator(expr)
+            || is_key(expr)
+            || (self.is_filtered && is_plain_aggregate(expr))
             || matches!(
                 expr,
                 Expr::Between { .. }
@@ -89,6 +118,32 @@ fn is_operator(expr: &Expr) -> bool {
     }
 }
 
+/// True for the key of a MySQL collation, of a parameter or of a column whose index holds it.
+fn is_key(expr: &Expr) -> bool {
+    let Expr::FunctionCall { name, args, .. } = expr else {
+        return false;
+    };
+    match (name.as_str(), args.first().map(|it| &**it)) {
+        ("mysql_key", Some(Expr::Variable(_))) => true,
+        (name, _) => name == tidegate_sql::forms::KEY_FUNCTION,
+    }
+}
+
+fn is_plain_aggregate(expr: &Expr) -> bool {
+    const NAMES: [&str; 6] = ["avg", "count", "max", "min", "sum", "total"];
+    let (Expr::FunctionCall {
+        name, filter_over, ..
+    }
+    | Expr::FunctionCallStar { name, filter_over }) = expr
+    else {
+        return false;
+    };
+    filter_over.over_clause.is_none()
+        && NAMES
+            .iter()
+            .any(|it| it.eq_ignore_ascii_case(name.as_str()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::parse;
@@ -106,6 +161,8 @@ mod tests {
             "SELECT a FROM t WHERE id = ?",
             "SELECT * FROM t AS x JOIN t USING (id) WHERE x.a IN ('a', ?2) ORDER BY a LIMIT 10",
             "SELECT -1",
+            "SELECT count(*), max(a) FROM t WHERE id < ?",
+            "SELECT id FROM t WHERE numeric_encode(a, 'm') = mysql_key(?1, 'm')",
             "SELECT _tidegate_arrow(a, coalesce(1, json(NULL))) FROM t",
         ] {
             assert!(is_light(sql), "{sql}");
@@ -113,6 +170,10 @@ mod tests {
         for sql in [
             "SELECT hex(a) FROM t",
             "SELECT a FROM v",
+            "SELECT count(*) FROM t",
+            "SELECT count(*) FROM t WHERE 1",
+            "SELECT sum(id) OVER () FROM t WHERE id < ?",
+            "SELECT id FROM t ORDER BY mysql_key(a, 'm')",
             "SELECT name FROM _tidegate_list_schema",
             "SELECT a FROM t WHERE a LIKE ?",
             "SELECT a FROM t WHERE id = (SELECT 1)",

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 use tokio::task::coop::consume_budget;
@@ -20,6 +21,7 @@ use crate::threads::shared::Role;
 use crate::threads::statement::{Reply, RunLimits};
 use crate::threads::step::{Request, RunStep, Step, StepReply};
 use crate::threads::transaction_pool;
+use crate::threads::writing_loan::{Offered, make_way};
 
 /// No longer text is inspected to see whether it is a COMMIT that may join a group.
 const COMMIT_BYTES_MAX: usize = 24;
@@ -188,9 +190,16 @@ impl Session {
                 && matches!(self.classify(sql), Ok(Kind::Commit)),
             respond,
         };
-        if let Err(error) = self.shared().send_step(transaction, Step::Run(step)) {
-            self.transaction = None;
-            return Err(error);
+        let mut took = Duration::ZERO;
+        match transaction.loan().offer(self.shared(), step) {
+            Offered::Answered(time) => took = time,
+            Offered::Unsettled => transaction.wake(),
+            Offered::Declined(step) => {
+                if let Err(error) = self.shared().send_step(transaction, Step::Run(step)) {
+                    self.transaction = None;
+                    return Err(error);
+                }
+            }
         }
         let answer = guard.answer(answer).await?;
         self.result_memory = guard.disarm();
@@ -201,6 +210,7 @@ impl Session {
         if !reply.open {
             self.transaction = None;
         }
+        make_way(took).await;
         Ok(reply)
     }
 

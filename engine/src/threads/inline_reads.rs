@@ -22,8 +22,10 @@ use crate::threads::reader::Reader;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Statement;
 
-/// A read is stopped after this time: the shortest that the engine knows.
+/// A read is stopped after this time: the shortest that supervision knows.
 pub(crate) const TIME_MAX: Duration = Duration::from_millis(1);
+/// The key of a longer parameter would take more than that time, in one instruction.
+pub(crate) const PARAMETER_BYTES_MAX: usize = 8 << 10;
 
 thread_local! {
     /// The connection that this thread had last: its processor still has that one's memory at hand.
@@ -49,7 +51,9 @@ impl Here {
 
     /// The answer, unless a reader thread has to find it.
     pub(crate) fn read(&self, statement: &Statement) -> Option<ResultSet> {
-        if !statement.inspected.may_run_here() {
+        if statement.params.size_bytes() > PARAMETER_BYTES_MAX
+            || !statement.inspected.may_run_here()
+        {
             return None;
         }
         let count = self.readers.len();

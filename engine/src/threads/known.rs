@@ -122,12 +122,12 @@ impl Known {
         }
     }
 
-    /// How the last write of this text went.
-    pub(crate) fn note_write(&self, was_quick: bool) {
+    /// How the last run of this text went, as a lone write or in a transaction.
+    pub(crate) fn note_quick(&self, was_quick: bool) {
         self.was_quick.store(was_quick, Ordering::Relaxed);
     }
 
-    /// True when the last write of this text was soon done.
+    /// True when that run was soon done.
     pub(crate) fn was_quick(&self) -> bool {
         self.was_quick.load(Ordering::Relaxed)
     }

@@ -15,12 +15,16 @@ use crate::result::{Params, ResultSet};
 use crate::statement_gate::SessionValues;
 use crate::threads::cancel::Cancel;
 use crate::threads::facts::Facts;
+use crate::threads::inline_reads::PARAMETER_BYTES_MAX;
 use crate::threads::statement::{self, RunLimits, Statement};
+use crate::threads::writing_loan::LentWriting;
 
 /// Where a transaction's thread leaves its connection for the session.
 #[derive(Default)]
 pub(crate) struct Loan {
     lent: Mutex<Option<Lent>>,
+    /// See [`writing_loan`](super::writing_loan).
+    pub(super) writing: Mutex<Option<LentWriting>>,
     steps_sent: AtomicU64,
 }
 
@@ -68,6 +72,7 @@ impl Loan {
         let mut lent = self.lent.try_lock().ok()?;
         let (lent, started) = (lent.as_mut()?, Instant::now());
         if lent.steps_served != self.steps_sent()
+            || params.size_bytes() > PARAMETER_BYTES_MAX
             || lent.until.is_some_and(|until| started >= until)
         {
             return None;

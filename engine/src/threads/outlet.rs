@@ -78,8 +78,6 @@ impl<'a> Outlet<'a> {
         };
         pieces.piece.position = Some(read_head(connection)?);
         statement::supervised(connection, statement, of_piece.time_max, |connection| {
-            // The engine's own limit would count the waits for the client.
-            connection.set_query_timeout(Duration::ZERO);
             let columns = statement.run_planned(connection, |connection, sql, bindings| {
                 let columns = connection.describe(sql)?.columns;
                 pieces.piece.columns.clone_from(&columns);

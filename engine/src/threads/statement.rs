@@ -140,7 +140,6 @@ pub(super) fn supervised(
         return Err(explain(Error::Interrupted, stopped, limit, ran));
     }
     let started = Instant::now();
-    connection.set_query_timeout(time_max);
     let deadline = started.checked_add(time_max);
     let deadline = deadline.filter(|_| !time_max.is_zero());
     // Dumps and transfers load their rows without foreign keys.
@@ -163,7 +162,6 @@ pub(super) fn supervised(
     });
     statement.cancel.note_scanned(connection.rows_scanned);
     connection.forget_large_statements();
-    connection.set_query_timeout(Duration::ZERO);
     let stopped = statement.cancel.finish();
     outcome.map_err(|error| {
         if error.code() == "SQLITE_INTERRUPT" {

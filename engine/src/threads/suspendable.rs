@@ -41,7 +41,8 @@ use crate::threads::replay::Replay;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
 use crate::threads::step::Request;
-use crate::threads::transaction::Transaction;
+use crate::threads::transaction::{Detached, Transaction};
+use crate::threads::writing_loan::{LentWriting, Unsettled};
 
 /// A transaction whose replay would take longer is pinned.
 const REPLAY_TIME_MAX: Duration = Duration::from_secs(5);
@@ -138,6 +139,34 @@ impl<'a> Suspendable<'a> {
         if let Some(lent) = loan.lock().take() {
             self.transaction.take_back(lent);
         }
+    }
+
+    /// Lends all of a writing transaction to its session. Nothing may be asked of it before [`Self::take_back_writing`].
+    pub(crate) fn lend_writing(&mut self, loan: &Loan, steps_served: u64) {
+        let empty = Journal::new(self.journal.isolation, false, self.shared.locks.charge());
+        *loan.lock_writing() = Some(LentWriting {
+            holder: self.holder,
+            transaction: self.transaction.detach(),
+            journal: std::mem::replace(self.journal, empty),
+            steps_served,
+            last_run: None,
+            unsettled: None,
+        });
+    }
+
+    /// Ends that loan. Returns when its last statement ended, and that one's outcome if it is still to be answered.
+    pub(crate) fn take_back_writing(
+        &mut self,
+        loan: &Loan,
+    ) -> (Option<Instant>, Option<Unsettled>) {
+        let lent = (loan.lock_writing().take()).expect("a statement has panicked on loan");
+        self.transaction = Transaction::of(self.shared, lent.transaction);
+        *self.journal = lent.journal;
+        (lent.last_run, lent.unsettled)
+    }
+
+    pub(crate) fn detach(mut self) -> Detached {
+        self.transaction.detach()
     }
 
     pub(crate) fn into_connection(self) -> Connection {

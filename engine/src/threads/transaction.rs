@@ -54,6 +54,8 @@ use crate::threads::write;
 
 /// While it waits for the write lock, a transaction looks this often whether its client is there.
 const WRITE_LOCK_POLL: Duration = Duration::from_millis(20);
+/// A text that has taken longer is not run on its session's thread the next time.
+const QUICK_MAX: Duration = Duration::from_millis(1);
 /// The savepoint around a statement whose own undo is not relied upon. Clients cannot name it.
 const GUARD: &str = "\"_tidegate_guard\"";
 
@@ -70,6 +72,22 @@ pub(crate) struct Transaction<'a> {
     committed: Option<Seq>,
     /// What the gate made of the statement that ran last.
     last_known: Option<Arc<Known>>,
+}
+
+/// All of a transaction, apart from the thread that it was on.
+pub(crate) struct Detached {
+    connection: Lendable,
+    id: u64,
+    foreign_keys: bool,
+    facts: Arc<Facts>,
+    state: State,
+}
+
+impl Detached {
+    /// The schema under which its last statement was inspected.
+    pub(crate) fn facts(&self) -> &Facts {
+        &self.facts
+    }
 }
 
 /// What it holds.
@@ -127,6 +145,31 @@ impl<'a> Transaction<'a> {
             state: State::default(),
             committed: None,
             last_known: None,
+        }
+    }
+
+    /// Goes on with one that has not committed, on this thread.
+    pub(crate) fn of(shared: &'a Arc<Shared>, detached: Detached) -> Self {
+        Self {
+            shared,
+            connection: detached.connection,
+            id: detached.id,
+            foreign_keys: detached.foreign_keys,
+            facts: detached.facts,
+            state: detached.state,
+            committed: None,
+            last_known: None,
+        }
+    }
+
+    /// Takes all out of it. What is left must not be used.
+    pub(crate) fn detach(&mut self) -> Detached {
+        Detached {
+            connection: Lendable(self.connection.0.take()),
+            id: self.id,
+            foreign_keys: self.foreign_keys,
+            facts: self.facts.clone(),
+            state: std::mem::take(&mut self.state),
         }
     }
 
@@ -233,7 +276,14 @@ impl<'a> Transaction<'a> {
                 self.state.rebuild.made(name);
                 Ok(reply)
             }
-            None => self.run_one(step, &step.sql, time_left),
+            None => {
+                let started = Instant::now();
+                let outcome = self.run_one(step, &step.sql, time_left);
+                if let Some(known) = &self.last_known {
+                    known.note_quick(started.elapsed() < QUICK_MAX);
+                }
+                outcome
+            }
         }
     }
 

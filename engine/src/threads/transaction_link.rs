@@ -105,6 +105,11 @@ impl OpenTransaction {
         &self.link.loan
     }
 
+    /// Has its thread look at that loan.
+    pub(crate) fn wake(&self) {
+        self.link.tell(Step::Wanted);
+    }
+
     /// Looks at its journal, if it is suspended.
     pub(crate) fn when_suspended<T>(&self, look: impl FnOnce(&Journal) -> T) -> Option<T> {
         self.link

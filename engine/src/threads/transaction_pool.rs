@@ -80,7 +80,7 @@ fn spawn_thread(shared: Arc<Shared>) -> Result<()> {
         .stack_size(STACK_BYTES)
         .spawn(move || {
             let _span = shared.adopt_thread();
-            pace_long_statements(&shared);
+            supervision::set_time_slice(pace_of_long_statements(&shared));
             Worker::new(shared).work();
             drop(alive);
         })
@@ -91,21 +91,19 @@ fn spawn_thread(shared: Arc<Shared>) -> Result<()> {
 }
 
 /// Each transaction has a thread. The long statements of a named database's get as many processors as its long reads.
-fn pace_long_statements(shared: &Shared) {
+pub(super) fn pace_of_long_statements(shared: &Shared) -> Option<supervision::TimeSlice> {
     /// Keeps pauses short, so that a kill is noticed.
     const COUNTED_MAX: Duration = Duration::from_millis(10);
-    let Some(tenant) = shared.tenant.clone() else {
-        return;
-    };
+    let tenant = shared.tenant.clone()?;
     let processors = u32::try_from(shared.options.readers.max(1)).unwrap_or(u32::MAX);
     let mut before = Duration::ZERO;
-    supervision::set_time_slice(Some(Box::new(move |cpu, _| {
+    Some(Box::new(move |cpu, _| {
         let used = cpu.saturating_sub(std::mem::replace(&mut before, cpu));
         if Class::of(cpu, Duration::ZERO) > Class::Short {
             thread::sleep(tenant.pause_after(used.min(COUNTED_MAX), processors, Instant::now()));
         }
         true
-    })));
+    }))
 }
 
 /// Counts a thread of the pool for as long as it lives, even if it panics.

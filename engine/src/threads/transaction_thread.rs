@@ -50,6 +50,7 @@ pub(crate) fn serve(
         since: Instant::now(),
         steps_served: 0,
         dump: None,
+        unsent: None,
         transaction: Suspendable::new(shared, inbox.holder, transaction, journal),
     };
     let mut goes_on = next.take().is_none_or(|step| life.serve(step));
@@ -71,6 +72,8 @@ struct Life<'s, 'a> {
     steps_served: u64,
     /// While it reads the snapshot of a dump.
     dump: Option<Term<'s>>,
+    /// The answer to a statement of a writing transaction. It waits for the loan, which the next statement then finds.
+    unsent: Option<(oneshot::Sender<StepReply>, StepReply)>,
     transaction: Suspendable<'a>,
 }
 
@@ -81,7 +84,9 @@ impl Life<'_, '_> {
         loop {
             let idle_left = self.idle_limit().saturating_sub(waits.elapsed());
             let mut limit = idle_left.min(self.time_left());
-            if self.is_write_lock_wanted() {
+            let is_wanted = self.is_write_lock_wanted();
+            if is_wanted {
+                self.send_unsent();
                 match (self.transaction.journal()).grace(self.since.elapsed(), waits.elapsed()) {
                     Some(Duration::ZERO) => return self.suspend(),
                     grace => limit = limit.min(grace.unwrap_or(writer::EXPIRE_EVERY)),
@@ -89,12 +94,27 @@ impl Life<'_, '_> {
                 writer::expire(self.shared);
                 writer::answer_probes(self.shared);
             }
+            let loan = &self.inbox.link.loan;
+            let lends = !is_wanted && self.may_lend_writing();
+            if lends {
+                self.transaction.lend_writing(loan, self.steps_served);
+            }
+            self.send_unsent();
             let received = self.inbox.steps.recv_timeout(limit);
-            if let Some(lent) = &*self.inbox.link.loan.lock() {
+            if lends {
+                let (last_run, unsettled) = self.transaction.take_back_writing(loan);
+                waits = last_run.unwrap_or(waits);
+                if let Some((outcome, respond)) = unsettled {
+                    let open = self.transaction.is_open();
+                    return self.reply(respond, outcome, open)
+                        && received.ok().is_none_or(|step| self.serve(step));
+                }
+            }
+            if let Some(lent) = &*loan.lock() {
                 waits = lent.last_read;
             }
             match received {
-                Ok(Step::Wanted) => {}
+                Ok(Step::Wanted) => self.steps_served += 1,
                 Ok(step) => return self.serve(step),
                 Err(RecvTimeoutError::Disconnected) => return self.give_up(Error::Closed),
                 // The time for all of it is extended while nobody waits for it.
@@ -103,6 +123,16 @@ impl Life<'_, '_> {
                 Err(_) if self.transaction.suspend() => return true,
                 Err(_) => return self.give_up(self.timed_out()),
             }
+        }
+    }
+
+    fn may_lend_writing(&self) -> bool {
+        self.shared.options.reads_here > 0 && self.transaction.is_writing()
+    }
+
+    fn send_unsent(&mut self) {
+        if let Some((respond, reply)) = self.unsent.take() {
+            respond.send(reply).ok();
         }
     }
 
@@ -227,7 +257,10 @@ impl Life<'_, '_> {
             open,
             committed,
         };
-        respond.send(reply).ok();
+        self.unsent = Some((respond, reply));
+        if !(open && self.may_lend_writing()) {
+            self.send_unsent();
+        }
         open
     }
 

@@ -212,7 +212,7 @@ impl Turn {
         let jobs = std::iter::once(first).chain(more()).collect();
         self.groups.run_open(jobs, Some(&mut more));
         if commit_group.count == 1 {
-            known.note_write(started.elapsed() < QUICK_MAX);
+            known.note_quick(started.elapsed() < QUICK_MAX);
             self.lone_commits = self.lone_commits.saturating_add(1);
         } else {
             self.lone_commits = 0;
