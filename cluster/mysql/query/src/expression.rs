@@ -319,10 +319,18 @@ impl Translator<'_> {
             .and_then(|n| n.parse::<usize>().ok());
         let given = number.ok_or_else(|| MysqlError::unsupported("named parameters"))?;
         let is_number = self.context.numbers.get(given).copied().unwrap_or(false);
+        if let Some(decimal) = self.written_decimal(given) {
+            return Ok(decimal);
+        }
         let sql = self.bind(Parameter::Given(given));
         if is_number {
             let number = match self.statement.contents.get(given) {
-                Some(Content::Integer) => Typed::new(sql, Class::Integer).with_magnitude(15),
+                Some(Content::Integer | Content::Positive) => {
+                    Typed::new(sql, Class::Integer).with_magnitude(15)
+                }
+                Some(Content::Number { whole, .. }) => {
+                    Typed::new(sql, Class::Integer).with_magnitude(*whole)
+                }
                 Some(Content::LongInteger) => Typed::new(sql, Class::Integer),
                 _ => Typed::new(sql, Class::Double),
             };
@@ -351,6 +359,36 @@ impl Translator<'_> {
             content: Some(content),
             ..Typed::new(sql, class).shaped(Shape::Given(given))
         })
+    }
+
+    /// Returns a DECIMAL constant that the general form of a statement has as this parameter.
+    fn written_decimal(&mut self, given: usize) -> Option<Typed> {
+        let (whole, scale) = match *self.statement.contents.get(given)? {
+            Content::Number { whole, scale } if scale > 0 => (whole, scale),
+            // A column takes its digits, so that nothing is computed with this type.
+            Content::Digits => (30, 30),
+            _ => return None,
+        };
+        let made = Typed::new(self.bind(Parameter::Number(given)), Class::Decimal);
+        Some(
+            made.shaped(Shape::Constant)
+                .with_decimals(scale)
+                .with_magnitude(whole),
+        )
+    }
+
+    /// Returns the place of the parameter that has the digits of such a constant.
+    pub fn digits_given_for(&self, value: &Typed) -> Option<usize> {
+        let bound = self.statement.parameters.get(value.sql.as_parameter()?)?;
+        let Parameter::Number(given) = *bound else {
+            return None;
+        };
+        let content = self.statement.contents.get(given)?;
+        matches!(
+            content,
+            Content::Digits | Content::Number { scale: 1.., .. }
+        )
+        .then_some(given)
     }
 
     fn text_constant(&mut self, text: &str) -> Typed {

@@ -170,6 +170,21 @@ pub enum Content {
     Format(Parsed),
     /// A time that ends with an offset, with its digits behind the second, in a session outside UTC.
     WithOffset(u8),
+    /// A number of the statement's text, with at most so many digits in front of its point, and so many behind it. It
+    /// is an integer, or with a fraction a text.
+    #[doc(hidden)]
+    Number {
+        /// The bound for its digits in front of the point.
+        whole: u8,
+        /// Its digits behind the point.
+        scale: u8,
+    },
+    /// The text of such a number of any scale, or NULL, as a whole cell behind VALUES.
+    #[doc(hidden)]
+    Digits,
+    /// An integer above zero, of at most 15 digits.
+    #[doc(hidden)]
+    Positive,
 }
 
 impl Content {

@@ -19,6 +19,7 @@ pub(crate) mod loading;
 mod locking;
 mod narrow_text;
 mod outcome;
+mod pieces;
 mod planning;
 mod programs;
 mod raised;

@@ -3,6 +3,9 @@
 //! `mysqldump` writes a megabyte of rows into one statement, with more strings than a statement of the engine
 //! may have parameters. So the list behind VALUES is cut between rows. The pieces run in one transaction, and
 //! what the client is told is their sum: it does not see that there were several.
+//!
+//! Rows of constants are cut at a few fixed lengths, also where they would fit, so that the plans of their
+//! [general forms](crate::general) are found again.
 
 use std::ops::Range;
 
@@ -17,6 +20,11 @@ use super::literals::Statement;
 /// A statement with more values, or a longer shape, is cut.
 const VALUES_MAX: usize = 8_000;
 const SHAPE_BYTES_MAX: usize = 256 << 10;
+/// The most rows of constants in a piece, and the most cells.
+const ROWS_MAX: usize = 128;
+const CELLS_MAX: usize = 2_048;
+/// So many rows that are left are not cut to a power of two.
+const REST_MAX: usize = 32;
 /// What stands in front of the rows and behind them is repeated in each piece, so it has to be short.
 const REPEATED_BYTES_MAX: usize = 128 << 10;
 /// The parser takes several hundred bytes for a token. Lists of numbers, which are the densest text that people
@@ -86,61 +94,133 @@ pub fn first_piece(statement: &Statement) -> Option<Statement> {
 
 /// The pieces of a statement with so many values; `None` for one that can run as it is, or cannot be cut.
 pub fn pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
-    // A constant that stays in the shape is bound too, and takes five bytes or more there.
     // Variables carry their values from row to row.
-    if values + shape.len() / 5 <= VALUES_MAX || shape.contains(VARIABLE) {
+    if fits_whole(shape, values) || shape.contains(VARIABLE) {
         return None;
     }
     cut(shape, values, VALUES_MAX, SHAPE_BYTES_MAX).filter(|pieces| pieces.len() > 1)
 }
 
-/// Rows side by side.
+/// The pieces of a plain INSERT of many rows of constants, which could also run as it is.
+#[doc(hidden)]
+pub fn optional_pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
+    if shape.len() < ROWS_MAX * "(?),".len() || !begins_with(shape, "INSERT") {
+        return None;
+    }
+    let list = List::of(shape)?;
+    let lengths = list.fixed_lengths(SHAPE_BYTES_MAX)?;
+    let is_plain = list.end.is_empty() && list.rows.len() > ROWS_MAX;
+    is_plain.then(|| list.pieces(shape, values, &lengths))?
+}
+
+/// A constant that stays in the shape is bound too, and takes five bytes or more there.
+fn fits_whole(shape: &str, values: usize) -> bool {
+    values + shape.len() / 5 <= VALUES_MAX
+}
+
+/// A row behind VALUES.
 #[derive(Debug, Clone)]
-struct Rows {
+struct Row {
     place: Range<usize>,
-    /// Their `?`.
+    /// Its `?`.
     slots: usize,
     /// The same with the constants that are bound.
     bound: usize,
+    /// Its cells, unless one has brackets.
+    constant_cells: Option<usize>,
+}
+
+/// The rows of an INSERT that can be cut, and what stands around them.
+struct List<'a> {
+    head: &'a str,
+    rows: Vec<Row>,
+    end: &'a str,
 }
 
 fn cut(shape: &str, values: usize, values_max: usize, bytes_max: usize) -> Option<Vec<Piece>> {
-    let head = head(shape)?;
-    let (mut groups, mut at) = (Vec::<Rows>::new(), head);
-    loop {
-        let row = row(shape, at)?;
-        at = row.place.end;
-        match groups.last_mut() {
-            Some(open)
-                if open.bound + row.bound <= values_max && at - open.place.start <= bytes_max =>
-            {
-                open.place.end = at;
-                open.slots += row.slots;
-                open.bound += row.bound;
+    let list = List::of(shape)?;
+    let fixed = list.fixed_lengths(bytes_max);
+    let lengths = fixed.unwrap_or_else(|| list.greatest_lengths(values_max, bytes_max));
+    list.pieces(shape, values, &lengths)
+}
+
+impl<'a> List<'a> {
+    fn of(shape: &'a str) -> Option<Self> {
+        let head = head(shape)?;
+        let (mut rows, mut at) = (Vec::new(), head);
+        loop {
+            let row = row(shape, at)?;
+            at = row.place.end;
+            rows.push(row);
+            match shape[at..].trim_ascii_start().strip_prefix(',') {
+                Some(rest) => at = shape.len() - rest.len(),
+                None => break,
             }
-            _ => groups.push(row),
         }
-        match shape[at..].trim_ascii_start().strip_prefix(',') {
-            Some(rest) => at = shape.len() - rest.len(),
-            None => break,
-        }
+        let (head, end) = (&shape[..head], shape[at..].trim_ascii_start());
+        let is_for_each_row = end.is_empty() || begins_with(end, "ON") || begins_with(end, "AS");
+        (is_for_each_row && head.len() + end.len() <= REPEATED_BYTES_MAX).then_some(Self {
+            head,
+            rows,
+            end,
+        })
     }
-    let end = shape[at..].trim_ascii_start();
-    let is_for_each_row = end.is_empty() || begins_with(end, "ON") || begins_with(end, "AS");
-    if !is_for_each_row || head + end.len() > REPEATED_BYTES_MAX {
-        return None;
-    }
-    let in_rows: usize = groups.iter().map(|rows| rows.slots).sum();
-    let mut before = 0;
-    let pieces = groups.into_iter().map(|rows| {
-        before += rows.slots;
-        Piece {
-            shape: format!("{}{}{end}", &shape[..head], &shape[rows.place]),
-            rows: before - rows.slots..before,
-            end: in_rows..values,
+
+    /// Returns the number of rows in each piece, if they hold only constants. No piece has a single row, which a lax
+    /// `sql_mode` forgives less.
+    fn fixed_lengths(&self, bytes_max: usize) -> Option<Vec<usize>> {
+        let mut most = ROWS_MAX;
+        for row in &self.rows {
+            most = most
+                .min(CELLS_MAX / row.constant_cells?)
+                .min(bytes_max / row.place.len() / 2);
         }
-    });
-    (in_rows <= values).then(|| pieces.collect())
+        let mut left = self.rows.len();
+        let lengths = std::iter::from_fn(|| {
+            let length = match left <= most.min(REST_MAX) + 1 {
+                true => left,
+                false => 1 << most.min(left - 2).ilog2(),
+            };
+            left -= length;
+            (length > 0).then_some(length)
+        });
+        (most >= 2).then(|| lengths.collect())
+    }
+
+    /// Returns the same for pieces that are as long as they may be.
+    fn greatest_lengths(&self, values_max: usize, bytes_max: usize) -> Vec<usize> {
+        let (mut lengths, mut start, mut bound) = (Vec::new(), 0, 0);
+        for row in &self.rows {
+            match lengths.last_mut() {
+                Some(open)
+                    if bound + row.bound <= values_max && row.place.end - start <= bytes_max =>
+                {
+                    (*open, bound) = (*open + 1, bound + row.bound);
+                }
+                _ => {
+                    lengths.push(1);
+                    (start, bound) = (row.place.start, row.bound);
+                }
+            }
+        }
+        lengths
+    }
+
+    fn pieces(&self, shape: &str, values: usize, lengths: &[usize]) -> Option<Vec<Piece>> {
+        let slots = |rows: &[Row]| rows.iter().map(|row| row.slots).sum::<usize>();
+        let (in_rows, mut rest, mut before) = (slots(&self.rows), &self.rows[..], 0);
+        let pieces = lengths.iter().map(|length| {
+            let rows = rest.split_off(..*length)?;
+            let (place, first) = (rows.first()?.place.start..rows.last()?.place.end, before);
+            before += slots(rows);
+            Some(Piece {
+                shape: [self.head, &shape[place], self.end].concat(),
+                rows: first..before,
+                end: in_rows..values,
+            })
+        });
+        (in_rows <= values).then(|| pieces.collect())?
+    }
 }
 
 fn begins_with(text: &str, word: &str) -> bool {
@@ -150,7 +230,7 @@ fn begins_with(text: &str, word: &str) -> bool {
 }
 
 /// Where the VALUES of an INSERT or a REPLACE ends.
-fn head(shape: &str) -> Option<usize> {
+pub(crate) fn head(shape: &str) -> Option<usize> {
     if !begins_with(shape, "INSERT") && !begins_with(shape, "REPLACE") {
         return None;
     }
@@ -177,21 +257,24 @@ fn head(shape: &str) -> Option<usize> {
 }
 
 /// The row that begins here, behind blanks.
-fn row(shape: &str, from: usize) -> Option<Rows> {
+fn row(shape: &str, from: usize) -> Option<Row> {
     let start = shape.len() - shape[from..].trim_ascii_start().len();
     let (mut depth, mut slots, mut constants, mut before) = (0_usize, 0, 0, b' ');
+    let (mut cells, mut has_brackets) = (1, false);
     for (at, byte) in outside_quotes(&shape[start..]) {
         match (before, byte) {
-            (_, b'(') => depth += 1,
+            (_, b'(') => (depth, has_brackets) = (depth + 1, has_brackets || depth > 0),
             _ if depth == 0 => return None,
             (_, b')') if depth == 1 => {
-                return Some(Rows {
+                return Some(Row {
                     place: start..start + at + 1,
                     slots,
                     bound: slots + constants,
+                    constant_cells: (!has_brackets).then_some(cells),
                 });
             }
             (_, b')') => depth -= 1,
+            (_, b',') => cells += 1,
             (_, b'?') => slots += 1,
             (_, b'\'') | (b'0', b'x') => constants += 1,
             _ => {}
@@ -224,6 +307,21 @@ mod tests {
         assert_eq!(ranges, [(0..2, 4..5), (2..4, 4..5)]);
         let one = cut("insert into t values (1)", 0, 2, 1_000).expect("an INSERT");
         assert_eq!((one.len(), one[0].end.clone()), (1, 0..0));
+    }
+
+    #[test]
+    fn rows_of_constants_are_cut_at_few_lengths_and_never_alone() {
+        let mut seen = std::collections::BTreeSet::new();
+        for count in 0..700 {
+            let shape = format!("INSERT INTO t VALUES {}", vec!["(?, 1.5)"; count].join(","));
+            let Some(pieces) = optional_pieces(&shape, count) else {
+                assert!(count <= ROWS_MAX, "{count}");
+                continue;
+            };
+            assert!(pieces.iter().flat_map(|it| it.rows.clone()).eq(0..count));
+            seen.extend(pieces.iter().map(|it| it.rows.len()));
+        }
+        assert!(seen.into_iter().eq((2..=REST_MAX + 1).chain([64, 128])));
     }
 
     #[test]

@@ -8,6 +8,7 @@
 //! | [`sql_mode`], [`charsets`] | the settings that change how that text is read |
 //! | [`session_commands`], `control`, [`variables`] | statements that the session answers itself |
 //! | [`load_data`], [`delimited`], [`load_inserts`] | LOAD DATA: the statement, the rows of its file, and their INSERTs |
+//! | `general` | the form of a statement whose plan serves other numbers too |
 //! | `uses` | the tables, functions and locks in the tree of a statement |
 //! | [`pack`] | the parts of a session as bytes |
 //!
@@ -25,6 +26,8 @@ pub mod delimited;
 pub mod delimiters;
 #[doc(hidden)]
 pub mod fuzzing;
+#[doc(hidden)]
+pub mod general;
 mod known_variables;
 pub mod literals;
 pub mod load_data;

@@ -33,7 +33,7 @@ pub fn is_wanted(shape: &[u8], is_listed: bool) -> bool {
 }
 
 /// `1=1` is a constant, and the engine had better know it.
-fn compares_number(shape: &[u8]) -> bool {
+pub fn compares_number(shape: &[u8]) -> bool {
     let is_operator = |byte: &u8| matches!(byte, b'=' | b'<' | b'>' | b'!');
     let end = shape.iter().rposition(|byte| !is_operator(byte));
     let left = shape[..end.map_or(0, |end| end + 1)].trim_ascii_end();

@@ -8,7 +8,7 @@
 use tidegate_mysql_query::scope::row_id;
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Step};
+use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Parameter, Step};
 use tidegate_sql::names;
 
 use super::Writer;
@@ -65,7 +65,7 @@ impl Writer<'_> {
                     && !given.is_empty()
                     && (given.len() < ids.len()
                         || (given.len() <= COMPARED_MAX
-                            && given.iter().any(|id| id.as_parameter().is_some())));
+                            && given.iter().any(|id| self.may_be_made(id))));
                 let answers = self.by_first_id(ids.first().unwrap_or(&Sql::null()));
                 if is_mixed {
                     let columns = compose(
@@ -158,6 +158,16 @@ impl Writer<'_> {
             (true, false) => self.returning(&sql, &compose("0, {id}", &[&id]), inserted(false)),
             (_, true) => self.counted(sql),
             (false, false) => self.step(sql, inserted(false)),
+        }
+    }
+
+    /// True for a parameter that may ask the table for an id.
+    fn may_be_made(&self, id: &Sql) -> bool {
+        match id.as_parameter().map(|at| &self.statement.parameters[at]) {
+            Some(Parameter::Fitted(given, _)) => {
+                self.statement.contents.get(*given) != Some(&Content::Positive)
+            }
+            other => other.is_some(),
         }
     }
 

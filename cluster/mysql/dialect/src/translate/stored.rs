@@ -207,7 +207,12 @@ impl Writer<'_> {
         let bounds = column_limits::bounds(&column.kind);
         // An ENUM may have thousands of members, and most values need no type.
         let to = LazyCell::new(|| Type::declared(&column.kind));
-        let sql = match typed.shape {
+        let shape = match self.digits_given_for(typed) {
+            Some(given) if takes_digits(column) => Shape::Number(given),
+            Some(_) => return Err(MysqlError::unsupported("a general plan for this column")),
+            None => typed.shape.clone(),
+        };
+        let sql = match shape {
             _ if bounds.is_some() => {
                 let rule = bounds.map(|bounds| fit.print_within(bounds));
                 let rule = self.bind_text(&rule.unwrap_or_default());
@@ -369,6 +374,13 @@ fn takes_text(column: &ColumnDefinition) -> bool {
         column.kind.class(),
         Class::Text | Class::Bytes | Class::Json
     ) && column.kind.members.is_empty()
+}
+
+/// True for a column that stores the same for a DECIMAL constant as for its digits in quotes.
+fn takes_digits(column: &ColumnDefinition) -> bool {
+    let class = column.kind.class();
+    (takes_text(column) && class != Class::Json)
+        || (class.is_number() && !matches!(column.kind.word, "year" | "bit"))
 }
 
 /// True for a hexadecimal literal where it stands for a number. A BIT reads the bytes itself.

@@ -6,6 +6,7 @@ use tidegate_engine::{Params, ResultSet, Value};
 use tidegate_front::session::Step as EngineStep;
 use tidegate_mysql_dialect::{Answers, MysqlError, Parameter, Place, Plan, Step, Translation};
 use tidegate_mysql_functions::warnings::Warnings;
+use tidegate_mysql_wire::general::General;
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
 
@@ -21,6 +22,7 @@ pub(crate) struct Planned {
     made: Arc<Translation>,
     answers: Answers,
     given: Vec<Value>,
+    general: Option<General>,
     early: Warnings,
 }
 
@@ -33,9 +35,10 @@ impl Execution<'_> {
         let given = self.session.values(statement, &[]).ok()?;
 
         self.wording = statement.wording();
-        let made = self
-            .plan_for(&schema.definitions, &statement.shape, &given)
+        let (made, general) = self
+            .general_plan_for(&schema.definitions, &statement.shape, &given)
             .await;
+        let planned = general.as_ref().map_or(&given, |it| &it.values);
         let step = match &made.plan {
             Plan::Run(steps) if steps.len() == 1 && is_independent(&steps[0]) => &steps[0],
             _ => return None,
@@ -43,7 +46,7 @@ impl Execution<'_> {
         let moment = self
             .session
             .moment(self.environment.now_us(self.session), &[]);
-        let (values, early) = self.bind((step, &made.outline), &given, &moment).ok()?;
+        let (values, early) = self.bind((step, &made.outline), planned, &moment).ok()?;
         let answers = step.answers.clone();
         let bound = EngineStep {
             sql: reporting(step, &made.outline).into_owned(),
@@ -55,6 +58,7 @@ impl Execution<'_> {
                 made,
                 answers,
                 given,
+                general,
                 early,
             },
             bound,
@@ -71,21 +75,26 @@ impl Execution<'_> {
             made,
             answers,
             given,
+            general,
             early,
         } = planned;
+        let written = (statement.shape.as_str(), given.as_slice());
+        let (shape, given) = general
+            .as_ref()
+            .map_or(written, |it| (&it.shape, &it.values));
         let mut outcome = Outcome::default();
         outcome.begin_plan(&made);
         add_report(&answers, &result, early, &mut outcome);
         self.session
             .history_mut()
-            .note(&answers, result, &given, &mut outcome)?;
+            .note(&answers, result, given, &mut outcome)?;
         outcome.end_plan(&made, self.session.counts_found());
         let mut answer = self.session.history_mut().answer_of(outcome);
         if let Answer::Rows { columns, .. } = &mut answer {
             self.wording = statement.wording();
-            self.name_as_written(&made, &statement.shape, columns);
+            self.name_as_written(&made, shape, columns);
         }
-        add_skipped_rows(self.session, &made, &statement.shape, &given);
+        add_skipped_rows(self.session, (&made, given), written);
         Ok(answer)
     }
 }

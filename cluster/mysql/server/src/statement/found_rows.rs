@@ -62,15 +62,14 @@ impl Execution<'_> {
     }
 }
 
-/// Call it after a statement has succeeded.
+/// Call it after a statement has succeeded, with its plan and that one's values, and with the statement as it was sent.
 pub(super) fn add_skipped_rows(
     session: &mut Session,
-    made: &Translation,
-    shape: &str,
-    given: &[Value],
+    (made, bound): (&Translation, &[Value]),
+    (shape, given): (&str, &[Value]),
 ) {
     let offset =
-        (made.outline.offset.as_ref()).and_then(|it| it.value(given, &session.moment(0, &[])).ok());
+        (made.outline.offset.as_ref()).and_then(|it| it.value(bound, &session.moment(0, &[])).ok());
     let Some(Value::Integer(offset @ 1..)) = offset else {
         return;
     };

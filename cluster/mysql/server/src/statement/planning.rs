@@ -17,6 +17,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
 use tidegate_mysql_schema::program::{Authorship, Kind};
 use tidegate_mysql_schema::time_contents;
+use tidegate_mysql_wire::general::{General, general};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::uses::Uses;
@@ -203,7 +204,39 @@ impl Execution<'_> {
         shape: &str,
         given: &[Value],
     ) -> Arc<Translation> {
-        let key = self.key_of(shape, given);
+        self.plan_with(definitions, shape, given, &[]).await
+    }
+
+    /// The plan of a statement's general form, with that form, or else its own plan.
+    pub(super) async fn general_plan_for(
+        &mut self,
+        definitions: &Arc<Definitions>,
+        shape: &str,
+        given: &[Value],
+    ) -> (Arc<Translation>, Option<General>) {
+        // The names of a result's columns are found by their places in the shape.
+        let wording = self.wording.as_ref().filter(|it| it.is_of(shape));
+        let general = (matches!(Verb::of(shape), Verb::Reads | Verb::Writes) && !is_show(shape))
+            .then(|| general(shape, given, wording.map_or(0, |it| it.shape.len())));
+        if let Some(it) = general.flatten() {
+            let made = (self.plan_with(definitions, &it.shape, &it.values, &it.contents)).await;
+            // A refusal may be about a parameter, or quote the text.
+            if matches!(made.plan, Plan::Run(_)) || made.outline.by_row.is_some() {
+                return (made, Some(it));
+            }
+        }
+        (self.plan_for(definitions, shape, given).await, None)
+    }
+
+    /// `contents` are those of a [`General`].
+    async fn plan_with(
+        &mut self,
+        definitions: &Arc<Definitions>,
+        shape: &str,
+        given: &[Value],
+        contents: &[Option<Content>],
+    ) -> Arc<Translation> {
+        let key = self.key_of(shape, given, contents);
         let plain = match self.session.server().plans.find(&key, definitions) {
             Some(found) => found,
             None => Box::pin(self.new_plan(key, definitions, given)).await,
@@ -212,7 +245,7 @@ impl Execution<'_> {
         if answers.is_empty() {
             return plain;
         }
-        let mut key = self.key_of(shape, given);
+        let mut key = self.key_of(shape, given, contents);
         for (at, content) in answers {
             if !matches!(key.contents[at], Content::WithOffset(_)) {
                 key.contents[at] = content;
@@ -236,8 +269,7 @@ impl Execution<'_> {
         }
     }
 
-    fn key_of(&self, shape: &str, given: &[Value]) -> Key {
-        let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
+    fn key_of(&self, shape: &str, given: &[Value], known: &[Option<Content>]) -> Key {
         let has_zone = self.session.variables().zone_name().is_some();
         let content = |value: &Value| match value {
             _ if has_zone && let Some(content) = time_contents::with_offset(value) => content,
@@ -246,6 +278,17 @@ impl Execution<'_> {
             Value::Integer(_) => Content::LongInteger,
             Value::Real(_) => Content::Double,
             other => Content::of(other),
+        };
+        let known = known.iter().copied().chain(std::iter::repeat(None));
+        let both = given.iter().zip(known);
+        let contents =
+            Vec::from_iter(both.map(|(value, known)| known.unwrap_or_else(|| content(value))));
+        let is_number = |content: &Content| {
+            use Content as C;
+            matches!(
+                content,
+                C::Integer | C::LongInteger | C::Positive | C::Double | C::Number { scale: 0, .. }
+            )
         };
         Key {
             shape: shape.to_owned(),
@@ -260,8 +303,8 @@ impl Execution<'_> {
             is_for_variables: self.destination == Destination::Variables,
             is_by_row: self.plans_by_row,
             variant: self.variant,
-            numbers: given.iter().map(is_number).collect(),
-            contents: given.iter().map(content).collect(),
+            numbers: contents.iter().map(is_number).collect(),
+            contents,
             temporary: self.transaction.temporary().names(),
             surroundings: self.environment.surroundings(),
         }

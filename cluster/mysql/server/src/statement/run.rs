@@ -14,7 +14,7 @@ use tidegate_mysql_dialect::{
     Answers, Column, MysqlError, Place, Plan, Step, Table, Temporary, Translation,
 };
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_wire::bulk::{Piece, pieces};
+use tidegate_mysql_wire::bulk::{optional_pieces, pieces};
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::SessionCommand;
@@ -25,7 +25,6 @@ use super::database_orders::taker_of;
 use super::found_rows::add_skipped_rows;
 use super::functions::calls_functions;
 use super::outcome::Outcome;
-use super::raised::shift_row;
 use super::step::{shown, writes};
 use super::{Destination, Execution};
 use crate::error::ends_transaction;
@@ -76,9 +75,20 @@ impl Execution<'_> {
         given: &[Value],
     ) -> Result<Answer, MysqlError> {
         if let Some(pieces) = pieces(shape, given.len()) {
-            return Box::pin(self.in_pieces(schema, &pieces, given)).await;
+            return Box::pin(self.in_pieces(schema, &pieces, given, false)).await;
         }
-        let mut plan = self.plan_for(&schema.definitions, shape, given).await;
+        if let Some(pieces) = optional_pieces(shape, given.len())
+            && Box::pin(self.may_cut(schema, &pieces, given)).await
+        {
+            return Box::pin(self.in_pieces(schema, &pieces, given, true)).await;
+        }
+        let (mut plan, general) = self
+            .general_plan_for(&schema.definitions, shape, given)
+            .await;
+        let written = (shape, given);
+        let (shape, given) = general
+            .as_ref()
+            .map_or(written, |it| (&it.shape, &it.values));
         self.count_skipped_rows_for(&plan).await?;
         self.waiting.on_locked = impatience_of(&plan);
         self.transaction.replace_waiting(self.waiting);
@@ -138,13 +148,18 @@ impl Execution<'_> {
                         && verb == Verb::Writes
                         && self.misses_earlier_rows(&plan.outline, error)
                     {
-                        return Box::pin(self.again_by_row(schema, shape, given, error.clone()))
-                            .await;
+                        return Box::pin(self.again_by_row(
+                            schema,
+                            written.0,
+                            written.1,
+                            error.clone(),
+                        ))
+                        .await;
                     }
                     if let Ok(Answer::Rows { columns, .. }) = &mut answer {
                         self.name_as_written(&plan, shape, columns);
                     }
-                    answer.inspect(|_| add_skipped_rows(self.session, &plan, shape, given))
+                    answer.inspect(|_| add_skipped_rows(self.session, (&plan, given), written))
                 }
                 Plan::Temporary(change) => {
                     Box::pin(self.change_temporary(change, (schema, shape, given))).await
@@ -157,88 +172,6 @@ impl Execution<'_> {
     fn commits_for(&self, made: &Translation) -> bool {
         steps_of(made).iter().any(|step| step.is_ddl)
             && !(made.outline.is_temporary && self.transaction.is_in_transaction())
-    }
-
-    /// A long INSERT, as a whole or not at all. Its plans would take thirty times the memory of its text, so only that
-    /// of the running piece exists.
-    async fn in_pieces(
-        &mut self,
-        schema: &Schema,
-        pieces: &[Piece],
-        given: &[Value],
-    ) -> Result<Answer, MysqlError> {
-        // What is wrong with the statement as a whole is told before it waits for the write lock.
-        if let Some(first) = pieces.first() {
-            let (plan, _) = self.plan_piece(schema, first, given).await;
-            self.transaction
-                .check_access(self.session, Verb::Writes, &plan.plan)
-                .await?;
-            self.check_unused_by_callers(&plan)?;
-            if plan.outline.by_row.is_some() {
-                return Box::pin(self.write_by_row(schema, &plan, pieces, given)).await;
-            }
-            self.transaction
-                .confirm(self.session, schema, &first.shape, &plan.plan)
-                .await?;
-            if let Plan::Refuse(refusal) = &plan.plan {
-                return Err(refusal.clone());
-            }
-        }
-        self.transaction.begin_implicitly(self.session).await?;
-        self.transaction.begin_writing(self.session).await?;
-        self.transaction.set_next_read_only(None);
-        let frame = match self.transaction.is_in_transaction() {
-            true => Frame::Savepoint(self.environment.depth()),
-            false => Frame::Transaction,
-        };
-        self.transaction.open_frame(self.session, frame).await?;
-        self.transaction.begin_steps();
-        let ran = self.piece_by_piece(schema, pieces, given).await;
-        let ended = self
-            .transaction
-            .close_frame(self.session, frame, ran.is_ok())
-            .await;
-        self.transaction.end_steps();
-        ran.and_then(|outcome| ended.map(|()| self.session.history_mut().answer_of(outcome)))
-    }
-
-    async fn piece_by_piece(
-        &mut self,
-        schema: &Schema,
-        pieces: &[Piece],
-        given: &[Value],
-    ) -> Result<Outcome, MysqlError> {
-        let now_us = self.environment.now_us(self.session);
-        let mut outcome = Outcome::new(schema.read_at);
-        for piece in pieces {
-            let (plan, values) = self.plan_piece(schema, piece, given).await;
-            self.count_skipped_rows_for(&plan).await?;
-            let ran = match &plan.plan {
-                Plan::Refuse(refusal) => Err(refusal.clone()),
-                _ => {
-                    self.steps_at(now_us, (&plan, &values), Place::Inside, &mut outcome)
-                        .await
-                }
-            };
-            if let Err(mut refusal) = ran {
-                shift_row(&mut refusal.message, outcome.written.listed());
-                return Err(refusal);
-            }
-        }
-        Ok(outcome)
-    }
-
-    pub(super) async fn plan_piece(
-        &mut self,
-        schema: &Schema,
-        piece: &Piece,
-        given: &[Value],
-    ) -> (Arc<Translation>, Vec<Value>) {
-        let values = [&given[piece.rows.clone()], &given[piece.end.clone()]].concat();
-        let plan = self
-            .plan_for(&schema.definitions, &piece.shape, &values)
-            .await;
-        (plan, values)
     }
 
     /// The columns that a statement will give, without running it.
@@ -469,7 +402,7 @@ impl Execution<'_> {
     }
 
     /// All parts of a statement see the same time.
-    async fn steps_at(
+    pub(super) async fn steps_at(
         &mut self,
         now_us: i64,
         (made, given): Part<'_>,
