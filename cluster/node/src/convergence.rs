@@ -119,7 +119,8 @@ impl Passes {
         let has_passed = |it: &Value| it["passes"].as_u64() > self.passes_before(it);
         // A repair breaks off the pass that it meets, and that pass is counted too.
         let is_done = |it: &Value| {
-            has_passed(it) && !(self.is_repair && (is_old(it) || is_in_repair(it, status)))
+            let is_amid = it["state"] == "disconnected" || it["pass_rows"].is_u64();
+            has_passed(it) && !(self.is_repair && (is_old(it) || is_amid))
         };
         let is_lost = |it: &Value| {
             let is_away = it["state"] == "disconnected" && age > STATUS_AGE_MAX;
@@ -130,7 +131,7 @@ impl Passes {
             }
         };
         let is_busy = replicas.iter().any(|it| match self.is_repair {
-            true => !has_passed(it) || is_in_repair(it, status),
+            true => !has_passed(it) || is_old(it) && is_in_repair(it, status),
             false => !has_passed(it) && is_busy(it, status),
         });
         let is_over =
@@ -249,6 +250,7 @@ mod tests {
         for (state, verdict, proof_age, seconds, ended) in [
             ("disconnected", "diverged", 2, 1, false),
             ("disconnected", "equal", 0, 1, false),
+            ("disconnected", "equal", 50, 60, true),
             ("disconnected", "diverged", 61, 60, false),
             ("diverged", "diverged", 2, 1, false),
             ("diverged", "diverged", 61, 60, true),
