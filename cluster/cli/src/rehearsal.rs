@@ -31,16 +31,24 @@ const SHOW_EVERY: Duration = Duration::from_millis(200);
 const DUMP_BEGINS: &[u8] = b"/*!40101 SET @OLD_SQL_MODE=@@SQL_MODE";
 const DUMP_ENDS: &[u8] = b"/*!40101 SET SQL_MODE=";
 
+/// Returns true if the comments with which a dump begins say that its server was MariaDB.
+fn names_mariadb(head: &[u8]) -> bool {
+    let head = String::from_utf8_lossy(head);
+    let version = head.lines().find(|it| it.starts_with("-- Server version"));
+    version.is_some_and(|it| it.contains("MariaDB"))
+}
+
 /// Checks the file with this name, or standard input for `-`.
 pub async fn run(name: &str, is_strict: bool, output: Output) -> Result<Exit, Failure> {
     let unreadable = |error: std::io::Error| Failure::usage(format!("{name}: {error}"));
-    let (input, size): (Box<dyn BufRead>, u64) = if name == "-" {
+    let (mut input, size): (Box<dyn BufRead>, u64) = if name == "-" {
         (Box::new(std::io::stdin().lock()), 0)
     } else {
         let file = File::open(name).map_err(unreadable)?;
         let size = file.metadata().map_err(unreadable)?.len();
         (Box::new(BufReader::new(file)), size)
     };
+    let is_of_mariadb = names_mariadb(input.fill_buf().map_err(unreadable)?);
     let mut script = Script::open(input).map_err(unreadable)?;
     let _interrupt = Interrupt::listen()?;
     let mut node = Box::pin(PrivateNode::start()).await?;
@@ -76,7 +84,9 @@ pub async fn run(name: &str, is_strict: bool, output: Output) -> Result<Exit, Fa
     findings.stopped = stop.map(|why| format!("The check stopped at line {}: {why}", script.line));
     // A program would fail for each object that is missing.
     if findings.load_exit() == Exit::Success {
-        defined.try_all(&node, &mut meter, &mut findings).await;
+        defined
+            .try_all(&node, is_of_mariadb, &mut meter, &mut findings)
+            .await;
     }
     drop((meter, node));
     findings.print(name, output);

@@ -133,6 +133,18 @@ class Check(unittest.TestCase):
         self.assertEqual(report["needs_schema_role"], ["invoice", "stage"])
         self.assertEqual((report["programs"], report["views"]), (8, 2))
 
+    def test_a_parameter_for_a_timestamp_is_named_in_a_dump_of_mariadb(self) -> None:
+        dump = b"""-- Server version\t%s
+CREATE TABLE t (id INT, at TIMESTAMP NOT NULL, maybe TIMESTAMP NULL);
+CREATE PROCEDURE added(a DATETIME) INSERT INTO t (id, at, maybe) VALUES (1, a, a);
+CREATE PROCEDURE changed(a DATETIME) UPDATE t SET at = a;
+CREATE PROCEDURE careful(a DATETIME) UPDATE t SET at = IFNULL(a, at), maybe = a WHERE at < a;
+"""
+        report = json.loads(self.check(dump % b"10.11.6-MariaDB", 1, "--strict", "--output=json"))
+        found = [(it["object"], it["code"]) for it in report["warnings"]]
+        self.assertEqual(found, [("procedure added", 1048), ("procedure changed", 1048)])
+        self.check(dump % b"8.4.3", 0, "--strict")
+
     def test_dynamic_sql_is_named_as_untried(self) -> None:
         dump = b"CREATE PROCEDURE p() PREPARE s FROM @text"
         self.assertIn("was not tried", self.check(dump, 0))

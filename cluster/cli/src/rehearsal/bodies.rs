@@ -6,8 +6,10 @@ use tidegate_mysql_programs::{Body, Trial, trials};
 use tidegate_mysql_schema::definitions::Definitions;
 use tidegate_mysql_schema::program::{Kind, Program, unknown};
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_wire::literals;
 use tidegate_mysql_wire::sql_mode::SqlMode;
 use tidegate_mysql_wire::tokens::{self, Token, Tokens};
+use tidegate_mysql_wire::uses::copied_names;
 
 use super::outline::Outline;
 
@@ -149,6 +151,28 @@ impl Routine<'_> {
             self.program.kind.word().to_lowercase(),
             self.program.name
         )
+    }
+
+    /// Returns each TIMESTAMP NOT NULL column in which a statement stores a parameter as it is, with that parameter.
+    pub fn timestamps_of_parameters(
+        &self,
+        part: &Part,
+        definitions: &Definitions,
+    ) -> BTreeSet<(String, String)> {
+        let found = || {
+            let rules = SqlMode::read(&self.program.sql_mode).ok()?.0.rules;
+            let statement = literals::next(part.trial.text.as_bytes(), &mut 0, rules).ok()??;
+            let (table, mut copied) = copied_names(&statement.shape)?;
+            let (table, parameters) = (definitions.table(&table)?, &self.program.parameters);
+            copied.retain(|(column, name)| {
+                (table.find(column)).is_some_and(|it| it.kind.word == "timestamp" && !it.nullable)
+                    && parameters
+                        .iter()
+                        .any(|it| it.column.name.eq_ignore_ascii_case(name))
+            });
+            Some(copied)
+        };
+        found().into_iter().flatten().collect()
     }
 
     /// Returns the line of a place in a body that ends on the line `end`.

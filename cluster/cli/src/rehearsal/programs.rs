@@ -60,12 +60,19 @@ impl Defined {
     }
 
     /// A failure here leaves the verdict on the load as it is.
-    pub async fn try_all(&self, node: &PrivateNode, meter: &mut Meter, findings: &mut Findings) {
+    pub async fn try_all(
+        &self,
+        node: &PrivateNode,
+        is_of_mariadb: bool,
+        meter: &mut Meter,
+        findings: &mut Findings,
+    ) {
         for (database, ends) in &self.0 {
             let mut trials = Trials {
                 node,
                 database,
                 ends,
+                is_of_mariadb,
                 findings,
             };
             if let Err(failure) = Box::pin(trials.run(meter)).await {
@@ -81,6 +88,7 @@ struct Trials<'a> {
     node: &'a PrivateNode,
     database: &'a str,
     ends: &'a Ends,
+    is_of_mariadb: bool,
     findings: &'a mut Findings,
 }
 
@@ -110,6 +118,9 @@ impl Trials<'_> {
                     error.message,
                 ));
             }
+            if self.is_of_mariadb {
+                self.warn_of_null_timestamps(routine, &definitions);
+            }
             if routine.program.kind == Kind::Procedure && bodies.changes_schema(routine) {
                 self.findings
                     .needs_schema_role
@@ -123,6 +134,21 @@ impl Trials<'_> {
         }
         self.findings.programs += bodies.all.len() as u64;
         Ok(())
+    }
+
+    /// MariaDB stores the current time for a NULL in a TIMESTAMP NOT NULL, where MySQL 8 fails.
+    fn warn_of_null_timestamps(&mut self, routine: &Routine<'_>, definitions: &Definitions) {
+        let (end, object) = (self.end_of(routine), routine.title());
+        for part in &routine.parts {
+            let (line, text) = (routine.line_of(part.trial.at, end), &part.trial.text);
+            for (column, name) in routine.timestamps_of_parameters(part, definitions) {
+                let message = format!(
+                    "Column '{column}' cannot be null, whenever {name} is NULL. MariaDB stores the current time \
+                     then: write IFNULL({name}, NOW())"
+                );
+                (self.findings).warn(Warning::refused(line, &object, text, 1048, message));
+            }
+        }
     }
 
     fn end_of(&self, routine: &Routine<'_>) -> usize {

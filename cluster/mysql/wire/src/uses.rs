@@ -8,9 +8,9 @@ use std::convert::Infallible;
 use std::ops::ControlFlow;
 
 use sqlparser::ast::{
-    AlterTableOperation, ColumnOption, Expr, FromTable, LockType, NonBlock, ObjectName, Query,
-    Select, Statement, TableConstraint, TableFactor, TableObject, TableWithJoins, Value, Visit,
-    Visitor,
+    AlterTableOperation, Assignment, AssignmentTarget, ColumnOption, Expr, FromTable, LockType,
+    NonBlock, ObjectName, OnInsert, Query, Select, SetExpr, Statement, TableConstraint,
+    TableFactor, TableObject, TableWithJoins, Value, Visit, Visitor,
 };
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_schema::ddl::{self, Clause, Ddl};
@@ -171,6 +171,41 @@ impl Uses {
             None => Self::of(&parsing::parse(tokens, Modes::DEFAULT)?),
         })
     }
+}
+
+/// Returns the table of an INSERT or an UPDATE, and each column that it gives the value of a bare name, with that name.
+pub fn copied_names(shape: &str) -> Option<(String, Vec<(String, String)>)> {
+    let tokens = parsing::tokens(shape).ok()?;
+    let read = |tokens| {
+        let statement = parsing::parse(tokens, Modes::DEFAULT)?;
+        let mut pairs = Vec::new();
+        let sets: Vec<&Assignment> = match &statement {
+            Statement::Insert(insert) => {
+                if let Some(SetExpr::Values(values)) = insert.source.as_ref().map(|it| &*it.body) {
+                    let rows = values.rows.iter();
+                    pairs.extend(rows.flat_map(|row| insert.columns.iter().zip(&row.content)));
+                }
+                let updates = match &insert.on {
+                    Some(OnInsert::DuplicateKeyUpdate(sets)) => sets.as_slice(),
+                    _ => &[],
+                };
+                insert.assignments.iter().chain(updates).collect()
+            }
+            Statement::Update(update) => update.assignments.iter().collect(),
+            _ => Vec::new(),
+        };
+        pairs.extend(sets.into_iter().filter_map(|set| match &set.target {
+            AssignmentTarget::ColumnName(column) => Some((column, &set.value)),
+            AssignmentTarget::Tuple(_) => None,
+        }));
+        let copied = pairs.into_iter().filter_map(|(column, value)| match value {
+            Expr::Identifier(name) => Some((bare(column), name.value.clone())),
+            _ => None,
+        });
+        let table = Uses::of(&statement).targets.into_iter().next();
+        Ok(table.zip(Some(copied.collect())))
+    };
+    limits::with_stack(limits::depth(&tokens).ok()?, || read(tokens)).ok()?
 }
 
 /// Returns the tables to which a clause adds foreign keys.
