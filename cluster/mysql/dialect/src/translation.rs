@@ -14,7 +14,8 @@ use tidegate_mysql_schema::titles::Title;
 use tidegate_mysql_wire::uses::Uses;
 
 use crate::row_plan::RowPlan;
-use crate::{Modes, MysqlError, Parameter, Plan, Step};
+use crate::translate::COMPARED_MAX;
+use crate::{Answers, Modes, MysqlError, Parameter, Plan, Step};
 
 /// See the module's head.
 #[derive(Debug, Clone)]
@@ -91,6 +92,25 @@ impl Translation {
         };
         all.extend(self.outline.filling.iter().flat_map(|it| it.steps()));
         all
+    }
+
+    /// Returns the parameter with the first id of an INSERT that has too many rows to tell which of them got new ids.
+    pub fn id_that_speaks_for_all(&self) -> Option<usize> {
+        let Action::Insert {
+            listed: Some(rows), ..
+        } = self.outline.action
+        else {
+            return None;
+        };
+        let given = |answers: &Answers| match answers {
+            Answers::Inserted { unless_given, .. } => *unless_given,
+            _ => None,
+        };
+        let first = |step: &Step| match &step.answers {
+            Answers::Upserted(within) => given(within),
+            answers => given(answers),
+        };
+        (rows > COMPARED_MAX as u64).then(|| self.steps().into_iter().find_map(first))?
     }
 
     /// Runs a translation, and keeps what it raises.

@@ -302,12 +302,14 @@ impl Key {
 fn bytes_of(step: &Step) -> usize {
     let parameter = |parameter: &Parameter| match parameter {
         Parameter::Value(value) => value.size_bytes(),
-        Parameter::Fitted(_, fit) => match &fit.room {
-            ColumnLimit::Enum(members) | ColumnLimit::Set(members) => {
-                size_of::<Fit>() + texts_bytes(members)
-            }
-            _ => size_of::<Fit>() + fit.column.len(),
-        },
+        // The cells of a column share their rule.
+        Parameter::Fitted(_, fit) => {
+            let texts = match &fit.room {
+                ColumnLimit::Enum(members) | ColumnLimit::Set(members) => texts_bytes(members),
+                _ => fit.column.len(),
+            };
+            (size_of::<Fit>() + texts).div_ceil(Arc::strong_count(fit))
+        }
         _ => 0,
     };
     let column = |column: &Column| {

@@ -4,8 +4,8 @@
 //! may have parameters. So the list behind VALUES is cut between rows. The pieces run in one transaction, and
 //! what the client is told is their sum: it does not see that there were several.
 //!
-//! Rows of constants are cut at a few fixed lengths, also where they would fit, so that the plans of their
-//! [general forms](crate::general) are found again.
+//! Rows of constants are cut at a few fixed lengths, so that the plans of their [general forms](crate::general) are
+//! found again.
 
 use std::ops::Range;
 
@@ -94,28 +94,12 @@ pub fn first_piece(statement: &Statement) -> Option<Statement> {
 
 /// The pieces of a statement with so many values; `None` for one that can run as it is, or cannot be cut.
 pub fn pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
+    // A constant that stays in the shape is bound too, and takes five bytes or more there.
     // Variables carry their values from row to row.
-    if fits_whole(shape, values) || shape.contains(VARIABLE) {
+    if values + shape.len() / 5 <= VALUES_MAX || shape.contains(VARIABLE) {
         return None;
     }
     cut(shape, values, VALUES_MAX, SHAPE_BYTES_MAX).filter(|pieces| pieces.len() > 1)
-}
-
-/// The pieces of a plain INSERT of many rows of constants, which could also run as it is.
-#[doc(hidden)]
-pub fn optional_pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
-    if shape.len() < ROWS_MAX * "(?),".len() || !begins_with(shape, "INSERT") {
-        return None;
-    }
-    let list = List::of(shape)?;
-    let lengths = list.fixed_lengths(SHAPE_BYTES_MAX)?;
-    let is_plain = list.end.is_empty() && list.rows.len() > ROWS_MAX;
-    is_plain.then(|| list.pieces(shape, values, &lengths))?
-}
-
-/// A constant that stays in the shape is bound too, and takes five bytes or more there.
-fn fits_whole(shape: &str, values: usize) -> bool {
-    values + shape.len() / 5 <= VALUES_MAX
 }
 
 /// A row behind VALUES.
@@ -312,12 +296,9 @@ mod tests {
     #[test]
     fn rows_of_constants_are_cut_at_few_lengths_and_never_alone() {
         let mut seen = std::collections::BTreeSet::new();
-        for count in 0..700 {
+        for count in 2..700 {
             let shape = format!("INSERT INTO t VALUES {}", vec!["(?, 1.5)"; count].join(","));
-            let Some(pieces) = optional_pieces(&shape, count) else {
-                assert!(count <= ROWS_MAX, "{count}");
-                continue;
-            };
+            let pieces = cut(&shape, count, VALUES_MAX, SHAPE_BYTES_MAX).unwrap();
             assert!(pieces.iter().flat_map(|it| it.rows.clone()).eq(0..count));
             seen.extend(pieces.iter().map(|it| it.rows.len()));
         }

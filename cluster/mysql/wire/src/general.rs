@@ -140,12 +140,15 @@ impl<'a> Reader<'a> {
             }
             self.tokens = ahead;
         }
+        // A REPLACE refuses a NULL that is written, also for a primary of an earlier release.
+        let replaces = self.shape.starts_with(['R', 'r']);
         let mut stays = vec![false; self.taken.len()];
         for cells in &columns {
             // A column without values may be that of the ids, which the plan then knows to be made.
             let is_empty = cells.iter().all(|at| self.taken[*at].value == Value::Null);
-            for at in cells.iter().filter(|_| is_empty) {
-                stays[*at] = &self.shape[self.taken[*at].place.clone()] != "?";
+            for at in cells.iter().filter(|_| is_empty || replaces) {
+                let cell = &self.taken[*at];
+                stays[*at] = cell.value == Value::Null && &self.shape[cell.place.clone()] != "?";
             }
             if count > 1 && !is_empty {
                 self.make_uniform(cells);

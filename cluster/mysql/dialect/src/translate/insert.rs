@@ -29,6 +29,7 @@ impl Writer<'_> {
         check_form(insert)?;
         let table = self.table(name)?.clone();
         self.watch_keys(&table);
+        self.written.replaces = insert.replace_into;
         self.upsert.reads_new_id = reads_new_id(&table, insert);
         let columns = self.insert_columns(&table, insert)?;
         let carried = self.with_carried_sums(insert, &bare(name), &columns);
@@ -252,6 +253,11 @@ impl Writer<'_> {
                 return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));
             }
             let mut values = self.row(table, columns, row, manner)?;
+            if self.written.replaces && !manner.forgives_null {
+                for (column, value) in columns.iter().zip(&mut values) {
+                    self.refuse_null(column, value);
+                }
+            }
             ids.push(id_at.map_or(Sql::null(), |at| values[at].clone()));
             let mut named = columns.iter();
             values.retain(|_| named.next().filter(is_given).is_some());
@@ -273,6 +279,16 @@ impl Writer<'_> {
         let source = compose("VALUES {}", &[&texts.joined(", ")]);
         let rows = self.with_generated(table, Rows { names, source }, strict)?;
         Ok((rows, Ids::Listed(ids)))
+    }
+
+    /// Makes a value of a REPLACE fail if it is NULL and must not be. The engine would store the column's default.
+    fn refuse_null(&mut self, column: &ColumnDefinition, value: &mut Sql) {
+        let is_known = value.is_null() || value.as_number().is_some();
+        if !(is_known || column.nullable || column.auto_increment) && self.has_newest_functions() {
+            let error = errors::BAD_NULL.text(&format!("Column '{}' cannot be null", column.name));
+            let error = self.bind_value(error);
+            *value = compose("coalesce({}, mysql_warn(NULL, {}, 1))", &[value, &error]);
+        }
     }
 
     fn row(
@@ -404,7 +420,10 @@ impl Writer<'_> {
                 ..output
             };
             self.note_nul(column, &typed, true);
-            let value = self.fitted(column, &typed, manner)?;
+            let mut value = self.fitted(column, &typed, manner)?;
+            if self.written.replaces && strict {
+                self.refuse_null(column, &mut value);
+            }
             if column.auto_increment && !is_null {
                 ids = match kind.flags & flags::AUTO_INCREMENT {
                     0 => Ids::Selected(compose(

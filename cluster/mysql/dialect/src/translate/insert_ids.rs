@@ -15,7 +15,7 @@ use super::Writer;
 
 /// Each row that is returned is compared with all ids of the statement. With more parameters than this
 /// for ids, and no NULL or DEFAULT among them, the first row speaks for all.
-const COMPARED_MAX: usize = 256;
+pub const COMPARED_MAX: usize = 256;
 
 /// What the rows of an INSERT hold for the AUTO_INCREMENT column.
 pub(super) enum Ids {

@@ -38,6 +38,8 @@ pub(super) struct Written {
     pub is_update_ignore: bool,
     /// The statement takes its rows one by one even if it runs no stored program.
     pub takes_rows: bool,
+    /// It is a REPLACE that writes all of its rows at once.
+    pub replaces: bool,
     /// A parameter holds a NUL.
     pub binds_nul: bool,
     /// The columns that may be given text with a NUL.

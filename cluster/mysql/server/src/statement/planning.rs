@@ -221,7 +221,10 @@ impl Execution<'_> {
         if let Some(it) = general.flatten() {
             let made = (self.plan_with(definitions, &it.shape, &it.values, &it.contents)).await;
             // A refusal may be about a parameter, or quote the text.
-            if matches!(made.plan, Plan::Run(_)) || made.outline.by_row.is_some() {
+            let runs = matches!(made.plan, Plan::Run(_)) || made.outline.by_row.is_some();
+            // The plan of the written form tells the rows that ask for an id from the others.
+            let first_id = made.id_that_speaks_for_all();
+            if runs && first_id.is_none_or(|at| it.contents[at] == Some(Content::Positive)) {
                 return (made, Some(it));
             }
         }

@@ -14,7 +14,7 @@ use tidegate_mysql_dialect::{
     Answers, Column, MysqlError, Place, Plan, Step, Table, Temporary, Translation,
 };
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_wire::bulk::{optional_pieces, pieces};
+use tidegate_mysql_wire::bulk::pieces;
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::SessionCommand;
@@ -75,12 +75,7 @@ impl Execution<'_> {
         given: &[Value],
     ) -> Result<Answer, MysqlError> {
         if let Some(pieces) = pieces(shape, given.len()) {
-            return Box::pin(self.in_pieces(schema, &pieces, given, false)).await;
-        }
-        if let Some(pieces) = optional_pieces(shape, given.len())
-            && Box::pin(self.may_cut(schema, &pieces, given)).await
-        {
-            return Box::pin(self.in_pieces(schema, &pieces, given, true)).await;
+            return Box::pin(self.in_pieces(schema, &pieces, given)).await;
         }
         let (mut plan, general) = self
             .general_plan_for(&schema.definitions, shape, given)
