@@ -38,6 +38,8 @@ pub(crate) struct Start {
     pub(crate) journal: Journal,
     /// To be served before the steps in the channel.
     pub(crate) next: Option<Step>,
+    /// The steps that it has served or passed over, on all of its threads.
+    pub(crate) steps_served: u64,
 }
 
 /// The transaction's end of the link.
@@ -76,6 +78,7 @@ pub(crate) fn pair(
         inbox,
         journal,
         next: None,
+        steps_served: 0,
     };
     (OpenTransaction { link }, Box::new(start))
 }
@@ -91,8 +94,8 @@ impl OpenTransaction {
     /// Sends a step, or gives the suspended transaction with it, for the writer. When it has ended, tells why.
     pub(crate) fn send(&self, step: Step) -> Result<Option<Box<Start>>> {
         let mut suspended = self.link.lock_suspended();
+        self.link.loan.note_step();
         let Some(mut start) = suspended.take() else {
-            self.link.loan.note_step();
             let sent = self.link.steps.send(step);
             return sent.map(|()| None).map_err(|_| self.why_ended());
         };
@@ -190,7 +193,9 @@ impl Start {
         let link = self.inbox.link.clone();
         let mut suspended = link.lock_suspended();
         let matters = |step: &Step| !matches!(step, Step::Wanted | Step::Evict);
-        self.next = self.inbox.steps.try_iter().find(matters);
+        let steps = self.inbox.steps.try_iter();
+        let mut steps = steps.inspect(|step| self.steps_served += u64::from(!matters(step)));
+        self.next = steps.find(matters);
         if self.next.is_some() {
             return Some(self);
         }

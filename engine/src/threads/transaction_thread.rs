@@ -42,13 +42,14 @@ pub(crate) fn serve(
         inbox,
         journal,
         next,
+        steps_served,
     } = &mut *start;
     let transaction = Transaction::new(shared, connection, inbox.holder.id, inbox.foreign_keys);
     let mut life = Life {
         shared,
         inbox,
         since: Instant::now(),
-        steps_served: 0,
+        steps_served: *steps_served,
         dump: None,
         unsent: None,
         transaction: Suspendable::new(shared, inbox.holder, transaction, journal),
@@ -57,6 +58,7 @@ pub(crate) fn serve(
     while goes_on && !life.transaction.journal().is_suspended {
         goes_on = life.serve_one();
     }
+    *steps_served = life.steps_served;
     let connection = life.transaction.into_connection();
     if goes_on {
         shared.park(start);

@@ -71,6 +71,7 @@ impl Loan {
         let Some(lent) = slot.take_if(|it| is_next(it) && it.may_run(shared, &step.request)) else {
             return Offered::Declined(step);
         };
+        shared.locks.count("statement_on_loan");
         let started = Instant::now();
         let (mut lent, outcome, is_writing) = at_disk(shared.options.reads_here, || {
             on_this_thread(shared, || lent.run(shared, step.request))
