@@ -55,7 +55,7 @@ PARTS = {
     "sysbench": Part(
         "",
         "The next figures are medians too. In a ratio to SQLite, a time under 2 ms counts as 2 ms.",
-        "bench/speed/speed.py $DAEMON --only lag bulk sysbench {}",
+        "bench/speed/speed.py $DAEMON --only lag bulk sysbench dump trigger tpcc {}",
         "--rounds 3",
         "--rounds 1 --seconds 1 --rows 1000",
         needs="tidegate-bench sysbench mariadbd",
