@@ -102,6 +102,12 @@ pub fn pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
     cut(shape, values, VALUES_MAX, SHAPE_BYTES_MAX).filter(|pieces| pieces.len() > 1)
 }
 
+/// Returns true for an INSERT or a REPLACE that ends with its rows behind VALUES.
+#[doc(hidden)]
+pub fn is_plain_list(shape: &str) -> bool {
+    List::of(shape).is_some_and(|list| list.end.is_empty())
+}
+
 /// A row behind VALUES.
 #[derive(Debug, Clone)]
 struct Row {

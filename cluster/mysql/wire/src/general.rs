@@ -279,7 +279,10 @@ impl<'a> Reader<'a> {
                 bytes[end..].trim_ascii_start(),
                 [b'+' | b'-' | b'*' | b'/' | b'%', ..]
             );
+        // The translator knows that a zero has no sign only of a constant.
+        let is_signed_zero = number.is_zero() && bytes[..at].trim_ascii_end().ends_with(b"-");
         if is_operand
+            && !is_signed_zero
             && !is_exponent(&bytes[..at])
             && let Some((value, content)) = number.typed()
         {
@@ -380,14 +383,16 @@ impl<'a> Number<'a> {
             .get(length)
             .is_none_or(|it| !is_word(*it) && *it != b'.');
         let is_usual = whole == 1 || (whole > 1 && bytes[sign] != b'0');
-        // A zero has no sign.
-        let is_signed_zero =
-            sign == 1 && bytes[1..length].iter().all(|it| matches!(it, b'0' | b'.'));
-        (is_ended && is_usual && !is_signed_zero).then(|| Self {
+        let number = Self {
             text: &shape[at..at + length],
             whole,
             scale,
-        })
+        };
+        (is_ended && is_usual && !(sign == 1 && number.is_zero())).then_some(number)
+    }
+
+    fn is_zero(&self) -> bool {
+        self.text.bytes().all(|it| matches!(it, b'-' | b'0' | b'.'))
     }
 
     /// Returns it as a whole cell of a row.

@@ -275,8 +275,11 @@ impl Router<'_> {
         }
         if !self.transaction.is_pinned() || (!is_there && (binds || mentions.catalogue)) {
             // A snapshot is taken at once, so it needs the database before any table does.
-            let takes_snapshot =
-                is(&["START"]) && each_word(&statement.shape).any(|it| it.is("SNAPSHOT"));
+            let takes_snapshot = is(&["START"])
+                && matches!(
+                    SessionCommand::read(statement),
+                    Ok(Some(SessionCommand::Begin { snapshot: true, .. }))
+                );
             let server = self
                 .server_for(name.as_deref(), &mentions, binds, takes_snapshot)
                 .await?;

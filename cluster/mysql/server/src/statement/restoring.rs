@@ -9,6 +9,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Level;
 use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definition::LOOSE_ATTRIBUTE;
+use tidegate_mysql_wire::bulk::is_plain_list;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::words::{each_word, words};
@@ -42,7 +43,7 @@ impl<'a> Rows<'a> {
 
     /// False for a query or an upsert, which no dump has.
     fn are_listed(&self) -> bool {
-        !each_word(self.rest).any(|it| it.is("SELECT") || it.is("TABLE") || it.is("UPDATE"))
+        is_plain_list(&format!("INSERT {}", self.rest))
     }
 }
 
