@@ -6,6 +6,7 @@ mod chain;
 mod data;
 mod foreign_keys;
 mod formats;
+mod generated;
 mod quarantine;
 mod rejoin;
 mod schema;

@@ -414,7 +414,8 @@ async fn under_read_committed_writes_and_locking_reads_do() {
     assert!(judge(&[Some(Isolation::ReadCommitted)]).await > 0);
 }
 
-#[tokio::test]
+/// With several threads in the runtime, statements also run on loan.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_kinds_of_transactions_run_side_by_side() {
     let concurrent = [
         Some(Isolation::Serializable),

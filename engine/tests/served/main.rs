@@ -13,6 +13,7 @@ mod kill;
 mod large_writes;
 mod lease;
 mod limits;
+mod loans;
 mod locks;
 mod overlap;
 mod plans;
