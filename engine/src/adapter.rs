@@ -139,7 +139,7 @@ pub struct Connection {
     guard: Opaque<Option<Arc<Guard>>>,
     remembered: Option<Remembered>,
     /// The AUTOINCREMENT counters as it read them last.
-    pub(crate) counters: Opaque<crate::batch::counters::Counters>,
+    pub(crate) counters: Opaque<crate::counter_list::Counters>,
     schemas: Opaque<Arc<SchemaVersions>>,
     /// The version that `schemas` has of this connection's open transaction.
     own_schema: Option<i64>,

@@ -44,6 +44,7 @@ pub mod codec;
 mod collation;
 pub mod compaction;
 mod corrections;
+mod counter_list;
 pub mod damage;
 mod defaults;
 pub mod disk;

@@ -4,6 +4,7 @@
 //! the thread: the pass of the read gate, the time limits, errors and the end. Any step that is sent to it, also for a
 //! checkpoint or a kill, ends the loan at once; the thread then waits at most for the read that is running.
 
+use std::any::Any;
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,14 +18,13 @@ use crate::threads::cancel::Cancel;
 use crate::threads::facts::Facts;
 use crate::threads::inline_reads::PARAMETER_BYTES_MAX;
 use crate::threads::statement::{self, RunLimits, Statement};
-use crate::threads::writing_loan::LentWriting;
 
 /// Where a transaction's thread leaves its connection for the session.
 #[derive(Default)]
 pub(crate) struct Loan {
     lent: Mutex<Option<Lent>>,
-    /// See [`writing_loan`](super::writing_loan).
-    pub(super) writing: Mutex<Option<LentWriting>>,
+    /// A writing transaction, whose type only `writing_loan` knows: that depends on the engine, which holds this.
+    pub(super) writing: Mutex<Option<Box<dyn Any + Send>>>,
     steps_sent: AtomicU64,
 }
 

@@ -144,7 +144,7 @@ impl<'a> Suspendable<'a> {
     /// Lends all of a writing transaction to its session. Nothing may be asked of it before [`Self::take_back_writing`].
     pub(crate) fn lend_writing(&mut self, loan: &Loan, steps_served: u64) {
         let empty = Journal::new(self.journal.isolation, false, self.shared.locks.charge());
-        *loan.lock_writing() = Some(LentWriting {
+        loan.put_writing(LentWriting {
             holder: self.holder,
             transaction: self.transaction.detach(),
             journal: std::mem::replace(self.journal, empty),
@@ -159,7 +159,7 @@ impl<'a> Suspendable<'a> {
         &mut self,
         loan: &Loan,
     ) -> (Option<Instant>, Option<Unsettled>) {
-        let lent = (loan.lock_writing().take()).expect("a statement has panicked on loan");
+        let lent = loan.take_writing();
         self.transaction = Transaction::of(self.shared, lent.transaction);
         *self.journal = lent.journal;
         (lent.last_run, lent.unsettled)

@@ -7,7 +7,7 @@
 //! statement that has ended or suspended the transaction.
 
 use std::cell::Cell;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::{Handle, RuntimeFlavor};
@@ -57,9 +57,16 @@ pub(crate) enum Offered {
 }
 
 impl Loan {
+    /// For the thread.
+    pub(super) fn put_writing(&self, lent: LentWriting) {
+        *self.writing.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(lent));
+    }
+
     /// For the thread. Waits for a statement that is running.
-    pub(super) fn lock_writing(&self) -> MutexGuard<'_, Option<LentWriting>> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn take_writing(&self) -> LentWriting {
+        let mut slot = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let lent = slot.take().and_then(|it| it.downcast().ok());
+        *lent.expect("a statement has panicked on loan")
     }
 
     /// Runs a statement, if the transaction is lent and the statement may run here.
@@ -67,8 +74,11 @@ impl Loan {
         let Ok(mut slot) = self.writing.try_lock() else {
             return Offered::Declined(step);
         };
-        let is_next = |it: &mut LentWriting| it.steps_served == self.steps_sent();
-        let Some(lent) = slot.take_if(|it| is_next(it) && it.may_run(shared, &step.request)) else {
+        let may_run = |it: &LentWriting| {
+            it.steps_served == self.steps_sent() && it.may_run(shared, &step.request)
+        };
+        let lent = slot.take_if(|it| it.downcast_ref().is_some_and(may_run));
+        let Some(lent) = lent.and_then(|it| it.downcast::<LentWriting>().ok()) else {
             return Offered::Declined(step);
         };
         shared.locks.count("statement_on_loan");
@@ -79,10 +89,10 @@ impl Loan {
         let ended = *lent.last_run.insert(Instant::now());
         if !is_writing {
             lent.unsettled = Some((outcome, step.respond));
-            *slot = Some(lent);
+            *slot = Some(Box::new(lent));
             return Offered::Unsettled;
         }
-        *slot = Some(lent);
+        *slot = Some(Box::new(lent));
         let reply = StepReply {
             outcome,
             open: true,

@@ -1,4 +1,4 @@
-"""Requires each case of plans.py to give all the answers of MariaDB, or all those of MySQL 8. See README.md."""
+"""Requires each case of warmed_plans.py to give all the answers of MariaDB, or all those of MySQL 8. See README.md."""
 
 import sys
 from collections import Counter
@@ -11,7 +11,7 @@ from harness.cases import require_compared
 from harness.copies import checked_pair
 from harness.mysql import MYSQL8, MySql8, mariadb
 from harness.sizes import repeat, seeds, sized
-from plans import case
+from warmed_plans import case
 from scripts import Clients
 
 Answers = list[list[str]]
