@@ -11,8 +11,8 @@ from harness.cases import require_compared
 from harness.copies import checked_pair
 from harness.mysql import MYSQL8, MySql8, mariadb
 from harness.sizes import repeat, seeds, sized
-from warmed_plans import case
 from scripts import Clients
+from warmed_plans import case
 
 Answers = list[list[str]]
 # The copies are checked in about so many cases, before their table is dropped.
