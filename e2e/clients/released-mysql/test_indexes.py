@@ -12,7 +12,8 @@ with checked_pair("--ack=0", program=sys.argv[1]) as copies:
     primary, replica = copies
     with Hrana(primary.client_port) as session:
         session.script(
-            "CREATE TABLE t (a, b)",
+            # A replica cannot change a UNIQUE column in place, so it deletes the row and needs the index.
+            "CREATE TABLE t (a, b UNIQUE)",
             "INSERT INTO t VALUES (1, 1), (2, 2)",
             "CREATE TABLE u (a, b)",
             "CREATE INDEX by_day ON u (julianday(a))",
@@ -21,7 +22,7 @@ with checked_pair("--ack=0", program=sys.argv[1]) as copies:
             "CREATE INDEX quoted ON v (json_quote(a))",
             "INSERT INTO v VALUES (json_array(1))",
             "CREATE INDEX by_id ON t (a) WHERE rowid > 1",
-            "UPDATE t SET b = 5",
+            "UPDATE t SET b = b + 4",
         )
     wait_for("the replica to stall", lambda: replica.status()["stalled"])
     for node in copies:
@@ -48,8 +49,8 @@ with checked_pair("--ack=0", program=sys.argv[1]) as copies:
             "UPDATE u SET a = NULL WHERE a = 'now'",
             "CREATE INDEX by_day ON u (julianday(a))",
             "CREATE INDEX quoted ON v (json_quote(a))",
-            "UPDATE t SET b = b + 1",
+            "UPDATE t SET b = b + 10",
         )
-        assert session.run("SELECT sum(b) FROM t") == [(12,)]
+        assert session.run("SELECT sum(b) FROM t") == [(31,)]
     run_command(primary, "backup", "base", primary.url)
 print("the indexes of 0.4.0 are gone, and all copies are sound")

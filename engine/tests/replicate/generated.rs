@@ -114,7 +114,6 @@ fn table(number: usize) -> String {
 }
 
 fn count_somewhere(draw: &mut Draw, primary: &mut Primary) {
-    // The last tables get most rows, so that a replica moves their counters.
     let name = table(TABLES - 1 - [draw.below(2), draw.below(TABLES)][draw.below(4) / 3]);
     let large = 1_i64 << draw.below(40);
     let script = match draw.below(16) {
@@ -140,10 +139,17 @@ fn count_somewhere(draw: &mut Draw, primary: &mut Primary) {
     primary.script(&script).unwrap();
     // A counter that is a text leaves all of them to a query, until it is a number again.
     if draw.below(4) == 0 {
-        let numbers = "UPDATE sqlite_sequence SET seq = 0 + seq WHERE typeof(seq) = 'text'";
-        primary.run(numbers).unwrap();
+        primary.run(AS_NUMBERS).unwrap();
     }
     primary.run("INSERT INTO plain VALUES (2)").unwrap();
+}
+
+const AS_NUMBERS: &str = "UPDATE sqlite_sequence SET seq = 0 + seq WHERE typeof(seq) = 'text'";
+
+/// A replica moves a counter only after many rows, between which its list of counters must stay.
+fn count_calmly(primary: &mut Primary) {
+    let insert = format!("INSERT INTO {}(v) VALUES (NULL)", table(TABLES - 1));
+    primary.script(&format!("{AS_NUMBERS}\n{insert}")).unwrap();
 }
 
 #[test]
@@ -164,8 +170,11 @@ fn counters_are_equal_after_each_batch_a_failover_and_a_restore() {
         let mut copies = Copies::of(&primary.store, dir.path()).unwrap();
         let mut has_moved = false;
         for term in 0..2 {
-            for _ in 0..150 {
-                count_somewhere(&mut draw, &mut primary);
+            for step in 0..150 {
+                match step {
+                    40..90 => count_calmly(&mut primary),
+                    _ => count_somewhere(&mut draw, &mut primary),
+                }
                 if draw.below(4) > 0 {
                     replica.follow(&primary.store).unwrap();
                     assert_eq!(counters(&replica), counters_of(&mut primary));
