@@ -3,6 +3,7 @@
 
 mod changes;
 mod databases;
+mod effort;
 mod locks;
 mod memory;
 mod out;
@@ -234,6 +235,7 @@ impl Collector for Scrape {
         replication::write(&mut out, &self.status)?;
         if self.is_of_node {
             changes::write(&mut out)?;
+            effort::write(&mut out)?;
             sync::write(&mut out, &self.mirrors)?;
         }
         if let Some(setup) = &self.setup {

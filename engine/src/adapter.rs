@@ -92,6 +92,7 @@ use std::time::Duration;
 use turso_core as tc;
 
 use crate::budget::CacheShare;
+use crate::effort;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{Parameters, Tracing};
@@ -223,6 +224,7 @@ impl Database {
             .to_str()
             .ok_or_else(|| Error::Io(format!("{} is not UTF-8", path.display())))?;
         let (log, schemas) = (Log::of(path), Arc::<SchemaVersions>::default());
+        effort::OPENINGS.raise();
         let inner = contain(|| {
             let io: Arc<dyn tc::IO> = Arc::new(Disk::new(path)?);
             let options = tc::OpenOptions::new(Arc::new(resolution::OwnDialect::new()?));
@@ -262,6 +264,7 @@ impl Database {
     pub fn connect(&self) -> Result<Connection> {
         let inner = contain(|| self.inner.connect(tc::ConnectOpts::new()))?;
         inner.wal_auto_actions_disable();
+        effort::CONNECTIONS.raise();
         Ok(Connection {
             cache_share: None,
             inner: Opaque::new(inner),

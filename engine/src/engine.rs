@@ -33,6 +33,7 @@ use crate::result::Head;
 use crate::stats::Stats;
 use crate::store::high_water::HighWater;
 use crate::store::lost_files::OpenFiles;
+use crate::store::summary::{COMPARES, Step};
 use crate::store::{Store, Synchronous};
 use crate::tenant::Tenant;
 use crate::threads::cancel::Reason;
@@ -102,7 +103,7 @@ impl Engine {
         store.guard().update(|it| it.syncs_commits = syncs_commits);
         let mut kept = store.kept_reader()?;
         let connection = &mut *kept;
-        let facts = CurrentFacts::read(connection)?;
+        let facts = CurrentFacts::read(connection, tenant.is_some())?;
         if table_exists(connection, names::STATISTICS_TABLE)? {
             tracing::info!(
                 "queries are planned by the statistics of an imported file, which are never updated and can make \
@@ -185,10 +186,7 @@ impl Engine {
             self.shared
                 .fail("a commit that was offered to the replicas has failed".to_owned());
         }
-        let filled = defaults::fill(&mut connection)?;
-        if filled > 0 {
-            tracing::info!(rows = filled, "wrote the defaults that short rows lacked");
-        }
+        self.fill_defaults(&mut connection)?;
         self.shared.publish(logged::head(&mut connection)?);
         self.shared.publish_floor(meta::floor(&mut connection)?);
         self.shared.facts.refresh(&mut connection)?;
@@ -205,6 +203,21 @@ impl Engine {
         self.writer.get_or_init(|| writer);
         self.shared.overlap.marker.lead();
         self.shared.set_role(Role::Primary);
+        Ok(())
+    }
+
+    fn fill_defaults(&self, connection: &mut Connection) -> Result<()> {
+        let summary = &self.shared.store.summary;
+        let is_filled = summary.has(Step::Defaults, connection.schema_version()?);
+        if is_filled && !COMPARES {
+            return Ok(());
+        }
+        let rows = defaults::fill(connection)?;
+        if rows > 0 {
+            assert!(!is_filled, "a stale summary");
+            tracing::info!(rows, "wrote the defaults that short rows lacked");
+        }
+        summary.note(Step::Defaults, connection.schema_version()?);
         Ok(())
     }
 
@@ -291,7 +304,7 @@ impl Engine {
 
     /// Why nothing that this node writes would be there after a restart, if that is so: another process
     /// removed, moved or replaced its files. Then it commits nothing; reads go on. Known within half
-    /// a second.
+    /// a second, unless the process has many named databases open and this one is idle.
     pub fn lost_files(&self) -> Option<String> {
         self.shared.files.lost()
     }
@@ -364,13 +377,19 @@ impl Engine {
     /// The floor of the node that this one follows; zero until it was told. A replica keeps
     /// as much of the log as its source does, so that it can take its place.
     pub fn source_floor(&self) -> Seq {
-        Seq::new(self.shared.source_floor.load(Ordering::Acquire))
+        *self.shared.source_floor.borrow()
+    }
+
+    /// Follows [`Self::source_floor`].
+    #[doc(hidden)]
+    pub fn source_floors(&self) -> watch::Receiver<Seq> {
+        self.shared.source_floor.subscribe()
     }
 
     /// Notes what the source says of its floor.
     pub fn note_source_floor(&self, floor: Seq) {
         let told = &self.shared.source_floor;
-        told.store(floor.get(), Ordering::Release);
+        told.send_if_modified(|told| std::mem::replace(told, floor) != floor);
     }
 
     /// Trims one chunk of the log, up to `up_to` at most, between two groups of the writer or
@@ -435,6 +454,12 @@ impl Engine {
     /// Changes with each commit that changes the schema, also on a replica that applies it.
     pub fn schema_version(&self) -> i64 {
         self.shared.facts.get().version()
+    }
+
+    /// The receiver changes after [`Self::schema_version`] has.
+    #[doc(hidden)]
+    pub fn schema_changes(&self) -> watch::Receiver<()> {
+        self.shared.facts.replaced.subscribe()
     }
 
     /// A feature of the schema that a node of version 0.1.0 cannot use.

@@ -48,6 +48,8 @@ mod counter_list;
 pub mod damage;
 mod defaults;
 pub mod disk;
+#[doc(hidden)]
+pub mod effort;
 pub mod ending;
 pub mod engine;
 #[doc(hidden)]

@@ -46,6 +46,7 @@ use crate::log::view::read_head;
 use crate::opaque::Opaque;
 use crate::progress::Progress;
 use crate::schema::{declared, spelling, texts};
+use crate::store::summary::{COMPARES, Step, Summary};
 use crate::sums::findings::{self, Kind};
 use crate::sums::guard::Guard;
 use crate::sums::opening::{self, Opened};
@@ -58,6 +59,7 @@ pub mod high_water;
 mod kept_reader;
 pub(crate) mod lost_files;
 pub mod staging;
+pub(crate) mod summary;
 
 /// Version of the internal tables. A directory of another version is not opened.
 pub const FORMAT_VERSION: i64 = 1;
@@ -106,6 +108,8 @@ pub struct Store {
     capture: OnceLock<CaptureSetting>,
     /// Dropped after the database, whose files it seals.
     sums: Opaque<Opened>,
+    /// Dropped after those, and so with the file's last seal.
+    pub(crate) summary: Summary,
     /// Dropped last: the lock outlives the database.
     _lock: File,
 }
@@ -123,27 +127,66 @@ impl Store {
         let is_new = !dir.join(DATABASE_FILE).exists();
         let previous = last_opening(dir);
         let (store, connection) = Self::open_file(dir, synchronous, cache_kib)?;
-        let connection = store.configured(connection)?.for_session(false);
+        store.prepare(connection, synchronous, is_new, &previous)
+    }
+
+    /// Readies a file that was just opened. `previous` describes the opening before.
+    fn prepare(
+        self,
+        connection: Connection,
+        synchronous: Synchronous,
+        is_new: bool,
+        previous: &str,
+    ) -> Result<Self> {
+        let mut connection = self.configured(connection)?.for_session(false);
         if synchronous == Synchronous::Full {
-            store.settle_log()?;
+            self.settle_log()?;
         }
-        let connection = Self::prepare_internal_tables(connection)?;
-        if is_new {
-            // The names of the files, and that of the directory, before anything in them is answered for.
-            sync_dir(dir)?;
-            let parent = dir
-                .canonicalize()
-                .ok()
-                .and_then(|dir| Some(dir.parent()?.to_owned()));
-            parent.map_or(Ok(()), |parent| sync_dir(&parent))?;
+        if self.guard().damage_kind().is_some() {
+            self.summary.forget();
         }
-        let mut store = store.with_right_indexes(connection, &previous)?;
+        let mut store = if !is_new && self.is_repaired(&mut connection, previous)? {
+            self.kept.adopt(connection);
+            self
+        } else {
+            Self::prepare_internal_tables(&mut connection)?;
+            let has_names = complete_names(&mut connection)?;
+            if is_new {
+                self.sync_names()?;
+            }
+            self.with_right_indexes(connection, previous, has_names)?
+        };
         if store.caches.is_some() {
             let unpooled = store.kept_reader()?.unpool();
             *store.unpooled = Some(unpooled);
         }
         store.guard().is_starting.store(false, Ordering::Relaxed);
         Ok(store)
+    }
+
+    /// Returns whether the summary spares this opening its repairs.
+    fn is_repaired(&self, connection: &mut Connection, previous: &str) -> Result<bool> {
+        let is_repaired = self
+            .summary
+            .has(Step::Repairs, connection.schema_version()?);
+        if is_repaired && COMPARES {
+            Self::prepare_internal_tables(connection)?;
+            complete_names(connection)?;
+            corrections::weights::adopt_weights(connection)?;
+            let finds_nothing = Recheck::of(connection, previous)?.is_none();
+            assert!(
+                finds_nothing && connection.total_changes() == 0,
+                "a stale summary"
+            );
+        }
+        Ok(is_repaired)
+    }
+
+    /// Syncs the names of new files, and that of the directory, before anything in them is answered for.
+    fn sync_names(&self) -> Result<()> {
+        sync_dir(&self.dir)?;
+        let absolute = self.dir.canonicalize().ok();
+        (absolute.as_deref().and_then(Path::parent)).map_or(Ok(()), sync_dir)
     }
 
     /// Opens a database that was closed in order, to check it. Internal tables that it lacks are not made.
@@ -159,7 +202,7 @@ impl Store {
         let lock = lock_dir(dir)?;
         staging::complete(dir)?;
         staging::remove_incoming(dir)?;
-        let path = dir.join(DATABASE_FILE);
+        let (path, summary) = (dir.join(DATABASE_FILE), Summary::take(dir));
         // A copy that is being prepared is also written without the engine. It gets its sums when it is installed.
         let sums = match staging::is_staging(dir) {
             true => Opened(Guard::without_sums(&path)),
@@ -183,6 +226,7 @@ impl Store {
             gate: Arc::new(ReadGate::new()),
             turn: Arc::default(),
             capture: OnceLock::new(),
+            summary,
             _lock: lock,
         };
         Ok((store, connection))
@@ -232,14 +276,13 @@ impl Store {
     /// Opens a directory that holds a database of ours and nothing else yet, so that a file
     /// without internal tables is an error and not a new database.
     pub(crate) fn open_received(dir: &Path) -> Result<Self> {
-        let (_, mut connection) = spelling::open(&dir.join(DATABASE_FILE))?;
-        let ours = table_exists(&mut connection, names::META_TABLE)?;
-        drop(connection);
-        if ours {
-            Self::open(dir)
-        } else {
-            Err(Error::Format("the file is not a Tidegate database".into()))
+        let previous = last_opening(dir);
+        let (store, mut connection) = Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT)?;
+        if !table_exists(&mut connection, names::META_TABLE)? {
+            drop(connection);
+            return Err(Error::Format("the file is not a Tidegate database".into()));
         }
+        store.prepare(connection, Synchronous::Full, false, &previous)
     }
 
     /// For a copy that a crash makes garbage anyway: neither commits nor checkpoints wait for its pages to reach the disk.
@@ -389,10 +432,19 @@ impl Store {
     }
 
     /// Rebuilds what an earlier release or another machine has written into indexes.
-    fn with_right_indexes(mut self, mut connection: Connection, previous: &str) -> Result<Self> {
+    fn with_right_indexes(
+        mut self,
+        mut connection: Connection,
+        previous: &str,
+        has_names: bool,
+    ) -> Result<Self> {
         corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
         if self.caches.is_some() && matches!(recheck, Ok(None)) {
+            if has_names {
+                self.summary
+                    .note(Step::Repairs, connection.schema_version()?);
+            }
             // The opening of a named database goes on with short reads.
             self.kept.adopt(connection);
             return Ok(self);
@@ -422,14 +474,14 @@ impl Store {
     }
 
     /// Creates the internal tables of a new file, or checks the version of an old one.
-    fn prepare_internal_tables(mut connection: Connection) -> Result<Connection> {
-        if table_exists(&mut connection, names::META_TABLE)? {
-            check_format(&mut connection)?;
+    fn prepare_internal_tables(connection: &mut Connection) -> Result<()> {
+        if table_exists(connection, names::META_TABLE)? {
+            check_format(connection)?;
             // The first directories were made without it.
-            if !table_exists(&mut connection, names::ANSWERS_TABLE)? {
+            if !table_exists(connection, names::ANSWERS_TABLE)? {
                 connection.execute(&answers_table(), &[])?;
             }
-            return complete_names(&mut connection).map(|()| connection);
+            return Ok(());
         }
         connection.in_transaction(|connection| {
             for statement in internal_tables() {
@@ -440,8 +492,7 @@ impl Store {
                 crate::log::meta::note_mysql_duty(connection, &object.sql)?;
             }
             corrections::adopt(connection)
-        })?;
-        complete_names(&mut connection).map(|()| connection)
+        })
     }
 }
 
@@ -454,14 +505,14 @@ fn is_well_formed(path: &Path) -> bool {
     matches!(checked, Ok(None) | Err(Error::Sql { .. } | Error::Fatal(_)))
 }
 
-/// Reads go on after a restart on a full disk; the names are completed at the next.
-fn complete_names(connection: &mut Connection) -> Result<()> {
+/// Reads go on after a restart on a full disk; the names are completed at the next. Returns false in that case.
+fn complete_names(connection: &mut Connection) -> Result<bool> {
     match declared::complete(connection) {
         Err(Error::NoSpace(message)) => {
             tracing::warn!(%message, "no disk space to record declared names: some are shown in lower case");
-            Ok(())
+            Ok(false)
         }
-        outcome => outcome,
+        outcome => outcome.map(|()| true),
     }
 }
 

@@ -33,6 +33,8 @@
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::statement_gate`.
 
 mod action_triggers;
+#[doc(hidden)]
+pub mod alike;
 mod altered_columns;
 pub mod arrow_paths;
 mod buffers;

@@ -39,14 +39,24 @@ impl SchemaFacts {
             facts.respell(facts.tables.clone().keys(), &schema.declared_tables);
             return Ok(facts);
         };
-        let (mut facts, tables) = self.with_changes(&rows).unwrap_or_else(|| {
+        let (facts, tables) = self.with_changes(&rows).unwrap_or_else(|| {
             let facts = self.followed_by(texts(Vec::from_iter(rows.backwards()).into_iter().rev()));
             let tables = facts.tables.keys().cloned().collect();
             (facts, tables)
         });
-        facts.respell(&tables, &connection.declared_tables(&tables)?);
-        (facts.version, facts.rows) = (rows.version, Some(rows));
-        Ok(facts)
+        facts.of_database(connection, rows, &tables)
+    }
+
+    /// Adds what the texts of these rows do not tell: their version, and how these tables were declared.
+    pub(super) fn of_database(
+        mut self,
+        connection: &mut impl SchemaSource,
+        rows: SchemaRows,
+        tables: &BTreeSet<String>,
+    ) -> Result<Self> {
+        self.respell(tables, &connection.declared_tables(tables)?);
+        (self.version, self.rows) = (rows.version, Some(rows));
+        Ok(self)
     }
 
     /// From the texts of the schema table, in its order.
@@ -163,7 +173,7 @@ impl SchemaFacts {
     }
 
     /// The facts of a whole schema.
-    fn followed_by<'t>(&self, texts: impl Iterator<Item = (&'t str, &'t str)>) -> Self {
+    pub(super) fn followed_by<'t>(&self, texts: impl Iterator<Item = (&'t str, &'t str)>) -> Self {
         let tables = self.stored.keys().filter(|table| *table != OTHERS);
         let mut facts = Self {
             samples: self.samples.clone(),
@@ -283,7 +293,7 @@ impl SchemaFacts {
 }
 
 /// The names and statements of the users' objects among these.
-fn texts<'r>(
+pub(super) fn texts<'r>(
     rows: impl Iterator<Item = &'r SchemaRow>,
 ) -> impl Iterator<Item = (&'r str, &'r str)> {
     rows.filter(|row| names::is_user(&row.table))

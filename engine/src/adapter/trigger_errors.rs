@@ -19,6 +19,7 @@ use crate::error::Result;
 impl Connection {
     /// Prepares a statement that fails when one of its triggers does.
     pub(super) fn prepare_anew(&mut self, sql: &str) -> Result<tc::Statement> {
+        crate::effort::COMPILATIONS.raise();
         let is_reindex = first_word(sql).eq_ignore_ascii_case("REINDEX");
         let statement = match is_reindex {
             true => reindex::prepare(self, sql)?,

@@ -1,6 +1,7 @@
 //! What a node with named databases asks of their engines, and of that of `default`.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
@@ -62,6 +63,13 @@ impl Engine {
     /// True when [`Self::fatal`] is due to panics. The storage is sound then.
     pub fn has_panicked(&self) -> bool {
         self.shared.has_panicked()
+    }
+
+    /// Returns the number of its checkpoints, after each of which its file may have another size.
+    #[doc(hidden)]
+    pub fn checkpoints(&self) -> u64 {
+        let counters = &self.shared.counters;
+        counters.checkpoints_complete.load(Ordering::Relaxed)
     }
 
     /// It has a write, a transaction, a lock or a compaction.

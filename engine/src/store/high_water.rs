@@ -14,9 +14,9 @@
 //!     16     4  CRC-32C of the sixteen bytes before, u32 little endian
 //! ```
 //!
-//! Rewritten whole (temporary file, fsync, rename, fsync of the directory), at most once a
-//! second while it changes, and when the database is closed. It may lag behind; it is never
-//! ahead, because only durable positions are recorded.
+//! The file is created by way of a temporary one. Later marks overwrite it, which relies on a disk
+//! writing a sector whole. That happens at most once a second, and when the database is closed.
+//! The mark may lag behind; it is never ahead, because only durable positions are recorded.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;
@@ -107,6 +107,18 @@ impl HighWater {
 
     fn write(&mut self, seq: Seq) -> Result<()> {
         let path = self.dir.join(HIGH_WATER_FILE);
+        match OpenOptions::new().write(true).open(&path) {
+            Ok(mut file) if file.metadata()?.len() == SIZE as u64 => {
+                file.write_all(&encode(seq))?;
+                file.sync_data()?;
+            }
+            _ => self.create(&path, seq)?,
+        }
+        self.stored = seq;
+        Ok(())
+    }
+
+    fn create(&self, path: &Path, seq: Seq) -> Result<()> {
         let temporary = self.dir.join("high-water.new");
         let mut file = OpenOptions::new()
             .write(true)
@@ -116,10 +128,8 @@ impl HighWater {
             .open(&temporary)?;
         file.write_all(&encode(seq))?;
         file.sync_all()?;
-        std::fs::rename(&temporary, &path)?;
-        File::open(&self.dir)?.sync_all()?;
-        self.stored = seq;
-        Ok(())
+        std::fs::rename(&temporary, path)?;
+        Ok(File::open(&self.dir)?.sync_all()?)
     }
 }
 

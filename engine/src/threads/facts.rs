@@ -11,6 +11,7 @@ use rustc_hash::FxHashMap;
 use tidegate_sql::duties::Marker;
 use tidegate_sql::hints::Hint;
 use tidegate_sql::shared_map::SharedMap;
+use tokio::sync::watch;
 
 use crate::adapter::Connection;
 use crate::budget::PlanShare;
@@ -18,6 +19,7 @@ use crate::error::{Error, Result};
 use crate::log::meta;
 use crate::opaque::Opaque;
 use crate::schema::texts;
+use crate::statement_gate::alike::Alike;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
@@ -60,13 +62,19 @@ impl Remembered {
 pub(crate) struct CurrentFacts {
     current: RwLock<Arc<Facts>>,
     duty: OnceLock<Option<String>>,
+    /// This changes after `current` has.
+    pub(crate) replaced: watch::Sender<()>,
 }
 
 impl Facts {
     /// Reads the schema as the connection sees it, inside a transaction or not.
     pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
+        Self::none(connection).read_again(connection)
+    }
+
+    fn none(connection: &mut Connection) -> Self {
         let share = connection.plan_share().sibling();
-        Self::new(SchemaFacts::default(), SharedMap::default(), share).read_again(connection)
+        Self::new(SchemaFacts::default(), SharedMap::default(), share)
     }
 
     /// The same, parsing only what differs from these facts.
@@ -185,11 +193,17 @@ impl Facts {
 }
 
 impl CurrentFacts {
-    /// Reads them for the first time.
-    pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
+    /// Reads them for the first time. Named databases with equal schemas share the parsing.
+    pub(crate) fn read(connection: &mut Connection, is_named: bool) -> Result<Self> {
+        static ALIKE: Alike = Alike::new();
+        let first = match is_named {
+            true => Facts::none(connection).followed_by(ALIKE.read(connection)?),
+            false => Facts::read(connection)?,
+        };
         let facts = Self {
-            current: RwLock::new(Arc::new(Facts::read(connection)?)),
+            current: RwLock::new(Arc::new(first)),
             duty: OnceLock::new(),
+            replaced: watch::Sender::default(),
         };
         facts.note_duty(connection);
         Ok(facts)
@@ -234,6 +248,7 @@ impl CurrentFacts {
         });
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
         self.note_duty(connection);
+        self.replaced.send_replace(());
         Ok(())
     }
 }

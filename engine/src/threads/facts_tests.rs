@@ -6,6 +6,7 @@ use super::facts::Facts;
 use crate::adapter::{Connection, ROWS_READ};
 use crate::error::Result;
 use crate::schema::{rows, trigger_names};
+use crate::statement_gate::alike::Alike;
 use crate::statement_gate::{SchemaFacts, SchemaSource, StoredSchema};
 use crate::testing::Pair;
 
@@ -56,6 +57,13 @@ fn follow_and_compare(connection: &mut Connection, facts: &mut Facts, script: &s
     *facts = facts.read_again(connection).unwrap();
     let fresh = SchemaFacts::read(&mut File(connection)).unwrap();
     assert_eq!(facts.of_gate().printed(), fresh.printed(), "{script}");
+    // The three connections, and later steps, meet the same texts under other spellings.
+    static ALIKE: Alike = Alike::new();
+    assert_eq!(
+        ALIKE.read(connection).unwrap().printed(),
+        fresh.printed(),
+        "{script}"
+    );
     let fresh = Facts::read(connection).unwrap();
     for name in TABLES.into_iter().chain(["c0", "c1", "c2"]) {
         assert_eq!(facts.has_name(name), fresh.has_name(name), "{script}");

@@ -17,8 +17,10 @@ use crate::threads::shared::Shared;
 
 /// How often it looks.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// The files of an idle named database are examined once in so many rounds. Every commit examines them too.
+/// The files of an idle named database are examined once in so many rounds at most. Every commit examines them too.
 const IDLE_ROUNDS: usize = 4;
+/// About so many are examined in one round, however many are open.
+const EXAMINED_MAX: usize = 16;
 
 /// The lock is held during all work on the engine's files, and the engine is taken out when it closes.
 type Watched = Mutex<Option<Arc<Shared>>>;
@@ -81,7 +83,7 @@ fn start(work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>
 }
 
 fn watch_named() {
-    for round in (0..IDLE_ROUNDS).cycle() {
+    for round in 0_usize.. {
         thread::sleep(INTERVAL);
         let all = {
             let mut named = lock(&NAMED);
@@ -91,9 +93,10 @@ fn watch_named() {
         if all.is_empty() {
             return;
         }
-        for watched in all.iter().filter_map(Weak::upgrade) {
+        let rounds = all.len().div_ceil(EXAMINED_MAX).max(IDLE_ROUNDS);
+        for (at, watched) in all.iter().filter_map(Weak::upgrade).enumerate() {
             // A panic in one database must not end the care of the others.
-            std::panic::catch_unwind(|| visit(&watched, round == 0)).ok();
+            std::panic::catch_unwind(|| visit(&watched, at % rounds == round % rounds)).ok();
         }
     }
 }

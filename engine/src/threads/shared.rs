@@ -1,6 +1,6 @@
 //! What the threads of one engine share.
 
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -81,7 +81,7 @@ pub(crate) struct Shared {
     pub(crate) head: watch::Sender<Head>,
     pub(crate) floor: watch::Sender<Seq>,
     /// The floor of the node that this one follows, as far as it was told; zero before.
-    pub(crate) source_floor: AtomicU64,
+    pub(crate) source_floor: watch::Sender<Seq>,
     pub(crate) fatal: watch::Sender<Option<String>>,
     pub(crate) high_water: Mutex<HighWater>,
     pub(crate) files: OpenFiles,
@@ -140,7 +140,7 @@ impl Shared {
                 committed_ms: clock::now_ms(),
             }),
             floor: watch::Sender::new(floor),
-            source_floor: AtomicU64::new(0),
+            source_floor: watch::Sender::new(Seq::ZERO),
             fatal: watch::Sender::new(None),
             high_water: Mutex::new(high_water),
             files,

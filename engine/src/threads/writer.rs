@@ -24,6 +24,7 @@
 //! is lent. After a failed fsync the writer answers everything with the fatal error.
 
 use std::future::poll_fn;
+use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
@@ -67,6 +68,7 @@ pub(crate) fn spawn(
         checkpointer: Checkpointer::new(),
         shared: shared.clone(),
         lone_commits: 0,
+        is_asleep: false,
         is_closed: false,
     };
     let writer = Arc::new(Writer {
@@ -97,6 +99,8 @@ struct Turn {
     internal: Option<Connection>,
     checkpointer: Checkpointer,
     lone_commits: u32,
+    /// The log is empty, and the loop of a named database waits without a timer. So the next write must wake it.
+    is_asleep: bool,
     is_closed: bool,
 }
 
@@ -116,6 +120,7 @@ impl Writer {
             return Some(job);
         };
         if turn.is_closed
+            || turn.is_asleep
             || turn.lone_commits < LONE_COMMITS
             || gathering::slow_sync(&self.shared).is_some()
         {
@@ -136,35 +141,42 @@ impl Writer {
     async fn work(self: Arc<Self>) {
         let (writes, idle) = (&self.shared.writes, self.shared.options.checkpoint_idle);
         let is_pooled = self.shared.pool().is_some();
+        let mut is_asleep = false;
         loop {
-            let popped = if is_pooled {
-                let next = poll_fn(|context| writes.poll_pop(context.waker()));
-                tokio::time::timeout(idle, next)
-                    .await
-                    .unwrap_or(Popped::TimedOut)
-            } else {
-                writes.pop(idle)
+            let next = poll_fn(|context| writes.poll_pop(context.waker()));
+            let popped = match (is_pooled, is_asleep) {
+                (true, true) => next.await,
+                (true, false) => {
+                    (tokio::time::timeout(idle, next).await).unwrap_or(Popped::TimedOut)
+                }
+                (false, _) => writes.pop(idle),
             };
-            if self.contained(|writer| writer.serve(popped)) == Some(false) {
-                return;
-            }
+            is_asleep = match self.contained(|writer| writer.serve(popped)) {
+                Some(ControlFlow::Break(())) => return,
+                Some(ControlFlow::Continue(is_asleep)) => is_asleep,
+                None => false,
+            };
         }
     }
 
-    /// Returns false when the writer has closed.
-    fn serve(&self, popped: Popped<WriterJob>) -> bool {
+    /// Breaks when the writer has closed. Otherwise returns whether it is asleep.
+    fn serve(&self, popped: Popped<WriterJob>) -> ControlFlow<(), bool> {
         let _span = self.shared.adopt_thread();
         let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        turn.is_asleep = false;
         match popped {
             Popped::Entry(job) => gathering::serve(&self.shared, job, |job| turn.take(job, true)),
-            Popped::TimedOut => turn.checkpointer.when_idle(&self.shared),
+            Popped::TimedOut => {
+                turn.checkpointer.when_idle(&self.shared);
+                turn.is_asleep = self.shared.pool().is_some() && self.shared.wal_bytes() == 0;
+            }
             Popped::Closed => {
                 turn.close();
-                return false;
+                return ControlFlow::Break(());
             }
         }
         turn.checkpointer.when_due(&self.shared);
-        true
+        ControlFlow::Continue(turn.is_asleep)
     }
 
     /// The engine contains its panics; this one is ours, and nobody else holds the write lock.

@@ -172,7 +172,7 @@ fn counters_are_equal_after_each_batch_a_failover_and_a_restore() {
         for term in 0..2 {
             for step in 0..150 {
                 match step {
-                    40..90 => count_calmly(&mut primary),
+                    30..70 | 110.. => count_calmly(&mut primary),
                     _ => count_somewhere(&mut draw, &mut primary),
                 }
                 if draw.below(4) > 0 {
