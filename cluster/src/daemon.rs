@@ -663,7 +663,8 @@ impl Node {
             admin,
             routes: databases.feed_router(self.tasks.clone()),
         };
-        shared.routes = shared.routes.merge(health::database_routes(health.clone()));
+        let reports = health::database_routes(health.clone()).layer(self.peer_versions());
+        shared.routes = shared.routes.merge(reports);
         let routes = match &self.dashboard {
             Some(ui) => {
                 let Extension(versions) = self.peer_versions();

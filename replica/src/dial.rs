@@ -42,12 +42,15 @@ pub(crate) const EPOCH_METADATA: &str = "tidegate-epoch";
 pub(crate) const OVERLAP_METADATA: &str = "tidegate-overlap";
 /// The follower of a named database asks for this interval of heartbeats, in milliseconds. Releases up to 0.3.0 ignore it.
 pub(crate) const HEARTBEAT_METADATA: &str = "tidegate-heartbeat-ms";
+/// Metadata of Follow. The request asks for a quiet stream, which has no heartbeats, and the response grants it.
+/// Releases up to 0.4.0 ignore it.
+pub(crate) const QUIET_METADATA: &str = "tidegate-quiet";
 
 /// A peer address with this path, and an id behind it, is that of a named database. Earlier releases serve nothing there.
 pub const DATABASES_PATH: &str = "/databases/";
 
 /// Bytes that one stream may have under way before the receiver must take some.
-const STREAM_WINDOW: u32 = 4 << 20;
+pub(crate) const STREAM_WINDOW: u32 = 4 << 20;
 /// The same for a whole connection.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
@@ -144,13 +147,18 @@ pub async fn dial(url: &str, settings: &Settings) -> Result<ReplicationClient<Ch
     let channel = connected
         .map_err(|_| Error::network(format!("{url} did not answer in time")))?
         .map_err(|e| Error::network(format!("{url}: {}", deepest(&e))))?;
+    Ok(client_of(&endpoint, channel))
+}
+
+/// Makes a client of the database that the endpoint's path names.
+pub(crate) fn client_of(endpoint: &Endpoint, channel: Channel) -> ReplicationClient<Channel> {
     let client = match endpoint.uri().path().starts_with(DATABASES_PATH) {
         true => ReplicationClient::with_origin(channel, endpoint.uri().clone()),
         false => ReplicationClient::new(channel),
     };
-    Ok(client
+    client
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(MESSAGE_BYTES_MAX))
+        .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
 /// Asks the node at `url` what it is.

@@ -18,7 +18,7 @@
 //! an operator does something about it. A damaged copy is replaced without one: see `healing`.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
 use tidegate_engine::exits::Purpose;
@@ -37,6 +37,7 @@ use crate::follower::mount::Mount;
 use crate::follower::replays::Replays;
 use crate::follower::sink::Ended;
 use crate::follower::state::{FollowerState, Phase};
+use crate::follower::trunk::Trunk;
 use crate::history::{Refusal, SnapshotReason};
 use crate::ids::{BootId, NodeId};
 use crate::lag::{HeadTrail, LevelClock};
@@ -55,6 +56,8 @@ pub mod mount;
 pub mod replays;
 pub mod sink;
 pub mod state;
+#[doc(hidden)]
+pub mod trunk;
 
 mod copying;
 mod forked;
@@ -118,6 +121,7 @@ pub struct FollowerHandle {
     tables: watch::Receiver<Tables>,
     trusts: Trusts,
     is_resuming: Arc<AtomicBool>,
+    basis: Arc<AtomicU64>,
 }
 
 /// See the module's head.
@@ -143,6 +147,10 @@ pub struct Follower {
     /// The source's clock at an instant of ours.
     source_clock: Option<(Instant, u64)>,
     draft: FollowerState,
+    /// See [`FollowerHandle::basis`].
+    basis: Arc<AtomicU64>,
+    /// See [`Self::on_trunk`].
+    trunk: Option<Arc<Trunk>>,
 }
 
 /// The open database with its thread.
@@ -180,6 +188,13 @@ impl FollowerHandle {
     #[doc(hidden)]
     pub fn is_resuming(&self) -> bool {
         self.is_resuming.load(Ordering::Relaxed)
+    }
+
+    /// Returns the basis of its proof, or zero. That is the first half of the nonce in the epoch record that was the
+    /// source's newest during the pass.
+    #[doc(hidden)]
+    pub fn basis(&self) -> u64 {
+        self.basis.load(Ordering::Acquire)
     }
 
     /// How far the pass under way, or the last one, has come in each table.
@@ -223,6 +238,7 @@ impl Follower {
             state: state.subscribe(),
             requests: sender,
             replays: Replays::default(),
+            basis: Arc::default(),
         };
         let follower = Self {
             backoff: Backoff::new(config.settings.backoff),
@@ -242,6 +258,8 @@ impl Follower {
             replays: handle.replays.clone(),
             source_clock: None,
             draft: FollowerState::starting(),
+            basis: handle.basis.clone(),
+            trunk: None,
         };
         (follower, handle)
     }
@@ -251,6 +269,24 @@ impl Follower {
     pub fn with_proof(mut self, proof: crate::proof::Proof) -> Self {
         self.prover.resume(proof);
         self.publish(Phase::Starting, "");
+        self
+    }
+
+    /// Tells the [basis](FollowerHandle::basis) of that proof. A stream of a named database asks for no pass of its own
+    /// while that record is the newest, because its primary writes another when it starts or finds its file touched.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_basis(self, basis: u64) -> Self {
+        self.basis.store(basis, Ordering::Release);
+        self
+    }
+
+    /// Has its streams share these connections, and go without heartbeats. The caller learns in another way whether
+    /// the source is alive and how far it is, and takes the source's address away when it is not.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_trunk(mut self, trunk: Arc<Trunk>) -> Self {
+        self.trunk = Some(trunk);
         self
     }
 

@@ -201,30 +201,29 @@ impl<'a> Source<'a> {
         std::thread::sleep(time.min(GATHER_MAX).saturating_sub(since.elapsed()));
     }
 
-    /// Returns the timer of the next look at the clock.
-    fn timer(&self, is_unconfirmed: bool) -> tokio::time::Sleep {
-        let (head, usual) = (
-            self.head.borrow().seq,
-            Instant::now() + self.settings.heartbeat_interval,
-        );
+    /// Returns the timer of the next look at the clock. A quiet stream has none between passes.
+    fn timer(&self, is_unconfirmed: bool) -> Option<tokio::time::Sleep> {
+        let usual = Instant::now() + self.settings.heartbeat_interval;
         let entries = self.account.lock();
-        let wake_at = match entries.feeding.wake_at() {
-            _ if is_unconfirmed => usual,
-            Some(at) => usual.min(at),
-            None if self.engine.tenant().is_some() => {
-                entries.feeding.rests_until(head).unwrap_or(usual)
-            }
-            None => usual,
+        let feeding = &entries.feeding;
+        let wake_at = match feeding.wake_at() {
+            Some(at) if !is_unconfirmed => usual.min(at),
+            _ if feeding.is_quiet && !feeding.has_pass() && self.kept().is_none() => return None,
+            _ => usual,
         };
         drop(entries);
         let _runtime = self.runtime.enter();
-        tokio::time::sleep_until(wake_at.into())
+        Some(tokio::time::sleep_until(wake_at.into()))
     }
 
     /// Waits for the next event, outside of any view.
     async fn wait(&mut self) -> Event {
         let is_unconfirmed = self.offering.as_ref().is_some_and(|it| it.is_unconfirmed);
         let timer = self.timer(is_unconfirmed);
+        let timer = async {
+            timer?.await;
+            Some(())
+        };
         let has_room = self.account.lock().feeding.has_room();
         let (head, inbound) = (&mut self.head, &mut self.inbound);
         let attached = &mut self.attached;
@@ -239,7 +238,7 @@ impl<'a> Source<'a> {
                 Err(_) => Event::Closed,
             },
             Some(()) = Offering::next(&mut self.offering) => Event::Offer,
-            () = timer => Event::Timer,
+            Some(()) = timer => Event::Timer,
         }
     }
 

@@ -42,7 +42,7 @@ use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, NextEpoch, Opening, Store};
 use tidegate_replica::follower::mount::Mount;
-use tidegate_replica::follower::{FollowerConfig, FollowerHandle, SourceAddress};
+use tidegate_replica::follower::{Follower, FollowerConfig, FollowerHandle, SourceAddress};
 use tidegate_replica::history::{History, Standing};
 use tidegate_replica::ids::{BootId, ClusterId, Epoch, NodeId};
 use tidegate_replica::lineage;
@@ -421,7 +421,8 @@ impl RoleKeeper {
             status.replicas.clear();
         });
         let (mount, stop) = (self.parts.mount.clone(), self.inside.stop.clone());
-        let (handle, task) = following::start(config, mount, None, &self.parts.tasks, stop);
+        let (follower, handle) = Follower::new(config, mount);
+        let task = following::start(follower, &self.parts.tasks, stop);
         self.inside.tasks.push(task);
         let watch = replication_status::watch_follower_with(
             handle.state.clone(),

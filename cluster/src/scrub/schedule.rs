@@ -16,8 +16,8 @@ use tokio_util::sync::CancellationToken;
 use super::copies::LocalCopy;
 
 const PERIOD: Duration = Duration::from_secs(1);
-/// So many closed databases are looked at in each period. That opens none of them.
-const CLOSED_AT_ONCE: usize = 100;
+/// The files of so many databases are looked at in each period. That opens none of them.
+const FILES_AT_ONCE: usize = 100;
 /// A scrub that could not finish waits at least so long, and ten times as long as it ran.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
@@ -92,7 +92,7 @@ impl Scrubber {
             let mut all = LocalCopy::all(node);
             all.sort_unstable();
             self.lock().retain(|it, _| all.binary_search(it).is_ok());
-            for turn in all.chunks(CLOSED_AT_ONCE) {
+            for turn in all.chunks(FILES_AT_ONCE) {
                 let mut copies: BTreeMap<_, _> = turn.iter().map(|it| (*it, None)).collect();
                 let damaged =
                     |(copy, seen): (&LocalCopy, &Seen)| seen.is_damaged.then_some((*copy, None));
@@ -101,11 +101,11 @@ impl Scrubber {
                     LocalCopy::Default,
                     Some(node.parts().frontend.engine.clone()),
                 );
-                for open in node.resident() {
-                    copies.insert(
-                        LocalCopy::Named(open.id),
-                        Some(open.frontend.engine.clone()),
-                    );
+                for database in node.resident() {
+                    let slot = &database.frontend.engine;
+                    if slot.get().is_some() {
+                        copies.insert(LocalCopy::Named(database.id), Some(slot.clone()));
+                    }
                 }
                 copies.retain(|it, _| all.binary_search(it).is_ok());
                 let (this, node) = (self.clone(), node.clone());
@@ -121,10 +121,14 @@ impl Scrubber {
     }
 
     fn look(&self, node: &Databases, copy: LocalCopy, slot: Option<EngineSlot>) {
-        let (dir, began) = (copy.dir(node), Instant::now());
+        let (dir, began) = (|| copy.dir(node), Instant::now());
         let schedule = &node.parts().extra.scrub.schedule;
-        let is_damaged = damage::recorded(&dir).is_some();
-        let (due, checksums) = match slot.and_then(|slot| slot.get()) {
+        let engine = slot.and_then(|slot| slot.get());
+        let is_damaged = match &engine {
+            Some(engine) => engine.damage().is_some(),
+            None => damage::recorded(&dir()).is_some(),
+        };
+        let (due, checksums) = match engine {
             Some(engine) => {
                 let is_free = engine.role() != Role::Closed && !engine.is_compacting();
                 (
@@ -132,8 +136,11 @@ impl Scrubber {
                     engine.checksums(),
                 )
             }
-            None if is_damaged || copy == LocalCopy::Default => (None, damage::checksums(&dir)),
-            None => (damage::scrub_due(&dir, schedule), damage::checksums(&dir)),
+            None if is_damaged || copy == LocalCopy::Default => (None, damage::checksums(&dir())),
+            None => (
+                damage::scrub_due(&dir(), schedule),
+                damage::checksums(&dir()),
+            ),
         };
         let mut copies = self.lock();
         let seen = copies.entry(copy).or_default();

@@ -16,8 +16,13 @@ use crate::sums::findings::LOG_FILE;
 use crate::sums::opening::write_sums;
 
 /// Checks the pages as those of any snapshot, and leaves a replica's durable database in an empty directory. The caller
-/// must discard that directory after an error or a crash.
-pub fn receive(dir: &Path, pages: &[u8], hash: u128) -> Result<()> {
+/// must discard that directory after an error or a crash. `verify` compares the rows while the file is open anyway.
+pub fn receive(
+    dir: &Path,
+    pages: &[u8],
+    hash: u128,
+    verify: impl FnOnce(&Store) -> Result<()>,
+) -> Result<()> {
     if xxhash_rust::xxh3::xxh3_128(pages) != hash {
         return Err(Error::Format(
             "the snapshot is not what was sent".to_owned(),
@@ -32,6 +37,7 @@ pub fn receive(dir: &Path, pages: &[u8], hash: u128) -> Result<()> {
         .open(staging.database_path())?;
     file.write_all(pages)?;
     let store = Store::open_received(staging.dir())?.into_scratch();
+    verify(&store)?;
     let position = make_replica(store, &staging, &Progress::default())?;
     std::fs::rename(staging.database_path(), dir.join(DATABASE_FILE))?;
     drop(staging);

@@ -66,6 +66,11 @@ impl Following {
         self.is_source_new = true;
     }
 
+    /// The proof was made with this source and the same files, so the stream needs no pass of its own.
+    pub(super) fn note_proven(&mut self) {
+        self.has_proven = true;
+    }
+
     /// Position after the newest batch that is wholly here.
     pub fn received(&self) -> Seq {
         self.intake.received()
@@ -197,6 +202,20 @@ impl Following {
                 .then_some(("new stream", !self.is_source_new))
         };
         pass_due(proof, settings, now).or_else(for_source)
+    }
+
+    /// Returns a time before which [`Self::pass_to_ask`] has no pass unless the proof changes, or `None` for never.
+    pub(super) fn next_pass(
+        &self,
+        proof: &Proof,
+        settings: &Settings,
+        now: Instant,
+    ) -> Option<Instant> {
+        match &proof.equal {
+            _ if proof.diverged.is_some() => None,
+            Some(equal) if self.has_proven => equal.ended.checked_add(settings.proof_renewed_after),
+            _ => Some(now),
+        }
     }
 
     /// The source is asked for a pass.

@@ -42,7 +42,7 @@ pub(super) struct Healing {
     damage: Option<Damage>,
     is_endured: bool,
     /// Another program has changed the file, and no consistency check has proven it since.
-    is_edited: bool,
+    pub(super) is_edited: bool,
     /// The copy was this node's as the primary.
     was_primary: bool,
     /// The process of a source that has misled this follower.

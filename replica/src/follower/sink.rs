@@ -11,7 +11,9 @@
 //! A stream never repairs anything. It ends, with the reason as a value ([`Ended`]), and the follower
 //! decides what comes next.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use prost::bytes::Bytes;
@@ -19,7 +21,6 @@ use tidegate_engine::batch::spool::Spool;
 use tidegate_engine::{Engine, Error as EngineError, Seq};
 use tidegate_proto::peer::v1 as pb;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::MissedTickBehavior;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
@@ -30,8 +31,9 @@ use crate::error::{Error, Result};
 use crate::follower::applying::{Applied, Applying, Event, Received, Work};
 use crate::follower::following::Following;
 use crate::follower::state::Phase;
+use crate::follower::trunk::Seat;
 use crate::follower::{Follower, Request};
-use crate::history::{SnapshotReason, Standing};
+use crate::history::{History, SnapshotReason, Standing};
 use crate::ids::Epoch;
 use crate::intake::{PartHead, Verdict as Judged};
 use crate::proof::Verdict;
@@ -40,6 +42,8 @@ use crate::wire::{self, Accepted, FromSource, Hello, Refused, SourceClock};
 
 /// Messages that wait for the network. A source that takes none of them is gone.
 const OUTBOUND_MAX: usize = 256;
+/// A source of release 0.4.0 has no quiet streams, and is asked for this interval of heartbeats instead.
+const SLOW_HEARTBEAT_MS: u32 = 4_000;
 
 /// Why a stream ended.
 #[derive(Debug)]
@@ -83,9 +87,14 @@ pub struct Sink<'a> {
     pending: Option<Work>,
     /// When a batch was applied last, until the time after it was used.
     busy: Option<Instant>,
-    /// This node sends heartbeats so often.
+    /// This node looks at the time so often, as long as it has a reason to.
     interval: Duration,
-    silence_max: Duration,
+    ticked: Option<Instant>,
+    /// This is `None` on a quiet stream, which has no heartbeats.
+    silence_max: Option<Duration>,
+    /// The basis of a proof that this stream makes.
+    basis: u64,
+    _seat: Option<Seat>,
     takes_offers: bool,
     /// The last batch was an offer that ends here. It is undone if this is dropped.
     unconfirmed: Option<(Seq, oneshot::Sender<()>)>,
@@ -108,11 +117,16 @@ pub async fn open<'a>(
         let engine = engine.clone();
         blocking(move || engine.expect_offers()).await.is_ok()
     };
-    let is_named = engine.tenant().is_some();
+    let trunk = follower.trunk.clone();
+    let shared = trunk.as_ref().map(|it| it.client(&url, &settings));
+    let (client, seat) = shared.transpose().map_err(Ended::Lost)?.unzip();
     let opened = Instant::now();
     out.try_send(hello.encode()).expect("the queue is empty");
     let greeting = async {
-        let mut client = dial::dial(&url, &settings).await?;
+        let mut client = match client {
+            Some(client) => client,
+            None => dial::dial(&url, &settings).await?,
+        };
         let mut request = dial::request(ReceiverStream::new(outgoing));
         dial::name_databases(request.metadata_mut());
         if let Some(bookmark) = bookmark {
@@ -123,28 +137,27 @@ pub async fn open<'a>(
                 .metadata_mut()
                 .insert(dial::OVERLAP_METADATA, 1.into());
         }
-        if is_named && let Ok(ms) = u16::try_from(settings.heartbeat_interval.as_millis()) {
-            request
-                .metadata_mut()
-                .insert(dial::HEARTBEAT_METADATA, u32::from(ms).into());
+        if seat.is_some() {
+            let metadata = request.metadata_mut();
+            metadata.insert(dial::QUIET_METADATA, 1.into());
+            metadata.insert(dial::HEARTBEAT_METADATA, SLOW_HEARTBEAT_MS.into());
         }
         let response = client.follow(request).await?;
-        let has_databases = response.metadata().contains_key(dial::DATABASES_METADATA);
-        let granted = response
-            .metadata()
-            .get(dial::EPOCH_METADATA)
-            .and_then(|it| it.to_str().ok()?.parse().ok());
+        let granted = response.metadata().clone();
         let mut messages = response.into_inner();
         let first = messages.message().await?;
         let first = first.ok_or_else(|| Error::protocol("the stream ended without a message"))?;
-        Ok::<_, Error>((messages, FromSource::decode(first)?, has_databases, granted))
+        Ok::<_, Error>((messages, FromSource::decode(first)?, granted))
     };
     let greeted = tokio::time::timeout(settings.dial_deadline * 2, greeting).await;
-    let (messages, first, has_databases, granted) = greeted
+    if let (Err(_), Some(trunk), Some(seat)) = (&greeted, &trunk, &seat) {
+        trunk.forget(seat);
+    }
+    let (messages, first, granted) = greeted
         .map_err(|_| Ended::Lost(Error::network(format!("{url} did not answer in time"))))?
         .map_err(Ended::Lost)?;
     let accepted = greeting_of(first)?;
-    if has_databases {
+    if granted.contains_key(dial::DATABASES_METADATA) {
         // Before anything is applied: from here on the node is not ready without them.
         let engine = engine.clone();
         blocking(move || engine.enable_databases())
@@ -152,12 +165,15 @@ pub async fn open<'a>(
             .map_err(Ended::Failed)?;
     }
     let interval = Duration::from_millis(u64::from(accepted.heartbeat_interval_ms));
+    let is_quiet = seat.is_some() && granted.contains_key(dial::QUIET_METADATA);
+    let epoch = granted.get(dial::EPOCH_METADATA);
+    let epoch = epoch.and_then(|it| it.to_str().ok()?.parse().ok());
     let sink = Sink {
         number: follower.next_stream(),
         opened,
         heard: Instant::now(),
         is_undated: false,
-        epoch: granted.map_or(accepted.history.epoch(), Epoch::new),
+        epoch: epoch.map_or(accepted.history.epoch(), Epoch::new),
         follower,
         engine,
         applying,
@@ -168,15 +184,23 @@ pub async fn open<'a>(
         has_resumed: false,
         pending: None,
         busy: Some(Instant::now()),
-        interval: match is_named {
-            true => interval.min(settings.heartbeat_interval),
+        interval: match seat.is_some() && !is_quiet {
+            true => interval.min(Duration::from_millis(SLOW_HEARTBEAT_MS.into())),
             false => settings.heartbeat_interval,
         },
-        silence_max: interval * settings.silent_intervals_max,
+        ticked: None,
+        silence_max: (!is_quiet).then(|| interval * settings.silent_intervals_max),
+        basis: basis_of(&accepted.history),
+        _seat: seat,
         takes_offers,
         unconfirmed: None,
     };
     Ok((sink, accepted))
+}
+
+fn basis_of(history: &History) -> u64 {
+    let newest = history.last();
+    newest.map_or(0, |it| u128::from_le_bytes(it.nonce.bytes()) as u64)
 }
 
 fn greeting_of(first: FromSource) -> Result<Accepted, Ended> {
@@ -195,6 +219,9 @@ impl Sink<'_> {
     pub async fn accept(mut self, ours: &Standing, accepted: &Accepted) -> Result<Self, Ended> {
         if ours.history.epoch() != accepted.history.epoch() {
             self.following.note_new_source();
+        }
+        if self.follower.is_proven_on(self.basis) {
+            self.following.note_proven();
         }
         if self.following.has_caught_up() {
             self.follower.interrupted.clear();
@@ -239,8 +266,7 @@ impl Sink<'_> {
     }
 
     async fn run(&mut self, stop: &CancellationToken) -> Result<(), Ended> {
-        let mut ticks = tokio::time::interval(self.interval);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tick = pin!(tokio::time::sleep_until(self.opened.into()));
         let work = self.applying.work.clone();
         loop {
             if let Some(next) = self.pending.take()
@@ -249,6 +275,10 @@ impl Sink<'_> {
                 self.pending = Some(refused.into_inner());
             }
             self.publish();
+            let next_tick = self.next_tick().map(Into::into);
+            if let Some(at) = next_tick.filter(|at| *at != tick.deadline()) {
+                tick.as_mut().reset(at);
+            }
             tokio::select! {
                 biased;
                 () = stop.cancelled() => return Ok(()),
@@ -261,7 +291,7 @@ impl Sink<'_> {
                     self.on_message(message)?;
                 }
                 Some(request) = self.follower.requests().recv() => self.on_request(request)?,
-                _ = ticks.tick() => self.on_tick()?,
+                () = &mut tick, if next_tick.is_some() => self.on_tick()?,
             }
         }
     }
@@ -390,6 +420,9 @@ impl Sink<'_> {
             other => Ended::Lost(other),
         })?;
         if let Some(verdict) = verdict {
+            if verdict == Verdict::Equal {
+                self.follower.basis.store(self.basis, Ordering::Release);
+            }
             self.announce(verdict);
             self.follower.note_verdict(self.engine, verdict);
         }
@@ -416,14 +449,38 @@ impl Sink<'_> {
         }
     }
 
+    /// A quiet stream ticks only for a checkpoint or a pass.
+    fn next_tick(&mut self) -> Option<Instant> {
+        let Some(ticked) = self.ticked else {
+            return Some(self.opened);
+        };
+        let (soon, settings) = (ticked + self.interval, self.follower.settings());
+        let prover = self.follower.prover();
+        if self.silence_max.is_some() || prover.has_overruled() {
+            return Some(soon);
+        }
+        let pass = self.following.next_pass(prover.proof(), &settings, soon);
+        let idle = self.engine.options().checkpoint_idle;
+        let checkpoint = self.busy.and_then(|since| since.checked_add(idle));
+        Some(pass.into_iter().chain(checkpoint).min()?.max(soon))
+    }
+
     fn on_tick(&mut self) -> Result<(), Ended> {
         if let Some(why) = self.engine.lost_files() {
             return Err(Ended::Failed(EngineError::Fatal(why)));
         }
-        let now = Instant::now();
+        let now = *self.ticked.insert(Instant::now());
+        if let Some(silence_max) = self.silence_max {
+            self.beat(now, silence_max)?;
+        }
+        self.use_idle_time(now);
+        self.ask_if_due(now)
+    }
+
+    fn beat(&mut self, now: Instant, silence_max: Duration) -> Result<(), Ended> {
         let silence = now.saturating_duration_since(self.heard);
         // While there is work to hand over nobody listens.
-        if self.pending.is_none() && silence > self.silence_max {
+        if self.pending.is_none() && silence > silence_max {
             return Err(Ended::Lost(Error::network(format!(
                 "the source has been silent for {} ms",
                 silence.as_millis()
@@ -434,9 +491,7 @@ impl Sink<'_> {
             self.following.received(),
             self.following.applied(),
             u64::try_from(stream_ms).unwrap_or(u64::MAX),
-        ))?;
-        self.use_idle_time(now);
-        self.ask_if_due(now)
+        ))
     }
 
     fn ask_if_due(&mut self, now: Instant) -> Result<(), Ended> {

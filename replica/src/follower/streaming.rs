@@ -1,6 +1,7 @@
 //! What a stream needs of its follower, and what it tells it: how far both sides are.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use tidegate_engine::adapter::Connection;
@@ -36,6 +37,14 @@ impl Follower {
 
     pub(crate) fn prover(&mut self) -> &mut Prover {
         &mut self.prover
+    }
+
+    /// Returns whether a named database needs no pass for a stream from a source with this basis.
+    pub(super) fn is_proven_on(&self, basis: u64) -> bool {
+        self.mount.is_named()
+            && basis != 0
+            && self.basis.load(Ordering::Acquire) == basis
+            && !self.healing.is_edited
     }
 
     pub(crate) fn requests(&mut self) -> &mut mpsc::Receiver<Request> {
@@ -168,6 +177,7 @@ impl Follower {
         }
         // A reading of the source's clock that lay on its way makes changes look young. It is dated by the heartbeat
         // that it answers, which a live stream follows with the next one long before two intervals have passed.
+        let heard = heard.filter(|_| self.trunk.is_none());
         let known_until = heard.map_or(now, |at| at + self.config.settings.heartbeat_interval * 2);
         let unknown = now.saturating_duration_since(known_until);
         let lag_ms = lag_ms.max(u64::try_from(unknown.as_millis()).unwrap_or(u64::MAX));

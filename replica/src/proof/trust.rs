@@ -53,6 +53,11 @@ impl Prover {
         }
     }
 
+    /// Returns whether [`Self::review_trust`] may yet change the proof.
+    pub(crate) fn has_overruled(&self) -> bool {
+        self.overruled.is_some()
+    }
+
     /// Brings an overruled divergence back if the word no longer holds.
     pub(crate) fn review_trust(&mut self) {
         if let Some(report) = self.overruled.take_if(|_| !self.trusts.exist()) {

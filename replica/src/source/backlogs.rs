@@ -49,7 +49,7 @@ impl Bookmark {
 #[derive(Clone, Default)]
 pub(super) struct Backlogs(Arc<Mutex<BTreeMap<NodeId, Arc<Kept>>>>);
 
-struct Kept {
+pub(super) struct Kept {
     /// The next engine may have another history.
     engine: Weak<Engine>,
     dated: Arc<Dated>,
@@ -133,10 +133,14 @@ impl Source<'_> {
         }
     }
 
+    /// Returns the batch that is kept for this stream.
+    pub(super) fn kept(&self) -> Option<Arc<Kept>> {
+        self.keeping.as_ref()?.kept.as_ref()?.upgrade()
+    }
+
     /// Frees the kept batch once the follower has all of it.
     pub(super) fn release_if_received(&mut self) {
-        let kept = (self.keeping.as_ref()).and_then(|it| it.kept.as_ref()?.upgrade());
-        if let Some(kept) = kept
+        if let Some(kept) = self.kept()
             && self.account.lock().feeding.progress().received() >= kept.dated.batch.to
         {
             let all = &self.attached.followers.backlogs;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use tidegate_engine::{Seq, clock};
 use tokio::sync::watch;
@@ -24,15 +25,26 @@ pub(super) struct Beating {
 }
 
 impl Beating {
-    /// Says at each interval that this node is alive and how far its log is. It waits for its place
-    /// in the queue, and only then looks: what it says is new when it leaves.
-    pub async fn run(self, interval: std::time::Duration, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(interval);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    /// Says at each interval that this node is alive and how far its log is. A quiet stream has no interval, and is
+    /// told at first and whenever the floor has moved. It waits for its place in the queue, and only then looks: what
+    /// it says is new when it leaves.
+    pub async fn run(mut self, interval: Option<Duration>, stop: CancellationToken) {
+        let mut ticks = interval.map(|interval| {
+            let mut ticks = tokio::time::interval(interval);
+            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            ticks
+        });
+        self.floor.mark_changed();
         loop {
-            tokio::select! {
-                () = stop.cancelled() => return,
-                _ = ticks.tick() => {}
+            let is_due = async {
+                match &mut ticks {
+                    Some(ticks) => _ = ticks.tick().await,
+                    None => self.floor.changed().await.ok()?,
+                }
+                Some(())
+            };
+            if stop.run_until_cancelled(is_due).await.flatten().is_none() {
+                return;
             }
             let place = tokio::select! {
                 () = stop.cancelled() => return,

@@ -45,6 +45,8 @@ pub struct Feeding {
     passes: u64,
     heard_last: Instant,
     pipelines: bool,
+    /// The follower sends no heartbeats, so its silence means nothing.
+    pub(super) is_quiet: bool,
 }
 
 /// What the next view is for.
@@ -125,6 +127,7 @@ impl Feeding {
             passes: 0,
             heard_last: now,
             pipelines: false,
+            is_quiet: false,
         }
     }
 
@@ -170,11 +173,9 @@ impl Feeding {
         self.pass.as_ref()?.pass.wake_at()
     }
 
-    /// If the follower has applied `head` and no pass is due, returns when its silence would end the stream.
-    pub(super) fn rests_until(&self, head: Seq) -> Option<Instant> {
-        let has_pass = self.pass.is_some() || self.late.is_some() || self.wanted.is_some();
-        (!has_pass && self.progress.applied() >= head)
-            .then(|| self.heard_last + self.settings.silence_max())
+    /// Returns whether a pass is wanted, under way or overdue.
+    pub(super) fn has_pass(&self) -> bool {
+        self.pass.is_some() || self.late.is_some() || self.wanted.is_some()
     }
 
     /// An operator wants a pass. One at full speed is not slowed down by a later wish, and an operator who is in a
@@ -333,7 +334,7 @@ impl Feeding {
     /// What only time can tell: silence ends the stream, an overdue answer the pass.
     pub fn look_at_clock(&mut self, now: Instant) -> Result<Option<PassReport>> {
         let silence = now.duration_since(self.heard_last);
-        if silence > self.settings.silence_max() {
+        if !self.is_quiet && silence > self.settings.silence_max() {
             return Err(Error::network(format!(
                 "the replica has been silent for {} ms",
                 silence.as_millis()

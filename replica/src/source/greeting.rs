@@ -54,6 +54,8 @@ struct Hearing {
 pub(super) struct Wishes {
     pub takes_offers: bool,
     pub bookmark: Option<Bookmark>,
+    /// Neither side sends heartbeats.
+    pub is_quiet: bool,
 }
 
 /// A stream that was just opened.
@@ -236,7 +238,7 @@ impl Serving {
             facts: self.peer.facts.clone(),
             stream_ms: self.hearing.stream_ms.clone(),
         };
-        let interval = self.peer.settings.heartbeat_interval;
+        let interval = (!self.wishes.is_quiet).then_some(self.peer.settings.heartbeat_interval);
         self.runtime
             .spawn(beating.clone().run(interval, attached.cancel.clone()));
         tidegate_engine::routine!(node = %hello.node, %applied, "a replica's stream started");
@@ -252,6 +254,7 @@ impl Serving {
         if self.wishes.takes_offers && self.engine.overlaps_syncs() {
             source.offering = Some(Offering::new(self.engine.offers(), beating));
         }
+        source.account.lock().feeding.is_quiet = self.wishes.is_quiet;
         if self.build.level > Level::First {
             source.account.lock().feeding.pipeline();
         }

@@ -224,10 +224,13 @@ impl Replication for PeerService {
         let wishes = greeting::Wishes {
             takes_offers: request.metadata().contains_key(dial::OVERLAP_METADATA),
             bookmark: Bookmark::of(request.metadata()),
+            is_quiet: engine.tenant().is_some()
+                && request.metadata().contains_key(dial::QUIET_METADATA),
         };
         let mut peer = self.peer.clone();
         let asked = request.metadata().get(dial::HEARTBEAT_METADATA);
         if engine.tenant().is_some()
+            && !wishes.is_quiet
             && let Some(ms) = asked.and_then(|it| it.to_str().ok()?.parse::<u16>().ok())
         {
             let asked = Duration::from_millis(u64::from(ms));
@@ -252,6 +255,10 @@ impl Replication for PeerService {
         let mut response = Response::new(ReceiverStream::new(receiver));
         if has_databases {
             dial::name_databases(response.metadata_mut());
+        }
+        if wishes.is_quiet {
+            let metadata = response.metadata_mut();
+            metadata.insert(dial::QUIET_METADATA, 1.into());
         }
         if let Some(epoch) = granted {
             response

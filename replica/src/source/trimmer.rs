@@ -16,14 +16,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::blocking::blocking;
 use crate::error::{Error, Result};
-use crate::source::followers::Followers;
-use crate::source::retention::{Above, Decision, Limits, Log};
+use crate::source::followers::{FollowerStatus, Followers};
+use crate::source::retention::{Above, Decision, Limits, Log, decide};
 use crate::source::slots;
 
 /// What comes at once is looked at together.
 const TOGETHER: Duration = Duration::from_millis(100);
-/// Looked at this often although nothing happened: absences grow, and so does the floor that
-/// the source tells.
+/// A log that something retains is looked at this often: absences grow, and archives and subscribers go on.
 const PERIOD: Duration = Duration::from_secs(5);
 /// After an error.
 const RETRY: Duration = Duration::from_secs(1);
@@ -66,6 +65,8 @@ impl Trimmer {
     async fn go_on(&mut self) {
         let mut register = self.followers.status();
         loop {
+            let current = self.engine.borrow_and_update().clone();
+            let source_floor = current.map(|engine| engine.source_floors());
             let (head, pause) = match self.trim_all().await {
                 Ok(head) => (head, TOGETHER),
                 Err(error) => {
@@ -73,14 +74,28 @@ impl Trimmer {
                     (None, RETRY)
                 }
             };
+            let is_timed = head.is_none() || self.is_retained();
             tokio::time::sleep(pause).await;
             tokio::select! {
                 _ = self.engine.changed() => {}
                 _ = register.changed() => {}
                 () = moved(head) => {}
-                () = tokio::time::sleep(PERIOD) => {}
+                () = moved(source_floor) => {}
+                () = tokio::time::sleep(PERIOD), if is_timed => {}
             }
         }
+    }
+
+    /// Returns false if only a new position or follower can give it work.
+    fn is_retained(&self) -> bool {
+        let Some(log) = self.engine.borrow().as_deref().and_then(log_of) else {
+            return true;
+        };
+        let register = self.followers.status();
+        let is_away =
+            |it: &FollowerStatus| !it.connected && it.slot.is_some_and(|it| it.from < log.head);
+        register.borrow().values().any(is_away)
+            || decide(log, &[], &self.limits, Instant::now()) != Decision::default()
     }
 
     /// Does all that can be done at the moment. Gives the head that was looked at.
@@ -171,10 +186,10 @@ fn tell(error: &Error) {
     }
 }
 
-/// Waits until the head has moved. A head that is gone does not move: another engine follows.
-async fn moved(head: Option<watch::Receiver<Head>>) {
-    if let Some(mut head) = head
-        && head.changed().await.is_ok()
+/// Waits until a position has moved. One that is gone does not move: another engine follows.
+async fn moved<T>(position: Option<watch::Receiver<T>>) {
+    if let Some(mut position) = position
+        && position.changed().await.is_ok()
     {
         return;
     }

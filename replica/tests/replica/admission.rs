@@ -327,7 +327,7 @@ async fn new_schema_features_and_a_follower_without_them_exclude_each_other() {
     primary.stop().await;
 }
 
-fn hello(name: &str) -> Hello {
+pub fn hello(name: &str) -> Hello {
     Hello {
         protocol_version: 1,
         node: node_id(name),

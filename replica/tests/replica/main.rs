@@ -7,3 +7,4 @@ mod common;
 mod convergence;
 mod following;
 mod retention;
+mod trunk;

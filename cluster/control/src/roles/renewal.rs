@@ -10,7 +10,7 @@ use tidegate_node::status::StatusReceiver;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-/// The schema and the members' versions are looked at so often.
+/// While a step is due, the members' versions are looked at so often.
 const PERIOD: Duration = Duration::from_millis(500);
 /// A failed rebuild has held the write lock. The pause before the next is so many times as long.
 const PAUSE_FACTOR: u32 = 100;
@@ -64,20 +64,22 @@ pub struct Renewal {
 impl Renewal {
     /// Returns after `stop`, when it has let go of the database.
     pub async fn run(self, stop: CancellationToken) -> Result<(), Infallible> {
-        if let Err(error) = self.blocking(Engine::drop_foreign_words).await
-            && self.leads()
-        {
-            tracing::warn!(%error, "the FULLTEXT indexes of another build could not be dropped");
-        }
-        stop.run_until_cancelled(self.renew_triggers()).await;
-        if !stop.is_cancelled()
-            && let Err(error) = self.blocking(Engine::renew_tables).await
-            && self.leads()
-        {
-            tracing::warn!(%error, "tables stored by an earlier version could not be checked; the next start tries again");
-        }
-        let mut steps = STEPS.map(|step| (step, None, String::new()));
+        self.go_on(None, |_| (), stop).await
+    }
+
+    /// Does the same, and calls `note` with each version of the schema that needs nothing more. `noted` is such a
+    /// version of an earlier opening, if nothing else has touched the file since.
+    pub async fn go_on(
+        self,
+        noted: Option<i64>,
+        note: impl Fn(i64),
+        stop: CancellationToken,
+    ) -> Result<(), Infallible> {
+        let is_repaired = noted.is_some() || self.repair(&stop).await;
+        let mut steps = STEPS.map(|step| (step, noted, String::new()));
+        let mut changes = self.engine.schema_changes();
         while !stop.is_cancelled() {
+            changes.mark_unchanged();
             let version = self.engine.schema_version();
             let mut pause = Duration::ZERO;
             for (step, settled, said) in &mut steps {
@@ -93,10 +95,40 @@ impl Renewal {
                     }
                 }
             }
+            if steps
+                .iter()
+                .all(|(_, settled, _)| *settled == Some(version))
+            {
+                if is_repaired {
+                    note(version);
+                }
+                stop.run_until_cancelled(changes.changed()).await;
+            }
             stop.run_until_cancelled(tokio::time::sleep(PERIOD + pause))
                 .await;
         }
         Ok(())
+    }
+
+    /// Renews what needs no other member. Returns whether all of it has succeeded.
+    async fn repair(&self, stop: &CancellationToken) -> bool {
+        let words = self.blocking(Engine::drop_foreign_words).await;
+        if let Err(error) = &words
+            && self.leads()
+        {
+            tracing::warn!(%error, "the FULLTEXT indexes of another build could not be dropped");
+        }
+        let triggers = stop.run_until_cancelled(self.renew_triggers()).await;
+        if stop.is_cancelled() {
+            return false;
+        }
+        let tables = self.blocking(Engine::renew_tables).await;
+        if let Err(error) = &tables
+            && self.leads()
+        {
+            tracing::warn!(%error, "tables stored by an earlier version could not be checked; the next start tries again");
+        }
+        words.is_ok() && triggers == Some(true) && tables.is_ok()
     }
 
     /// Work that a change of role interrupts has not failed: the next primary does it.
@@ -105,8 +137,10 @@ impl Renewal {
             && self.engine.own_fence().check().is_ok()
     }
 
-    async fn renew_triggers(&self) {
-        match self.engine.renew_triggers().await {
+    /// Returns whether that has succeeded.
+    async fn renew_triggers(&self) -> bool {
+        let renewed = self.engine.renew_triggers().await;
+        match &renewed {
             Ok(names) if names.is_empty() => {}
             Ok(names) => {
                 tracing::info!(triggers = %names.join(", "), "triggers stored by an earlier version were recreated");
@@ -117,6 +151,7 @@ impl Renewal {
                 tracing::warn!(%error, "triggers stored by an earlier version could not be recreated; the next start tries again");
             }
         }
+        renewed.is_ok()
     }
 
     /// Takes a step if it is due, or says what it waits for.

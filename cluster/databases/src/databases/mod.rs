@@ -130,6 +130,8 @@ impl Databases {
         self.host
             .spawn_until_stop("database roles", self.replication.clone().keep_term());
         self.host
+            .spawn_until_stop("database clock", self.local.clone().keep_time());
+        self.host
             .spawn_until_stop("database upkeep", self.clone().run());
     }
 

@@ -16,7 +16,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
@@ -93,7 +93,7 @@ impl Files {
 
     /// An empty directory that can become that.
     pub fn stage(&self, id: Id) -> Result<Staged> {
-        self.create()?;
+        self.create_if_absent()?;
         let dir = self.dir(id).with_extension("staged");
         unless_absent(std::fs::remove_dir_all(&dir))?;
         create_dir(&dir)?;
@@ -106,9 +106,7 @@ impl Files {
 
     /// Stages under a name of its own, for a caller that does not hold the database's file lock yet.
     pub(crate) fn stage_apart(&self, id: Id) -> Result<Staged> {
-        if !self.root.is_dir() {
-            self.create()?;
-        }
+        self.create_if_absent()?;
         let dir = self.dir(Id::random()?).with_extension("staged");
         create_dir(&dir)?;
         Ok(Staged {
@@ -139,6 +137,15 @@ impl Files {
     pub(crate) fn create(&self) -> Result<()> {
         create_dir(&self.root)?;
         sync_dir(&self.root.join(".."))
+    }
+
+    /// A node that has named databases syncs the name of their directory at each start.
+    fn create_if_absent(&self) -> Result<()> {
+        if self.root.is_dir() {
+            Ok(())
+        } else {
+            self.create()
+        }
     }
 
     /// At startup: the ids that have a directory, a mark or a note. Removes what was staged.
@@ -427,22 +434,28 @@ impl Drop for Staged {
 
 /// Leaves a closed database without a history in an empty directory. Copying one is much cheaper than making its tables.
 pub(crate) fn write_blank(dir: &Path) -> Result<()> {
-    let path = dir.join(DATABASE_FILE);
     if let Some(blank) = BLANK.get() {
-        let mut file = std::fs::File::create_new(path)?;
-        file.write_all(blank)?;
-        file.sync_all()?;
-        // Opening syncs the directory only if the database is new, and commits depend on this name.
-        std::fs::File::create_new(dir.join(format!("{DATABASE_FILE}-wal")))?;
-        damage::write_sums(dir)?;
-        return sync_dir(dir);
+        return write_closed(dir, blank);
     }
     let store = Store::open(dir)?;
     // Makes the table of the change log.
     drop(store.applying()?);
     store.close()?;
-    BLANK.set(std::fs::read(path)?).ok();
+    BLANK.set(std::fs::read(dir.join(DATABASE_FILE))?).ok();
     Ok(())
+}
+
+/// Leaves a durable database with the bytes of a closed one in an empty directory.
+pub(crate) fn write_closed(dir: &Path, bytes: &[u8]) -> Result<()> {
+    let mut options = std::fs::File::options();
+    options.write(true).create_new(true).mode(0o600);
+    let mut file = options.open(dir.join(DATABASE_FILE))?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    // Opening syncs the directory only if the database is new, and commits depend on this name.
+    options.open(dir.join(format!("{DATABASE_FILE}-wal")))?;
+    damage::write_sums(dir)?;
+    sync_dir(dir)
 }
 
 /// `None` for a copy that has received nothing yet.

@@ -9,7 +9,7 @@ use tidegate_engine::damage;
 
 use super::Host;
 use super::files::Found;
-use crate::model::ledger::{Entry, Fault, Ledger, Mark, Page, absent};
+use crate::model::ledger::{Entry, Equal, Fault, Ledger, Mark, Page, absent};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::records::State;
@@ -69,12 +69,22 @@ impl Host {
         self.enter_found(id, self.files.survey(id, known), true);
     }
 
-    /// Does the same, but forgets the copy's fault, its note, and how far it had come.
+    /// Enters a copy that was just compared with the primary's and put in place. This blocks.
+    pub(crate) fn enter_fetched(&self, id: Id, mark: Mark, equal: Equal) {
+        self.files.note(id, mark);
+        self.survey(id);
+        if self.sound_mark(id) == Some(mark) {
+            self.ledger().checks.note(id, Some(equal));
+        }
+    }
+
+    /// Does the same as [`Self::survey`], but forgets the copy's fault, its note, and how far it had come.
     pub(crate) fn survey_afresh(&self, id: Id) -> tidegate_engine::Result<()> {
         self.files.forget_mark(id)?;
         self.enter_found(id, self.files.survey(id, None), false);
         // Its next positions may have been given out before, so they need another epoch record.
         self.ledger().replicas.recorded.remove(&id);
+        self.ledger().replicas.untouched.remove(&id);
         self.drop_note(id);
         self.news.raise();
         Ok(())
@@ -103,7 +113,9 @@ impl Host {
         self.enter_duties(id, found.has_duties);
         let add_findings = self.findings(id);
         if !found.is_untouched {
-            self.ledger().checks.note(id, None);
+            let mut ledger = self.ledger();
+            ledger.checks.note(id, None);
+            ledger.replicas.untouched.remove(&id);
         }
         // Held until the entry is written, which a later state of the catalog then corrects.
         let view = self.view();
@@ -202,7 +214,8 @@ impl Host {
     pub(crate) fn forget_copy(&self, id: Id) {
         self.update(id, |entry| *entry = Entry::default());
         self.enter_duties(id, Some(false));
-        self.ledger().checks.keep(id, &Default::default());
+        self.ledger().checks.forget(id);
+        self.ledger().replicas.untouched.remove(&id);
         self.drop_note(id);
     }
 

@@ -21,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use tidegate_replica::follower::trunk::Trunk;
 use tokio::sync::{Notify, watch};
 
 use self::files::Files;
@@ -37,6 +38,7 @@ pub(crate) struct Host {
     parts: Parts,
     files: Files,
     peers: Peers,
+    trunk: Arc<Trunk>,
     tally: Tally,
     meters: meters::Meters,
     view: watch::Receiver<View>,
@@ -64,6 +66,7 @@ impl Host {
         Arc::new(Self {
             files: Files::of(&parts.config.node.data_dir),
             peers: Peers::new(parts.frontend.status.clone(), parts.settings),
+            trunk: Arc::default(),
             parts,
             tally: Tally::default(),
             meters: meters::Meters::default(),
@@ -146,6 +149,11 @@ impl Host {
 
     pub(crate) fn peers(&self) -> &Peers {
         &self.peers
+    }
+
+    /// Returns the connections that the streams of a replica share.
+    pub(crate) fn trunk(&self) -> &Arc<Trunk> {
+        &self.trunk
     }
 
     /// Returns the rows that this node acts on. The catalog cannot publish while the result is kept.

@@ -1,5 +1,11 @@
 //! These methods tell whether this node is the primary, and in which term.
 
+use std::sync::Arc;
+
+use tidegate_control::control::recovery::is_forced;
+use tidegate_engine::Engine;
+use tidegate_engine::exits::Purpose;
+use tidegate_engine::log::openings::openings;
 use tokio::sync::watch;
 
 use super::Host;
@@ -90,6 +96,18 @@ impl Host {
                 self.parts().node
             ))),
         }
+    }
+
+    /// Returns false if every failover of the cluster has kept all acknowledged commits. This blocks.
+    pub(crate) fn may_have_lost_commits(&self) -> bool {
+        let is_lossless = |engine: Arc<Engine>| {
+            let _pass = engine.store().gate().enter();
+            let mut reader = engine.store().kept_reader_for(Purpose::Local).ok()?;
+            let records = openings(&mut *reader).ok()?;
+            Some(!records.iter().any(|it| is_forced(&it.why)))
+        };
+        self.parts.config.cluster.ack == 0
+            || self.parts.frontend.engine.get().and_then(is_lossless) != Some(true)
     }
 
     pub(crate) fn term_number(&self) -> u64 {

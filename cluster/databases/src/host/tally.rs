@@ -213,8 +213,9 @@ impl Tally {
         }
     }
 
-    /// Samples the load, lets go of the streams that have ended, and counts what is quarantined. Blocks.
-    pub fn sweep(&self, files: &Files) {
+    /// Samples the load, lets go of the streams that have ended, and counts the quarantined files that need an operator.
+    /// Blocks.
+    pub(crate) fn sweep(&self, files: &Files, is_alarming: impl Fn(Id) -> bool) {
         let mut guard = self.lock();
         let sources = &mut *guard;
         sources.sample_open(Instant::now());
@@ -246,12 +247,13 @@ impl Tally {
                 },
             ))
         };
-        let found = (
-            suspects.into_iter().filter_map(count).collect(),
-            files.quarantined(),
-        );
+        let found = suspects.into_iter().filter_map(count);
+        let (alarming, others): (BTreeMap<_, _>, _) = found.partition(|(id, _)| is_alarming(*id));
+        let dirs = files.quarantined();
         let sources = &mut *self.lock();
-        (sources.quarantines, sources.quarantined_dirs) = found;
+        (sources.quarantines, sources.quarantined_dirs) = (alarming, dirs);
+        // The node may yet learn that a failover has lost commits.
+        sources.suspects.extend(others.into_keys());
     }
 
     /// An engine was opened, or has stopped.

@@ -16,6 +16,7 @@ use crate::local::building::Building;
 use crate::model::account::Account;
 use crate::model::entry::Entry;
 use crate::model::error::{Result, exists, not_ready, refused, too_many};
+use crate::model::ledger::Mark;
 use crate::model::name::{Id, Name};
 use crate::model::records::{Row, State};
 use crate::model::rules::check_home;
@@ -46,13 +47,16 @@ pub(crate) struct Extras {
 }
 
 /// A build can learn settings from its original, which apply unless [`New`] has others.
+#[derive(Default)]
 pub(super) struct Inherited {
     pub size_limit: Option<u64>,
+    /// A known mark spares an opening.
+    pub mark: Option<Mark>,
 }
 
 impl From<()> for Inherited {
     fn from((): ()) -> Self {
-        Self { size_limit: None }
+        Self::default()
     }
 }
 
@@ -128,7 +132,7 @@ impl Lifecycle {
     }
 
     /// Creates a database as [`Self::create`] does, in the lineage of `origin`.
-    pub(super) async fn create_restored<F: Future<Output = Result<()>>>(
+    pub(super) async fn create_restored<F: Future<Output = Result<Inherited>>>(
         &self,
         term: &Term,
         new: New,
@@ -217,7 +221,15 @@ impl Lifecycle {
             .await?
             .into();
         progress.begin(Step::Syncing, 0);
-        blocking(move || staged.install()).await?;
+        let files = self.host.files().clone();
+        blocking(move || {
+            staged.install()?;
+            if let Some(mark) = inherited.mark {
+                files.note(id, mark);
+            }
+            Ok(())
+        })
+        .await?;
         let database = self.local.get(id);
         let _copying = database.stream().await?;
         self.replication.wait_for_copies(term, id).await?;

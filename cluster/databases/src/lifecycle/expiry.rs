@@ -17,6 +17,8 @@ impl Lifecycle {
         loop {
             tokio::time::sleep(PERIOD).await;
             let term = self.host.term();
+            self.images
+                .retain(|id| term.leading.is_some() && self.host.view().admits(id));
             let open: Vec<Id> = self
                 .local
                 .resident()

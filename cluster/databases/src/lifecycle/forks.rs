@@ -19,9 +19,11 @@ use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::EngineSlot;
 use tokio::sync::Semaphore;
 
-use super::creation::New;
+use super::creation::{Inherited, New};
+use super::images::{Image, Images};
 use super::{Extras, Lifecycle, templates};
 use crate::archive::offline::{resolve, warnings};
+use crate::local::database::Database;
 use crate::local::demand::Hold;
 use crate::model::account::Account;
 use crate::model::error::{Result, not_ready, refused, unknown};
@@ -52,7 +54,9 @@ pub(super) struct Original {
 }
 
 enum Content {
-    Present(EngineSlot, Option<Hold>),
+    Default(EngineSlot),
+    Named(Arc<Database>, Hold, Arc<Images>),
+    Image(Arc<Image>),
     Archived(Box<Source>),
 }
 
@@ -70,9 +74,21 @@ impl Original {
     }
 
     /// Leaves a closed copy without a cluster id in `dir`.
-    pub(super) async fn build(self, dir: PathBuf, progress: Arc<Progress>) -> Result<()> {
+    pub(super) async fn build(self, dir: PathBuf, progress: Arc<Progress>) -> Result<Inherited> {
+        let mut inherited = Inherited::default();
         match self.content {
-            Content::Present(slot, _open) => copy_between_migrations(slot, dir, progress).await,
+            Content::Default(slot) => copy_between_migrations(slot, dir, progress).await?,
+            Content::Named(database, _open, images) => {
+                let before = database.present_mark().await;
+                copy_between_migrations(database.slot().clone(), dir.clone(), progress).await?;
+                let after = database.present_mark().await;
+                if let Some(at) = before.filter(|_| before == after) {
+                    blocking(move || images.keep(database.id, at, &dir)).await?;
+                }
+            }
+            Content::Image(image) => {
+                inherited.mark = Some(blocking(move || image.write(&dir)).await?);
+            }
             Content::Archived(source) => {
                 let _turn = COPYING.acquire().await;
                 let Source { folder, plan, .. } = *source;
@@ -81,9 +97,10 @@ impl Original {
                         copy.into_cluster(plan.archived)?.install()
                     })
                 };
-                off_thread(work).await.map_err(of_archive)
+                off_thread(work).await.map_err(of_archive)?;
             }
         }
+        Ok(inherited)
     }
 }
 
@@ -113,15 +130,21 @@ impl Lifecycle {
         if at.is_some() {
             return Ok(Original::archived(self.source(from, at).await?, &what));
         }
-        let (slot, open) = match self.catalog.is_default(from.as_str()) {
-            true => (self.host.parts().frontend.engine.clone(), None),
-            false => {
-                let database = self.catalog.find(from).await?;
-                (database.slot().clone(), Some(database.open().await?))
+        let content = if self.catalog.is_default(from.as_str()) {
+            Content::Default(self.host.parts().frontend.engine.clone())
+        } else {
+            let database = self.catalog.find(from).await?;
+            let at = database.present_mark().await;
+            match at.and_then(|at| self.images.find(database.id, at)) {
+                Some(image) => Content::Image(image),
+                None => {
+                    let open = database.open().await?;
+                    Content::Named(database, open, self.images.clone())
+                }
             }
         };
         Ok(Original {
-            content: Content::Present(slot, open),
+            content,
             size_limit: self.catalog.row(from).and_then(|row| row.size_limit),
             what,
         })

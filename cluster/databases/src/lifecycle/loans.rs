@@ -96,6 +96,7 @@ impl Lifecycle {
                 .await?;
             Ok(Inherited {
                 size_limit: loan.size_limit,
+                mark: None,
             })
         };
         Ok(done(

@@ -1,4 +1,4 @@
-//! [`Lifecycle`] creates, changes and drops the databases of this shard. It owns the uploads, the turns of creations
+//! [`Lifecycle`] creates, changes and drops the databases of this shard. It owns the uploads, the images, the turns of creations
 //! and the announcement of `tidegate db enable`. It may call `host`, `local`, `catalog`, `replication` and `archive`.
 //! Its rule is that a database becomes live only when every replica that writes wait for has a whole copy.
 
@@ -11,6 +11,7 @@ mod expiry;
 mod forgetting;
 mod forks;
 mod founding;
+mod images;
 mod import;
 mod loans;
 mod reservations;
@@ -43,6 +44,7 @@ pub(crate) struct Lifecycle {
     archives: Arc<Archives>,
     uploads: Uploads,
     loans: loans::Loans,
+    images: Arc<images::Images>,
     reservations: Reservations,
     /// This bounds the creations of empty databases, each of which is open on every node meanwhile.
     creations: Semaphore,
@@ -72,6 +74,7 @@ impl Lifecycle {
             archives: archives.clone(),
             uploads: Uploads::default(),
             loans: loans::Loans::default(),
+            images: Arc::default(),
             reservations: Reservations::new(),
             reuses: Semaphore::new(8),
             creations: Semaphore::new(8),

@@ -17,7 +17,7 @@ pub(crate) struct Demand {
     pub engine: EngineSlot,
     /// For the task.
     pub wake: Notify,
-    /// From the task: `open_in`, `serves`, `is_resting` or `failure` has changed.
+    /// From the task: `open_in`, `serves` or `failure` has changed.
     pub changed: watch::Sender<()>,
 }
 
@@ -56,8 +56,8 @@ pub(crate) struct Wants {
     pub open_in: Option<u64>,
     /// It is open for clients, too.
     pub serves: bool,
-    /// Its task renews its status seldom, so a client waits until the task has woken.
-    pub is_resting: bool,
+    /// Its task waits for nothing but events, and has seen so many checkpoints of its engine.
+    pub settled: Option<u64>,
     /// The last opening that failed.
     pub failure: Option<(Instant, Unavailable)>,
 }
@@ -82,7 +82,7 @@ impl Demand {
             is_running: false,
             open_in: None,
             serves: false,
-            is_resting: false,
+            settled: None,
             failure: None,
         };
         Self {
@@ -98,11 +98,7 @@ impl Demand {
     }
 
     pub fn hold(self: &Arc<Self>, purpose: Purpose) -> Hold {
-        let mut wants = self.lock();
-        wants.holds[purpose as usize] += 1;
-        if wants.is_resting {
-            self.wake.notify_one();
-        }
+        self.lock().holds[purpose as usize] += 1;
         Hold {
             demand: self.clone(),
             purpose,

@@ -3,10 +3,10 @@
 //! opens, replaces or deletes its files.
 
 pub(crate) mod building;
+mod clock;
 pub(crate) mod database;
 pub(crate) mod demand;
 mod leftovers;
-mod pace;
 mod places;
 mod scheduler;
 mod shedding;
@@ -15,14 +15,19 @@ mod threads;
 use std::collections::HashMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+use tokio::sync::Notify;
 
 use self::database::{ArchivedPosition, Database};
-use self::pace::Pace;
 use self::scheduler::Scheduler;
 use crate::host::Host;
 use crate::model::locks::lock;
 use crate::model::name::Id;
+
+/// A database that joins so many others in memory checkpoints only after a longer time without writes.
+const CROWD: usize = 64;
+const CROWDED_CHECKPOINT_IDLE: Duration = Duration::from_secs(15);
 
 pub(crate) struct LocalCopies {
     host: Arc<Host>,
@@ -30,6 +35,8 @@ pub(crate) struct LocalCopies {
     archived: ArchivedPosition,
     /// Those that are open, or that a connection refers to.
     resident: Mutex<HashMap<Id, Arc<Database>>>,
+    /// The first of them starts the clock.
+    has_resident: Notify,
     building: Mutex<Vec<Id>>,
     has_leftovers: AtomicBool,
 }
@@ -43,6 +50,7 @@ impl LocalCopies {
             )),
             archived,
             resident: Mutex::default(),
+            has_resident: Notify::new(),
             building: Mutex::default(),
             has_leftovers: true.into(),
         })
@@ -56,16 +64,20 @@ impl LocalCopies {
     /// The database of this id, whether or not it exists.
     pub(crate) fn get(&self, id: Id) -> Arc<Database> {
         let mut resident = lock(&self.resident);
-        let pace = Pace::of(id, resident.len());
+        let mut checkpoint_idle = self.host.parts().mount.options().checkpoint_idle;
+        if id != Id::CATALOG && resident.len() >= CROWD {
+            checkpoint_idle = checkpoint_idle.max(CROWDED_CHECKPOINT_IDLE);
+        }
         resident
             .entry(id)
             .or_insert_with(|| {
+                self.has_resident.notify_one();
                 Database::new(
                     self.host.clone(),
                     self.scheduler.clone(),
                     self.archived.clone(),
                     id,
-                    pace,
+                    checkpoint_idle,
                 )
             })
             .clone()
@@ -94,7 +106,10 @@ impl LocalCopies {
         drop(forgotten);
 
         let host = self.host.clone();
-        let sweep = move || host.tally().sweep(host.files());
+        let sweep = move || {
+            let is_alarming = |id| id != Id::CATALOG || host.may_have_lost_commits();
+            host.tally().sweep(host.files(), is_alarming);
+        };
         tokio::task::spawn_blocking(sweep).await.ok();
     }
 }

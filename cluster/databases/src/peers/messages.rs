@@ -167,14 +167,14 @@ pub(crate) struct Receipt {
 }
 
 /// The fingerprint of a database.
-#[derive(PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Print {
     pub mark: Option<Mark>,
     pub rows: u64,
     pub digest: String,
 }
 
-/// A whole closed database.
+/// A whole database.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Parcel {
     pub print: Print,

@@ -14,7 +14,7 @@ use tidegate_node::blocking::blocking;
 use super::Replication;
 use crate::host::files::Staged;
 use crate::local::database::Database;
-use crate::model::ledger::{Fault, Ledger, Mark};
+use crate::model::ledger::{Equal, Fault, Ledger, Mark};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{PARCEL_BYTES_MAX, Parcel, Question};
@@ -32,8 +32,7 @@ struct Fetched {
     mark: Mark,
     /// This is the term of the primary that sent it.
     term: u64,
-    /// Its comparison began at this time, and found so many rows.
-    equal: (Instant, u64),
+    equal: Equal,
 }
 
 impl Replication {
@@ -46,6 +45,8 @@ impl Replication {
             && own.fault.as_ref().is_none_or(Fault::is_absence)
             && ledger.upstream.offers(id)
             && !theirs.is_active
+            // Without an epoch record it is being created, and is about to be active.
+            && theirs.mark.is_some_and(|it| it.epoch > 0)
             && theirs.bytes <= PARCEL_BYTES_MAX
             && !lock(&self.unfetched).contains(&id)
     }
@@ -85,12 +86,17 @@ impl Replication {
                 |error| tracing::warn!(%id, %error, "a database cannot be copied as a file"),
             )
             .ok()?;
+        let mark = print.mark?;
         Some(Fetched {
             database,
             staged,
-            mark: print.mark?,
+            mark,
             term,
-            equal: (began, print.rows),
+            equal: Equal {
+                began,
+                rows: print.rows,
+                basis: mark.nonce,
+            },
         })
     }
 
@@ -112,11 +118,7 @@ impl Replication {
         files.install_all(&staged)?;
         for (_guard, database, mark, equal) in locked {
             let id = database.id;
-            files.note(id, mark);
-            self.host.survey(id);
-            if self.host.sound_mark(id) == Some(mark) {
-                self.host.ledger().checks.note(id, Some(equal));
-            }
+            self.host.enter_fetched(id, mark, equal);
             if self.host.primary_mark(id).is_none() {
                 self.local.suspect_leftovers();
             }

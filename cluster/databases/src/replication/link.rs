@@ -52,6 +52,7 @@ impl Replication {
     }
 
     fn unlink(&self, why: String) {
+        self.host.trunk().clear();
         let upstream = &mut self.host.ledger().upstream;
         (upstream.problem, upstream.could_leave) = (Some(why), false);
         if upstream.url.take().is_some() {

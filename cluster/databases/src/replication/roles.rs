@@ -116,7 +116,7 @@ impl Replication {
             .collect();
         for id in diverged {
             ledger.update(id, Instant::now(), |entry| entry.fault = None);
-            ledger.checks.keep(id, &Default::default());
+            ledger.checks.forget(id);
         }
         ledger.set_leading(true, Instant::now());
         drop(ledger);

@@ -13,7 +13,7 @@ use tidegate_replica::proof::repair::KEPT_DIR;
 use super::Replication;
 use super::bulk::BATCH_MAX;
 use crate::local::database::Database;
-use crate::model::ledger::{Fault, Ledger};
+use crate::model::ledger::{Equal, Fault, Ledger};
 use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{Print, Question};
@@ -188,7 +188,7 @@ impl Replication {
             };
             (is_level && is_judged).then_some(())
         };
-        // A new stream asks for a check by itself, and one that is running may have begun too early.
+        // A stream may ask for a check by itself, and one that is running may have begun too early.
         let ask = async {
             loop {
                 tokio::time::sleep(ASK_EVERY).await;
@@ -267,9 +267,12 @@ impl Replication {
         if own.mark != theirs.mark || own.mark != ledger.own.get(id).sound_mark() {
             return None;
         }
-        ledger
-            .checks
-            .note(id, (own == theirs).then_some((began, own.rows)));
+        let equal = Equal {
+            began,
+            rows: own.rows,
+            basis: own.mark.map_or(0, |it| it.nonce),
+        };
+        ledger.checks.note(id, (own == theirs).then_some(equal));
         (own == theirs).then_some(())
     }
 

@@ -96,6 +96,7 @@ impl Reports {
         status.hide_keys();
         let database = self.local.get(id);
         let standings = self.standings(&status, Some(id));
+        database.renew_status();
         let open = database.frontend.status.borrow().clone();
         status.log_floor = database
             .frontend

@@ -183,7 +183,7 @@ impl Summary {
             (self.lagging, "copying or lagging"),
             (
                 self.quarantined,
-                "with files in databases/quarantine/ or databases/ID/quarantine/ (`tidegate db list --output json` has the name of each ID)",
+                "with files in databases/quarantine/ or databases/ID/quarantine/ (`tidegate db list --output json` has the name of each ID; the ID of zeros is the catalog)",
             ),
         ];
         let wrong: Vec<String> = counts

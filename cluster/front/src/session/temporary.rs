@@ -239,6 +239,7 @@ fn remove_prefix(result: &mut ResultSet, prefix: &str) {
 /// Drops the TEMP tables that were left behind. Never ends.
 pub async fn sweep_temporary(mut slot: EngineSlot, way: Option<Arc<Forwarder>>) -> Infallible {
     loop {
+        await_temporary(&mut slot).await;
         tokio::time::sleep(SWEEP_EVERY).await;
         let Some(engine) = slot.get() else {
             continue;
@@ -252,6 +253,20 @@ pub async fn sweep_temporary(mut slot: EngineSlot, way: Option<Arc<Forwarder>>) 
             }
             () = slot.closed() => {}
         }
+    }
+}
+
+/// Waits until the open database has a TEMP table.
+async fn await_temporary(slot: &mut EngineSlot) {
+    loop {
+        let engine = slot.opened().await;
+        let mut changes = engine.schema_changes();
+        if !engine.temporary_tables().is_empty() {
+            return;
+        }
+        drop(engine);
+        // This also ends when the engine has closed.
+        changes.changed().await.ok();
     }
 }
 

@@ -3,6 +3,7 @@
 mod agreement;
 mod apply;
 mod file;
+mod finished;
 mod history;
 mod keys;
 mod resume;
@@ -20,7 +21,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_access::auth::{Role, Scope, Who};
 use tidegate_databases::migration_text::Format;
-use tidegate_databases::{Databases, Name};
+use tidegate_databases::{Database, Databases, Name};
 use tidegate_engine::Freshness;
 use tidegate_front::authentication::{Selected, authorize_in, scope, sender};
 use tidegate_front::error::WireError;
@@ -32,6 +33,7 @@ use tidegate_tunnel::{Dispatched, Gateway};
 use super::admin::{check_holds_data, parse};
 use apply::Worker;
 use file::{Dialect, File};
+use finished::Finished;
 use history::History;
 use survey::{Survey, Task};
 
@@ -49,6 +51,7 @@ struct Parts {
     databases: Arc<Databases>,
     gateway: Arc<Gateway>,
     mysql: MysqlSlot,
+    finished: Arc<Finished>,
 }
 
 #[derive(Deserialize)]
@@ -72,8 +75,11 @@ struct Order {
 /// An order that is being carried out in its database.
 struct Run<'a> {
     parts: &'a Parts,
+    database: &'a Database,
     frontend: &'a Frontend,
     order: &'a Order,
+    /// This is the hash of the order's bytes.
+    digest: u128,
     who: &'a Who,
     scope: &'a Scope,
 }
@@ -86,6 +92,7 @@ pub(crate) fn router(databases: Arc<Databases>, gateway: Arc<Gateway>, mysql: My
             databases,
             gateway,
             mysql,
+            finished: Arc::default(),
         })
 }
 
@@ -124,6 +131,7 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
     let (bytes, held) = bodies.read(&head.headers, body).await?.into_parts();
     let order: Order = tidegate_front::body::decode(&bytes, || parse(&bytes)).await??;
     order.check()?;
+    let digest = xxhash_rust::xxh3::xxh3_128(&bytes);
     let mut request = Request::from_parts(head, Body::from(bytes));
     let pass = match parts
         .dispatch(&order.name, Role::Schema, &mut request)
@@ -134,6 +142,9 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
     };
     let (who, scope) = (sender(request.extensions())?, scope(request.extensions()));
     let database = parts.databases.find(&order.name).await?;
+    if let Some(answer) = parts.finished.answer(&database, digest).await {
+        return Ok(Json(answer).into_response());
+    }
     let hold = database.frontend.engine.acquire().await?;
     // A client that goes away must not part a statement from its record.
     let task = tokio::spawn(async move {
@@ -141,6 +152,8 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
         let mut engine = database.frontend.engine.clone();
         let run = Run {
             parts: &parts,
+            database: &database,
+            digest,
             frontend: &database.frontend,
             order: &order,
             who: &who,
@@ -218,10 +231,8 @@ impl Parts {
 impl Run<'_> {
     async fn all(&self) -> Result<Value> {
         let (order, who) = (self.order, self.who.name.as_deref());
-        let history = read_history(self.frontend, self.who, &order.files).await?;
-        let engine = self.frontend.engine.get().ok_or_else(closed)?;
-        let mut survey = Survey::of(order, &history, &engine.options().limits)?;
-        if order.dry_run {
+        let (history, mut survey) = self.survey().await?;
+        if order.dry_run || survey.is_finished() {
             return Ok(survey.answer(order));
         }
         if let Some(last) = survey.baseline.last() {
@@ -251,7 +262,22 @@ impl Run<'_> {
                 survey.warnings.push(format!("{file}: {warning}"));
             }
         }
+        // This serves the next run, which usually follows a failure in another database.
+        self.survey().await.ok();
         Ok(survey.answer(order))
+    }
+
+    /// Compares the order with the history, and remembers the answer if nothing is left to do.
+    async fn survey(&self) -> Result<(History, Survey<'_>)> {
+        let at = self.database.readable_mark().await;
+        let history = read_history(self.frontend, self.who, &self.order.files).await?;
+        let engine = self.frontend.engine.get().ok_or_else(closed)?;
+        let survey = Survey::of(self.order, &history, &engine.options().limits)?;
+        if let Some(at) = at.filter(|_| survey.is_finished()) {
+            let (id, answer) = (self.database.id, survey.answer(self.order));
+            self.parts.finished.keep(id, self.digest, at, &answer);
+        }
+        Ok((history, survey))
     }
 
     /// Applies a file, and returns the warnings about it.

@@ -115,6 +115,11 @@ impl<'a> Survey<'a> {
         Ok(())
     }
 
+    /// Returns whether the order changes nothing.
+    pub fn is_finished(&self) -> bool {
+        self.baseline.is_empty() && self.removed.is_empty() && self.tasks.is_empty()
+    }
+
     /// Returns the answer to a dry run, or to an order that has been carried out.
     pub fn answer(&self, order: &Order) -> Value {
         let recorded = Vec::from_iter(self.baseline.iter().map(|it| &it.name));

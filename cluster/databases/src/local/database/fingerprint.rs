@@ -50,7 +50,7 @@ impl Database {
 }
 
 /// Closing syncs three times, so a store in which nothing was written is only dropped.
-pub(super) fn release(store: Store) -> Result<()> {
+fn release(store: Store) -> Result<()> {
     match store.log_bytes() {
         0 => Ok(()),
         _ => store.close(),

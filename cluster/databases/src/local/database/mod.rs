@@ -10,12 +10,13 @@ mod forwarded;
 mod parcel;
 mod primary;
 mod replica;
+mod showing;
 mod task;
 mod usage;
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Options, Seq};
@@ -36,14 +37,13 @@ use tokio::time::timeout_at;
 use tokio_util::sync::CancellationToken;
 
 use super::demand::{Demand, Hold, Purpose};
-use super::pace::Pace;
 use super::scheduler::Scheduler;
 use crate::host::Host;
 use crate::model::error::{ForClient, Result, not_ready};
 use crate::model::ledger::Mark;
 use crate::model::locks::lock;
 use crate::model::name::Id;
-use crate::peers::messages::Question;
+use crate::peers::messages::{Print, Question};
 use crate::peers::retry::WAIT_MAX;
 
 /// See the module's head.
@@ -62,10 +62,15 @@ pub struct Database {
     host: Arc<Host>,
     scheduler: Arc<Scheduler>,
     archived: ArchivedPosition,
-    pace: Pace,
     tenant: Arc<Tenant>,
     mount: Arc<Mount>,
     status: StatusSender,
+    /// When that was computed, unless it is known to be outdated. This is locked meanwhile.
+    shown: Mutex<Option<Instant>>,
+    /// On the primary: the fingerprint of its last parcel while it was being created.
+    printed: Mutex<Option<Print>>,
+    /// The address that its follower dials.
+    source: watch::Sender<Option<String>>,
     /// Its address at the primary.
     primary: watch::Sender<Option<String>>,
     /// On the primary, while it is open. The token is cancelled at the closing.
@@ -83,7 +88,7 @@ impl Database {
         scheduler: Arc<Scheduler>,
         archived: ArchivedPosition,
         id: Id,
-        pace: Pace,
+        checkpoint_idle: Duration,
     ) -> Arc<Self> {
         let (parts, node) = (host.parts(), &host.parts().frontend);
         let cluster = id.cluster_id(&node.status.borrow().cluster_id);
@@ -97,7 +102,7 @@ impl Database {
         host.meter(id, &tenant);
         let options = Options {
             data_dir: host.files().dir(id),
-            checkpoint_idle: pace.checkpoint_idle(parts.mount.options().checkpoint_idle),
+            checkpoint_idle,
             ..parts.mount.options().clone()
         };
         let counted = host.clone();
@@ -161,10 +166,12 @@ impl Database {
                 host: host.clone(),
                 scheduler,
                 archived,
-                pace,
                 tenant,
                 mount,
                 status,
+                shown: Mutex::default(),
+                printed: Mutex::default(),
+                source: watch::Sender::new(None),
                 primary,
                 server: Mutex::default(),
             }
@@ -196,6 +203,7 @@ impl Database {
                 return Err(refusal.for_client());
             }
             if self.is_open_since(began, true).for_client()? {
+                self.renew_status();
                 return Ok(hold);
             }
             if self.demand.lock().place.is_none() {
@@ -281,6 +289,7 @@ impl Database {
                 .map_err(|_| self.too_slow())?
                 .ok();
         }
+        self.renew_status();
         Ok(hold)
     }
 
@@ -291,7 +300,7 @@ impl Database {
         match &wants.failure {
             Some((at, failure)) if *at >= began => Err(failure.clone()),
             _ => Ok(wants.open_in == Some(term)
-                && (!for_client || wants.serves && wants.place.is_some() && !wants.is_resting)),
+                && (!for_client || wants.serves && wants.place.is_some())),
         }
     }
 

@@ -13,7 +13,6 @@ use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::Unavailable;
 use tidegate_node::seen::IN_A_MOMENT;
-use tidegate_node::status::replication_status::{LagBounds, of_replica};
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::service::{self, NodeFacts, Peer};
@@ -21,10 +20,9 @@ use tidegate_replica::source::slots;
 use tokio::sync::watch;
 
 use super::Database;
-use super::task::TICK;
 use crate::host::files::{contains, read_mark};
+use crate::local::clock::TICK;
 use crate::local::demand::Purpose;
-use crate::local::pace::SLOW_HEARTBEAT;
 use crate::model::error::{Result, not_ready};
 use crate::model::ledger::{Fault, Mark, member_of};
 use crate::model::locks::lock;
@@ -80,39 +78,42 @@ impl Database {
             settings: parts.settings,
         };
         *lock(&self.server) = Some((service::server(peer, tasks.stopping()), tasks.stopping()));
-        self.show_replicas(&open);
+        self.show_replicas(&open.engine);
         self.admit(&mut open, term);
         self.acknowledge(&mut open, term, leading);
         self.mount.show(open.engine.clone());
         self.start_services(&tasks);
-        let mut renewal = Some(Renewal {
-            engine: open.engine.clone(),
-            sightings: parts.sightings.clone(),
-            status: self.status.subscribe(),
-        });
 
         let (mut head, mut register, mut stir) = (
             open.engine.head(),
             self.followers.status(),
             self.host.stir().subscribe(),
         );
-        let mut ticked = Instant::now();
+        let (began, mut renews) = (Instant::now(), false);
+        let (mut tidied, mut checkpoints) = (began, self.measure(&open.engine));
         let mut damages = open.engine.damages();
         damages.mark_changed();
         let mut ended = std::pin::pin!(self.host.ended(term));
         while self.admit(&mut open, term) && !self.has_failed(&open.engine) {
-            self.acknowledge(&mut open, term, leading);
+            let is_held = self.acknowledge(&mut open, term, leading);
             self.demand.set_open(Some(term.number), open.serves);
+            renews = renews || open.serves && self.start_renewal(&open, began, &tasks);
+            let is_settled = is_held && renews && !self.has_strangers_of_move();
+            self.demand.lock().settled = is_settled.then_some(checkpoints);
             if self.may_close() {
                 break;
             }
             tokio::select! {
                 _ = head.changed() => {}
                 _ = register.changed() => {}
-                _ = stir.changed() => {}
-                () = self.demand.wake.notified() => {}
+                _ = stir.changed() => self.show_anew(),
+                () = self.demand.wake.notified() => {
+                    checkpoints = self.measure(&open.engine);
+                    if self.demand.lock().has(Purpose::Client) {
+                        self.renew_status();
+                    }
+                }
                 Ok(()) = damages.changed() => if !self.enter_damage(&open.engine) { break },
-                () = tokio::time::sleep_until((ticked + self.choose_tick()).into()) => {}
                 Ok(()) = meetings.changed() => {
                     let met = meetings.borrow().clone();
                     if met.is_some_and(|met| self.is_contradicted(&met, &open)) {
@@ -122,18 +123,43 @@ impl Database {
                 _ = tasks.fault() => break,
                 () = &mut ended => break,
             }
-            if ticked.elapsed() >= TICK {
-                ticked = Instant::now();
+            if tidied.elapsed() >= TICK {
+                tidied = Instant::now();
                 self.drop_slots_of_move(&open, &tasks);
-                self.show_replicas(&open);
-                if let Some(renewal) = renewal.take_if(|_| open.serves) {
-                    tasks.spawn("renewal", renewal.run(tasks.stopping()));
-                }
             }
         }
-        drop(renewal);
+        self.show_anew();
         self.close_as_primary(open, tasks).await;
         Ok(())
+    }
+
+    /// Enters the size of its file. Returns the number of checkpoints before that.
+    fn measure(&self, engine: &Engine) -> u64 {
+        let (checkpoints, bytes) = (engine.checkpoints(), self.host.files().bytes(self.id));
+        if self.host.bytes_of(self.id) != bytes {
+            self.host.update(self.id, |entry| entry.bytes = bytes);
+        }
+        checkpoints
+    }
+
+    /// Returns false if it is too early: a database that closes again at once is spared the work.
+    fn start_renewal(&self, open: &Open, opened: Instant, tasks: &Tasks) -> bool {
+        let (host, id) = (self.host.clone(), self.id);
+        let noted = host.ledger().replicas.untouched.get(&id).copied().flatten();
+        if noted != Some(open.engine.schema_version()) && opened.elapsed() < TICK {
+            return false;
+        }
+        let renewal = Renewal {
+            engine: open.engine.clone(),
+            sightings: host.parts().sightings.clone(),
+            status: host.parts().frontend.status.clone(),
+        };
+        let note = move |version| {
+            let untouched = &mut host.ledger().replicas.untouched;
+            untouched.entry(id).and_modify(|it| *it = Some(version));
+        };
+        tasks.spawn("renewal", renewal.go_on(noted, note, tasks.stopping()));
+        true
     }
 
     /// The catalog of this term says in which epoch it opens. False if the term ends first.
@@ -143,6 +169,34 @@ impl Database {
             _ = view.wait_for(|view| self.id == Id::CATALOG || view.term == Some(term.number)) => true,
             () = self.host.ended(term) => false,
         }
+    }
+
+    /// Returns the mark of the primary's copy with every commit so far, and opens nothing. The same mark means the same
+    /// rows. The result is `None` unless the copy is sound, and has been served and left untouched in this epoch.
+    pub(crate) async fn present_mark(&self) -> Option<Mark> {
+        let (_, leading) = self.host.leading().ok()?;
+        let closed = self.files.try_lock().ok();
+        let head = match closed {
+            Some(_) => {
+                self.survey().await;
+                None
+            }
+            None => Some(self.slot().get().filter(|_| self.serves())?.head()),
+        };
+        let ledger = self.host.ledger();
+        let replicas = &ledger.replicas;
+        let is_known = replicas.epoch == leading.epoch && replicas.untouched.contains_key(&self.id);
+        let mark = ledger.own.get(self.id).sound_mark().filter(|_| is_known)?;
+        let seq = head.map_or(mark.seq, |it| it.borrow().seq.get());
+        Some(Mark { seq, ..mark })
+    }
+
+    /// Returns the same if a client could read the database here now, and no other node can have written to it.
+    #[doc(hidden)]
+    pub async fn readable_mark(&self) -> Option<Mark> {
+        let mark = self.present_mark().await?;
+        let is_served = self.host.view().refusal(self.id).is_none();
+        (is_served && self.check_readable().is_ok() && self.host.leads()).then_some(mark)
     }
 
     /// Waits until the in-sync set holds this mark of the primary's history.
@@ -192,7 +246,7 @@ impl Database {
         })
     }
 
-    /// Writes an epoch record once in each epoch and process.
+    /// Writes an epoch record once in each epoch and process, and after something else has touched the file.
     fn start_engine(&self, leading: &Leading, mark: Option<Mark>) -> Result<Open, Error> {
         let asked = self.mount.options();
         let options = Options {
@@ -227,7 +281,7 @@ impl Database {
             Some(epoch) if mark.is_none_or(|mark| mark.epoch != epoch) => {
                 Some(NextEpoch::Exactly(epoch))
             }
-            Some(_) if !self.host.ledger().replicas.recorded.contains_key(&self.id) => {
+            Some(_) if !self.host.ledger().replicas.untouched.contains_key(&self.id) => {
                 Some(NextEpoch::Same)
             }
             _ => None,
@@ -241,13 +295,18 @@ impl Database {
         if let Err(error) = self.drop_former_slots(&engine) {
             tracing::debug!(%error, "the slots of former replicas stay until the next opening");
         }
-        let opened = read_mark(engine.store())?.unwrap_or_default();
-        self.host
-            .ledger()
-            .replicas
-            .recorded
-            .entry(self.id)
-            .or_insert((mark, opened));
+        let head = engine.head().borrow().seq.get();
+        let opened = match mark.filter(|it| next.is_none() && it.seq == head) {
+            Some(mark) => mark,
+            None => read_mark(engine.store())?.unwrap_or_default(),
+        };
+        let replicas = &mut self.host.ledger().replicas;
+        let (_, after) = replicas.recorded.entry(self.id).or_insert((mark, opened));
+        if next.is_some() && mark == Some(*after) {
+            // A further record is no write either.
+            *after = opened;
+        }
+        replicas.untouched.entry(self.id).or_default();
         Ok(Open {
             engine,
             opened,
@@ -279,6 +338,11 @@ impl Database {
                     .ok();
             });
         }
+    }
+
+    fn has_strangers_of_move(&self) -> bool {
+        let has_shards = self.host.view().map.own.is_some();
+        has_shards && !self.strangers().is_empty()
     }
 
     /// Those that have followed it, and are neither in this cluster nor about to take it over.
@@ -331,7 +395,8 @@ impl Database {
     }
 
     /// Enters the head and the streams' positions into the ledger, and tells the engine what the whole set holds.
-    fn acknowledge(&self, open: &mut Open, term: &Term, leading: &Leading) {
+    /// Returns whether that is everything, and every member can take more.
+    fn acknowledge(&self, open: &mut Open, term: &Term, leading: &Leading) -> bool {
         let (id, now) = (self.id, Instant::now());
         let head = Mark {
             seq: open.engine.head().borrow().seq.get(),
@@ -363,7 +428,7 @@ impl Database {
         let is_news = ledger.update(id, now, |entry| {
             (entry.mark, entry.is_active, entry.is_building) = (Some(head), is_active, !open.serves)
         });
-        let mut positions = Vec::new();
+        let (mut positions, mut is_held) = (Vec::new(), false);
         if ledger.replicas.epoch == leading.epoch {
             for (node, stream) in register
                 .borrow()
@@ -388,6 +453,8 @@ impl Database {
                 .filter(|_| is_settled && ledger.own.get(id).head().is_some())
             {
                 positions = vec![Seq::new(held); ledger.replicas.available(id, now)];
+                is_held =
+                    held >= head.seq && positions.len() == ledger.replicas.awaited.members.len();
                 if (1..=positions.len()).contains(&leading.ack) && open.serves && held > open.listed
                 {
                     open.listed = held;
@@ -404,6 +471,7 @@ impl Database {
             self.host.news().raise();
         }
         self.host.progress().raise();
+        is_held
     }
 
     /// A replica that was refused has more of this epoch than the primary, whose disk was therefore rolled back.
@@ -420,32 +488,6 @@ impl Database {
         self.host
             .update(self.id, |entry| entry.fault = Some(Fault::Missing(why)));
         true
-    }
-
-    fn show_replicas(&self, open: &Open) {
-        let (register, of_default) = (
-            self.followers.status(),
-            self.host.parts().followers.status(),
-        );
-        let see = |(node, stream): (&NodeId, _)| {
-            let mut bounds = LagBounds::default();
-            // A replica that is heard on the stream of `default` may have asked for slow heartbeats on this one.
-            let heard = of_default.borrow().get(node).map(|it| it.heard);
-            if heard.is_some_and(|at| at.elapsed() <= bounds.silence) {
-                bounds.silence += SLOW_HEARTBEAT;
-            }
-            of_replica(
-                node.as_str(),
-                stream,
-                Seq::new(open.seq),
-                &bounds,
-                Instant::now(),
-            )
-        };
-        let replicas = register.borrow().iter().map(see).collect();
-        self.show(|status| (status.replicas, status.epoch) = (replicas, open.opened.epoch));
-        let bytes = self.host.files().bytes(self.id);
-        self.host.update(self.id, |entry| entry.bytes = bytes);
     }
 
     async fn close_as_primary(&self, Open { engine, opened, .. }: Open, tasks: Tasks) {

@@ -1,26 +1,23 @@
 //! An open database on a replica. Its follower has a source only while there is something to copy or to compare.
 
-use std::borrow::Cow;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tidegate_engine::damage;
 use tidegate_node::blocking::blocking;
 use tidegate_node::following;
 use tidegate_node::mounted::Unavailable;
-use tidegate_node::status::State;
-use tidegate_node::status::replication_status::{LagBounds, of_follower, told};
+use tidegate_node::status::replication_status::told;
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::follower::state::{FollowerState, Phase};
-use tidegate_replica::follower::{FollowerConfig, FollowerHandle};
+use tidegate_replica::follower::{Follower, FollowerConfig, FollowerHandle};
 use tidegate_replica::history::Refusal;
-use tokio::sync::watch;
 
 use super::Database;
 use crate::host::files::read_mark;
 use crate::local::demand::Purpose;
-use crate::local::pace::Pace;
 use crate::model::ledger::{Fault, Mark, stops};
+use crate::model::name::Id;
 use crate::model::term::Term;
 
 /// The positions of a busy stream are entered no more often.
@@ -38,21 +35,21 @@ struct Tracked {
 impl Database {
     /// From opening to closing.
     pub(super) async fn follow(self: &Arc<Self>, term: &Term) -> Result<(), Unavailable> {
-        let (source, tasks) = (watch::Sender::new(None), Tasks::new());
-        let mut state = self
-            .in_turn(true, self.open_as_replica(&source, &tasks))
-            .await;
+        let tasks = Tasks::new();
+        self.fetch_new().await;
+        let follower = self.in_turn(true, self.open_as_replica(&tasks)).await;
         let mut tracked = Tracked {
             mark: self.host.mark(self.id),
             steady: Some([0; 4]),
         };
         self.start_services(&tasks);
         self.frontend
-            .releasing(self.keep_following(term, &source, &mut state, &mut tracked, &tasks))
+            .releasing(self.keep_following(term, &follower, &mut tracked, &tasks))
             .await;
 
         self.demand.set_open(None, false);
-        source.send_replace(None);
+        self.renew_status();
+        self.source.send_replace(None);
         self.follower.send_replace(None);
         let is_awaited = self.demand.lock().has(Purpose::Client);
         let close = async {
@@ -67,8 +64,8 @@ impl Database {
         if let Some(forwarder) = &self.frontend.forwarder {
             forwarder.disconnect();
         }
-        let last = state.borrow().clone();
-        self.host.ledger().checks.keep(self.id, &last.proof);
+        let last = follower.state.borrow().clone();
+        (self.host.ledger().checks).keep(self.id, &last.proof, follower.basis());
         match tracked
             .mark
             .zip(seq)
@@ -80,43 +77,45 @@ impl Database {
         Ok(())
     }
 
-    async fn open_as_replica(
-        &self,
-        source: &watch::Sender<Option<String>>,
-        tasks: &Tasks,
-    ) -> watch::Receiver<FollowerState> {
+    async fn open_as_replica(&self, tasks: &Tasks) -> FollowerHandle {
         self.survey().await;
         let (files, id) = (self.host.files().clone(), self.id);
         // After a failure the follower makes the files, or reports why it cannot.
         blocking(move || files.provide(id)).await.ok();
-        self.aim(source);
+        self.aim();
         let parts = self.host.parts();
         let config = FollowerConfig {
             node: parts.node.clone(),
             boot: parts.boot,
-            source: source.subscribe(),
-            settings: self.pace.settings(parts.settings),
+            source: self.source.subscribe(),
+            settings: parts.settings,
             member: parts.member,
             promise: parts.promise.clone(),
         };
-        let proof = Some(self.host.ledger().checks.proof(self.id));
-        let (handle, _) =
-            following::start(config, self.mount.clone(), proof, tasks, tasks.stopping());
+        let (proof, basis) = {
+            let checks = &self.host.ledger().checks;
+            (checks.proof(self.id), checks.basis(self.id))
+        };
+        let (follower, handle) = Follower::new(config, self.mount.clone());
+        let mut follower = follower.with_proof(proof).with_basis(basis);
+        if self.id != Id::CATALOG {
+            follower = follower.on_trunk(self.host.trunk().clone());
+        }
+        following::start(follower, tasks, tasks.stopping());
         let mut state = handle.state.clone();
         self.host.tally().note_follower(state.clone());
-        self.follower.send_replace(Some(handle));
+        self.follower.send_replace(Some(handle.clone()));
         state
             .wait_for(|state| state.phase != Phase::Starting)
             .await
             .ok();
-        state
+        handle
     }
 
     async fn keep_following(
         &self,
         term: &Term,
-        source: &watch::Sender<Option<String>>,
-        state: &mut watch::Receiver<FollowerState>,
+        follower: &FollowerHandle,
         tracked: &mut Tracked,
         tasks: &Tasks,
     ) {
@@ -124,7 +123,7 @@ impl Database {
             self.host.stir().subscribe(),
             std::pin::pin!(self.host.ended(term)),
         );
-        let mut was_live = false;
+        let (mut state, mut was_live, mut shown) = (follower.state.clone(), false, None);
         loop {
             let now = state.borrow_and_update().clone();
             let is_live = self.host.view().admits(self.id);
@@ -139,12 +138,21 @@ impl Database {
             }
             was_live = is_live;
             self.track(&now, tracked).await;
-            let has_data = self.enter(&now, tracked);
-            let is_receiving = self.is_receiving(&now, source);
+            let checkpoints = self.frontend.engine.get().map(|it| it.checkpoints());
+            let has_data = self.enter(&now, follower.basis(), tracked);
+            let is_receiving = self.is_receiving(&now);
             if !is_receiving {
-                self.aim(source);
+                self.aim();
             }
-            self.show_following(&now, source.borrow().as_deref());
+            // A new position alone matters only to a client.
+            self.outdate_status();
+            let outline = Some((now.phase, now.proof.clone()));
+            if shown != outline || self.demand.lock().has(Purpose::Client) {
+                shown = outline;
+                self.renew_status();
+            }
+            let is_settled = has_data && self.is_level(&now, tracked);
+            self.demand.lock().settled = checkpoints.filter(|_| is_settled);
             self.demand.set_open(
                 Some(term.number),
                 has_data && self.frontend.engine.get().is_some(),
@@ -164,22 +172,36 @@ impl Database {
             };
             tokio::select! {
                 () = moved => {}
-                _ = stir.changed() => {}
+                _ = stir.changed() => shown = None,
                 () = self.demand.wake.notified() => {}
-                () = tokio::time::sleep(self.choose_tick()) => {}
                 _ = tasks.fault() => return,
                 () = &mut ended => return,
             }
         }
     }
 
+    /// Returns whether it is sound, verified and level, and either follows or has nobody to follow.
+    fn is_level(&self, state: &FollowerState, tracked: &Tracked) -> bool {
+        let is_steady = match self.source.borrow().is_some() {
+            true => state.phase == Phase::Following,
+            false => state.phase == Phase::Connecting && state.is_at_rest,
+        };
+        let is_certain = !self.frontend.engine.is_behind();
+        let ledger = self.host.ledger();
+        is_steady
+            && is_certain
+            && tracked.steady == Some(streams(state))
+            && ledger.upstream.offers(self.id)
+            && ledger.upstream.behind.since(self.id).is_none()
+    }
+
     /// A snapshot or a broken batch from the present primary goes on, although a broken link has also ended the inventory.
-    fn is_receiving(&self, state: &FollowerState, source: &watch::Sender<Option<String>>) -> bool {
+    fn is_receiving(&self, state: &FollowerState) -> bool {
         let is_resuming =
             (self.follower.borrow().as_ref()).is_some_and(FollowerHandle::is_resuming);
         (state.transfer.is_some() || is_resuming) && {
             let primary = self.host.parts().primary.borrow().clone();
-            primary.is_some_and(|url| *source.borrow() == Some(self.address_at(&url)))
+            primary.is_some_and(|url| *self.source.borrow() == Some(self.address_at(&url)))
         }
     }
 
@@ -201,7 +223,7 @@ impl Database {
     }
 
     /// Enters what the follower has found into the ledger. True if the copy has data to answer from.
-    fn enter(&self, state: &FollowerState, tracked: &Tracked) -> bool {
+    fn enter(&self, state: &FollowerState, basis: u64, tracked: &Tracked) -> bool {
         let short = |text: &str| text.chars().take(DETAIL_CHARS_MAX).collect();
         let damage = match self.frontend.engine.get() {
             Some(engine) => engine.damage(),
@@ -237,13 +259,13 @@ impl Database {
             }
             has_data = entry.mark.is_some() && !matches!(entry.fault, Some(Fault::Missing(_)));
         });
-        self.host.ledger().checks.keep(self.id, &state.proof);
+        self.host.ledger().checks.keep(self.id, &state.proof, basis);
         self.host.progress().raise();
         has_data
     }
 
     /// Tells the follower and the forwarder where the primary is.
-    fn aim(&self, source: &watch::Sender<Option<String>>) {
+    fn aim(&self) {
         // Only a handshake ends a doubt.
         let is_in_doubt = self
             .frontend
@@ -262,50 +284,10 @@ impl Database {
             ledger.upstream.url.clone().filter(|_| is_needed)
         };
         let primary = self.host.parts().primary.borrow().clone();
-        for (address, url) in [(source, url), (&self.primary, primary)] {
+        for (address, url) in [(&self.source, url), (&self.primary, primary)] {
             let url = url.map(|url| self.address_at(&url));
             address.send_if_modified(|present| std::mem::replace(present, url.clone()) != url);
         }
-    }
-
-    /// Without a stream it is as current as the inventory is, and so as the node. The same holds between slow
-    /// heartbeats, up to the time at which the inventory showed a commit that it lacks.
-    fn show_following(&self, state: &FollowerState, source: Option<&str>) {
-        let (bounds, now) = (LagBounds::default(), Instant::now());
-        let (behind, listed) = {
-            let upstream = &self.host.ledger().upstream;
-            (
-                upstream.behind.since(self.id),
-                upstream.heard.filter(|_| upstream.feeds(self.id)),
-            )
-        };
-        let is_near = behind.is_none_or(|since| now - since <= bounds.leave);
-        self.show(|status| {
-            let node = (status.state, status.link.clone(), status.lag);
-            let mut state = Cow::Borrowed(state);
-            if self.pace == Pace::Slow
-                && let Some(listed) = listed
-                && state.is_attached()
-                && let Some(link) = &status.link
-            {
-                let heard = state
-                    .heard
-                    .max(Some(link.heartbeat.min(behind.unwrap_or(listed))));
-                state.to_mut().heard = heard;
-            }
-            of_follower(
-                status,
-                &state,
-                source.unwrap_or_default(),
-                is_near,
-                &bounds,
-                now,
-            );
-            if !state.is_attached() && status.state == State::Ready {
-                (status.state, status.link, status.lag) = node;
-                status.detail.clear();
-            }
-        });
     }
 }
 

@@ -1,5 +1,6 @@
 //! The task of a database that is wanted, and what it does in either role.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -7,21 +8,15 @@ use tidegate_engine::Engine;
 use tidegate_node::blocking::blocking;
 use tidegate_node::error::Exit;
 use tidegate_node::seen::IN_A_MOMENT;
-use tidegate_node::status::NodeStatus;
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::source::trimmer::Trimmer;
 use tracing::Instrument;
 
 use super::Database;
 use crate::local::demand::Purpose;
-use crate::local::pace::Pace;
 use crate::model::ledger::{Fault, Mark};
 use crate::model::name::Id;
 
-/// An open database looks at the time this often.
-pub(super) const TICK: Duration = Duration::from_millis(500);
-/// A slow database that nobody uses does so this often.
-const RESTING_TICK: Duration = Duration::from_secs(3);
 /// After an opening that failed.
 const RETRY: Duration = Duration::from_millis(250);
 /// A database that stays open for the node's own work frees its place after this time.
@@ -58,7 +53,7 @@ impl Database {
                 if !wants.has(Purpose::Client) {
                     wants.place = None;
                 }
-                (wants.parting, wants.written) = (None, None);
+                (wants.parting, wants.written, wants.settled) = (None, None, None);
                 if let Err(failure) = &outcome {
                     if wants
                         .failure
@@ -147,19 +142,29 @@ impl Database {
         closes
     }
 
-    /// Decides whether it rests, and returns the time between two ticks. Its status must be no older than [`TICK`].
-    pub(super) fn choose_tick(&self) -> Duration {
-        let mut wants = self.demand.lock();
-        let rests = self.pace == Pace::Slow
-            && wants.is_wanted()
+    /// Returns whether the clock must wake its task in this round. Only one that is plainly idle sleeps on.
+    pub(crate) fn is_due(&self, round: &Range<Instant>) -> bool {
+        let (idle, engine) = (
+            self.host.parts().extra.databases.idle,
+            self.frontend.engine.get(),
+        );
+        let wants = self.demand.lock();
+        let is_as_seen = |engine: Arc<Engine>| {
+            wants.settled == Some(engine.checkpoints())
+                && engine.lost_files().is_none()
+                && engine.fatal().borrow().is_none()
+        };
+        let ends_stream =
+            |written: Instant| (written.checked_add(idle)).is_some_and(|end| round.contains(&end));
+        let is_idle = wants.is_wanted()
             && !wants.has(Purpose::Client)
-            && !wants.has(Purpose::Open)
-            && wants.used.elapsed() > TICK / 2
-            && !self.demand.is_busy();
-        if std::mem::replace(&mut wants.is_resting, rests) && !rests {
-            self.demand.changed.send_replace(());
-        }
-        if rests { RESTING_TICK } else { TICK }
+            && !wants.has(Purpose::Stream)
+            && wants.work.is_none()
+            && wants.parting.is_none()
+            && (wants.place.is_none() || wants.used.elapsed() <= idle)
+            && !wants.written.is_some_and(ends_stream)
+            && engine.is_some_and(is_as_seen);
+        wants.is_running && !is_idle
     }
 
     /// True when the engine has to be opened again. A failure of the storage ends the process, as that of `default` does.
@@ -177,25 +182,6 @@ impl Database {
             tidegate_node::stderr::exit(Exit::Fatal as i32);
         }
         true
-    }
-
-    /// Its status is the node's, with its own epochs and replication.
-    pub(super) fn show(&self, own: impl FnOnce(&mut NodeStatus)) {
-        let mut node = self.host.parts().frontend.status.borrow().clone();
-        if let Some(row) = self.host.view().rows.get(&self.id) {
-            node.epoch = row.travel.epoch(node.epoch);
-            if let Some(control) = &mut node.control {
-                control.epoch = row.travel.epoch(control.epoch);
-            }
-        }
-        self.status.send_modify(|status| {
-            *status = NodeStatus {
-                cluster_id: std::mem::take(&mut status.cluster_id),
-                backup: status.backup.take(),
-                ..node
-            };
-            own(status);
-        });
     }
 
     /// After the engine has closed, at this mark.

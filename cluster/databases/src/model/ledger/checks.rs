@@ -10,8 +10,8 @@ use crate::model::name::Id;
 /// See the module's head.
 #[derive(Debug, Default)]
 pub struct Checks {
-    /// When the last check that found it equal began, and its rows.
-    equal: HashMap<Id, (Instant, u64)>,
+    /// The last check of each that found it equal.
+    equal: HashMap<Id, Equal>,
     /// The live ones, those that are not verified first.
     by_age: BTreeSet<(Option<Instant>, Id)>,
     diverged: HashMap<Id, PassReport>,
@@ -25,10 +25,21 @@ pub struct Checks {
     pub has_passed: bool,
 }
 
+/// A check that has found a database equal to the primary's.
+#[derive(Debug, Clone, Copy)]
+pub struct Equal {
+    /// It began at this time.
+    pub began: Instant,
+    /// It compared so many rows.
+    pub rows: u64,
+    /// The nonce of the database's mark at that time. A stream under another one is checked again.
+    pub basis: u64,
+}
+
 impl Checks {
     /// When its last successful check began.
     pub fn verified(&self, id: Id) -> Option<Instant> {
-        self.equal.get(&id).map(|(at, _)| *at)
+        self.equal.get(&id).map(|it| it.began)
     }
 
     /// The live databases, the longest unverified first.
@@ -46,11 +57,11 @@ impl Checks {
         };
     }
 
-    /// A check that began then has found so many rows equal. With `None`, earlier ones are void.
-    pub fn note(&mut self, id: Id, equal: Option<(Instant, u64)>) {
-        let equal = equal.filter(|(at, _)| Some(*at) >= self.voided);
+    /// Enters a check. With `None`, earlier ones are void.
+    pub fn note(&mut self, id: Id, equal: Option<Equal>) {
+        let equal = equal.filter(|it| Some(it.began) >= self.voided);
         if self.by_age.remove(&(self.verified(id), id)) {
-            self.by_age.insert((equal.map(|(at, _)| at), id));
+            self.by_age.insert((equal.map(|it| it.began), id));
         }
         match equal {
             Some(equal) => self.equal.insert(id, equal),
@@ -66,20 +77,35 @@ impl Checks {
     }
 
     /// Keeps what a follower has found.
-    pub fn keep(&mut self, id: Id, proof: &Proof) {
+    pub fn keep(&mut self, id: Id, proof: &Proof, basis: u64) {
         let equal = proof.equal.as_ref().filter(|_| proof.diverged.is_none());
-        self.note(id, equal.map(|it| (it.ended - it.took, it.rows)));
+        let equal = equal.map(|it| Equal {
+            began: it.ended - it.took,
+            rows: it.rows,
+            basis,
+        });
+        self.note(id, equal);
         match &proof.diverged {
             Some(report) => self.diverged.insert(id, report.clone()),
             None => self.diverged.remove(&id),
         };
     }
 
-    /// The same for the next follower.
+    /// Forgets all that was found about a copy.
+    pub fn forget(&mut self, id: Id) {
+        self.keep(id, &Proof::default(), 0);
+    }
+
+    /// Returns the [basis](Equal::basis) of its last successful check, or zero.
+    pub fn basis(&self, id: Id) -> u64 {
+        self.equal.get(&id).map_or(0, |it| it.basis)
+    }
+
+    /// Returns what the next follower goes on from.
     pub fn proof(&self, id: Id) -> Proof {
-        let equal = self.equal.get(&id).map(|&(at, rows)| PassReport {
-            rows,
-            ..PassReport::of(Verdict::Equal, at)
+        let equal = self.equal.get(&id).map(|it| PassReport {
+            rows: it.rows,
+            ..PassReport::of(Verdict::Equal, it.began)
         });
         Proof {
             equal,

@@ -20,7 +20,7 @@ use tidegate_control::control::quorum::MemberId;
 
 use super::name::Id;
 
-pub use checks::Checks;
+pub use checks::{Checks, Equal};
 pub(crate) use faults::absent;
 pub(crate) use inspections::Found;
 pub use inspections::{Finding, Inspection, Inspections};

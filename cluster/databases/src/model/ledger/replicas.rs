@@ -28,6 +28,9 @@ pub struct Replicas {
     pub all: BTreeMap<MemberId, Replica>,
     /// The databases in which this process has written the epoch's record, with their marks before and after it.
     pub recorded: HashMap<Id, (Option<Mark>, Mark)>,
+    /// Of those, the ones whose files nothing has touched since their newest record. Any other gets a record when it is
+    /// opened, which makes the replicas check it. The value is the version of the schema that needs no renewal.
+    pub untouched: HashMap<Id, Option<i64>>,
 }
 
 /// What a replica says, twice a second and at each change.
