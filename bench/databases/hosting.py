@@ -134,15 +134,17 @@ class Hosting:
 
 
 @contextmanager
-def hosting(program: str, *settings: str, route: Callable[[Node], str] = lambda it: it.peer_url) -> Iterator[Hosting]:
-    """`route` gives the address at which the others dial a node."""
-    with trios(program, ["node"], settings, route) as (trio,):
+def hosting(
+    program: str, *settings: str, route: Callable[[Node], str] = lambda it: it.peer_url, limit_mib: int = 0
+) -> Iterator[Hosting]:
+    """`route` gives the address at which the others dial a node. With `limit_mib`, each node has a cgroup of that size."""
+    with trios(program, ["node"], settings, route, limit_mib) as (trio,):
         yield trio
 
 
 @contextmanager
 def trios(
-    program: str, prefixes: list[str], settings: tuple[str, ...], route: Callable[[Node], str]
+    program: str, prefixes: list[str], settings: tuple[str, ...], route: Callable[[Node], str], limit_mib: int = 0
 ) -> Iterator[list[Hosting]]:
     """The first has named databases enabled."""
     flags = ("--mode=managed", "--ack=1", *settings)
@@ -152,6 +154,8 @@ def trios(
             peers = [f"--peer={node.name}={route(node)}" for node in trio.nodes]
             for node in trio.nodes:
                 node.command += peers
+                if limit_mib:
+                    node.contain(limit_mib)
                 stack.enter_context(node)
         try:
             insist(order, started[0].wait_well()[0], "enable", {})

@@ -304,11 +304,12 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=15, help="the duration of random writes, and of idling")
     parser.add_argument("--warm-up", type=float, default=15, help="the seconds of random writes before those")
     parser.add_argument("--store-ms", type=int, default=30, help="the delay of each request to the store")
+    parser.add_argument("--limit-mib", type=int, default=0, help="the memory of each node's cgroup, which needs root; 0 for none")
     options = parser.parse_args()
     steps = [(count, part) for part in options.parts for count in getattr(options, part)]
     print("| Part | Databases | Per second | Time, s | CPU, s | Script's CPU, s | Peak, MiB | Notes |")
     print("|---" * 8 + "|", flush=True)
-    with tempfile.TemporaryDirectory() as directory, hosting(options.program) as trio:
+    with tempfile.TemporaryDirectory() as directory, hosting(options.program, limit_mib=options.limit_mib) as trio:
         bench = Bench(trio, options, Path(directory))
         for count, part in sorted(steps, key=lambda step: step[0]):
             bench.create(count)

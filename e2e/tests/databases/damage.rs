@@ -1,5 +1,6 @@
 //! One database's faulty copy concerns only that database.
 
+mod checks;
 mod indexes;
 mod ways_out;
 
