@@ -21,6 +21,9 @@ use crate::storm::drill::clock::{eventually, unix_time};
 
 /// The name of each customer's database begins with this.
 pub(super) const PREFIX: &str = "customer_";
+/// Customers are copies of this database, which has the number of the newest.
+const TEMPLATE: &str = "customer_template";
+const TRIAL: &str = "customer_trial";
 const MIGRATION: &str = "CREATE TABLE IF NOT EXISTS runs (v);\nINSERT INTO runs VALUES (1);\n";
 const SECRET: &str = "the-secret-of-a-customer-in-the-drill";
 const ERASE: &str = "databases/erase";
@@ -136,6 +139,17 @@ impl Drill {
         }
         match customer.stage {
             Stage::SignUp => {
+                eventually(async || customer.renew_template(url).await).await?;
+                // The second fork is a copy of the image that the first has left.
+                for _ in 0..2 {
+                    eventually(async || customer.fork_trial(url).await).await?;
+                    for url in urls {
+                        let read = async || customer.on(TRIAL, url, "SELECT v FROM newest").await;
+                        let rows = eventually(read).await?;
+                        let wanted = [[integer(customer.number.into())]];
+                        ensure!(rows == wanted, "a fork has {rows:?} at {url}");
+                    }
+                }
                 eventually(async || customer.write_marker(url).await).await?;
                 let found = eventually(async || self.files_with(&customer.marker())).await?;
                 ensure!(!found.is_empty(), "no file has the marker");
@@ -233,7 +247,10 @@ impl Customer {
                 // A disaster may have disabled the token of an earlier attempt.
                 self.manage(url, "tokens/confirm", json!({})).await.ok();
                 let token = json!({"label": "app", "role": "schema", "secret": SECRET});
-                self.manage(url, "signup", json!({"token": token})).await
+                self.renew_template(url).await?;
+                self.fork_trial(url).await?;
+                let body = json!({"token": token, "template": TEMPLATE});
+                self.manage(url, "signup", body).await
             }
             Stage::MigrateAndRevoke => {
                 self.manage(url, "tokens/revoke", json!({"label": "app"}))
@@ -256,6 +273,38 @@ impl Customer {
                 }
             }
         }
+    }
+
+    async fn renew_template(&self, url: &str) -> Result<()> {
+        // It usually exists. The statements fail if it does not.
+        let body = json!({"name": TEMPLATE});
+        self.post(url, "databases/create", body).await.ok();
+        let table = "CREATE TABLE IF NOT EXISTS newest (id INTEGER PRIMARY KEY, v)";
+        self.on(TEMPLATE, url, table).await?;
+        let row = format!("REPLACE INTO newest VALUES (1, {})", self.number);
+        self.on(TEMPLATE, url, &row).await.map(drop)
+    }
+
+    /// Replaces the trial database with a new fork of the template.
+    async fn fork_trial(&self, url: &str) -> Result<()> {
+        let (old, new) = (
+            json!({"name": TRIAL}),
+            json!({"name": TRIAL, "from": TEMPLATE}),
+        );
+        self.post(url, "databases/drop", old).await.ok();
+        self.post(url, "databases/fork", new).await.map(drop)
+    }
+
+    /// Runs a statement in another database than the customer's.
+    async fn on(&self, database: &str, url: &str, sql: &str) -> Result<Vec<Vec<Value>>> {
+        let route = format!("{url}/db/{database}/v3/pipeline");
+        let answer = send(self.tenants.http.post(route).json(&pipeline(sql))).await;
+        answer
+            .map_or_else(
+                |outcome| outcome,
+                |(body, _)| outcome_of(&body["results"][0]),
+            )
+            .rows()
     }
 
     async fn migrate(&self, url: &str) -> Result<()> {
