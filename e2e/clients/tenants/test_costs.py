@@ -10,6 +10,7 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
+from threading import Event
 
 import pymysql
 from harness.waiting import wait_for
@@ -239,6 +240,34 @@ class Reports(unittest.TestCase):
             time.sleep(2.5)
             wait_for("the end of all alarms", lambda: former.status()["alarms"] == {})
             self.assertEqual(former.status()["databases"]["quarantined"], 0)
+
+    def test_a_failover_while_a_sign_up_is_copied_leaves_no_alarm(self):
+        with trio() as cluster:
+            make_template(cluster)
+            nodes, names, has_ended = cluster.nodes["s1"], map("c{}".format, range(10_000)), Event()
+
+            def keep_signing_up():
+                while not has_ended.is_set():
+                    cluster.call("/admin/v1/databases/signup", {"name": next(names), "template": "template"}, at=nodes[0])
+
+            def has_abandoned_one():
+                former = cluster.primary()
+                cluster.call("/admin/v1/switchover", {"to": cluster.replica().name}, at=former)
+                time.sleep(2)
+                return any("an interrupted creation" in it.log() for it in nodes)
+
+            with ThreadPoolExecutor(3) as pool:
+                clients = [pool.submit(keep_signing_up) for _ in range(3)]
+                try:
+                    wait_for("an interrupted sign-up", has_abandoned_one)
+                finally:
+                    has_ended.set()
+            for client in clients:
+                client.result()
+
+            # Abandoned databases are set aside, and then counted, once a second.
+            time.sleep(4)
+            wait_for("nodes without alarms", lambda: all(it.status()["alarms"] == {} for it in nodes))
 
     def test_the_status_of_a_database_has_the_versions_of_all_nodes(self):
         with trio() as cluster:

@@ -111,6 +111,9 @@ impl Follower {
             let read = move || Ok::<_, Error>((damage::recorded(&dir), damage::edited(&dir)));
             let (damage, edit) = blocking(read).await.unwrap_or_default();
             (healing.damage, healing.is_edited) = (damage, edit.is_some());
+            if healing.is_edited {
+                self.prover.void("another program changed the file");
+            }
         }
         if let Some(node) = open {
             healing.damage = node.engine.damage();

@@ -35,6 +35,7 @@ use crate::model::name::Id;
 /// Name of the directory inside a data directory.
 pub const DATABASES_DIR: &str = "databases";
 const INCOMING_DIR: &str = "incoming";
+const UNUSED: &str = "unused";
 const RELEASE_MAX: Duration = Duration::from_secs(2);
 
 /// The file of a database with nothing but empty internal tables, once this process has made one.
@@ -366,6 +367,13 @@ impl Files {
         Ok(to)
     }
 
+    /// Does the same with a database that nobody has used, and which therefore needs no operator.
+    pub(crate) fn quarantine_unused(&self, id: Id) -> Result<PathBuf> {
+        let to = self.place_in_quarantine(id)?.with_extension(UNUSED);
+        self.move_away(id, &to)?;
+        Ok(to)
+    }
+
     /// Takes the quarantined files out of a data directory that is about to be deleted.
     pub(crate) fn rescue_quarantine(&self, id: Id, data_dir: &Path) -> Result<()> {
         let from = data_dir.join(QUARANTINE_DIR);
@@ -386,9 +394,15 @@ impl Files {
         Ok(dir.join(format!("{id}-{}", clock::now_ms())))
     }
 
-    /// How many directories are quarantined.
+    /// How many directories are quarantined, and may hold rows that clients have written.
     pub(crate) fn quarantined(&self) -> usize {
-        std::fs::read_dir(self.root.join("quarantine")).map_or(0, Iterator::count)
+        let all = std::fs::read_dir(self.root.join("quarantine")).into_iter();
+        let is_used = |path: &PathBuf| path.extension().is_none_or(|it| it != UNUSED);
+        all.flatten()
+            .flatten()
+            .map(|it| it.path())
+            .filter(is_used)
+            .count()
     }
 
     fn move_away(&self, id: Id, to: &Path) -> Result<()> {

@@ -2,12 +2,41 @@
 
 use std::sync::atomic::Ordering;
 
+use tidegate_engine::exits::Purpose;
+use tidegate_engine::log::openings::openings;
+use tidegate_engine::snapshot::quarantine;
+use tidegate_engine::{ReadView, Result, Store};
 use tidegate_node::blocking::blocking;
 
 use super::LocalCopies;
+use crate::host::Host;
 use crate::model::name::Id;
 use crate::model::records::State;
 use crate::model::term::Term;
+
+/// The epoch records of a database that nobody has written take fewer positions.
+const UNWRITTEN_POSITIONS_MAX: u64 = 100;
+
+/// Returns whether a creation was abandoned in a cluster that has lost no commit, and no client has written to it. This
+/// blocks.
+fn was_never_used(host: &Host, id: Id) -> bool {
+    let is_unwritten = || -> Result<bool> {
+        let store = Store::open(&host.files().dir(id))?;
+        let mut reader = store.reader_for(Purpose::Local)?;
+        let mut view = ReadView::begin(&mut reader, store.gate())?;
+        let Some(first) = openings(&mut view)?.first().map(|it| it.first_seq) else {
+            return Ok(true);
+        };
+        Ok(view.head().get() < first.get() + UNWRITTEN_POSITIONS_MAX
+            && quarantine::write(&mut view, store.dir(), first, &[])?.is_none()
+            && quarantine::list(store.dir())?.is_empty())
+    };
+    let is_abandoned = host.view().state(id) == Some(State::Gone);
+    is_abandoned
+        && host.sound_mark(id).is_some()
+        && !host.may_have_lost_commits()
+        && is_unwritten().unwrap_or(false)
+}
 
 impl LocalCopies {
     /// Deletes what the catalog says is gone, and quarantines what it does not know. `None` if some are left.
@@ -63,7 +92,10 @@ impl LocalCopies {
             if host.view().state(id).is_some_and(State::has_files) {
                 return Ok(());
             }
-            if deletes {
+            if !deletes && was_never_used(&host, id) {
+                let dir = host.files().quarantine_unused(id)?;
+                tracing::info!(dir = %dir.display(), "the files of an interrupted creation were set aside");
+            } else if deletes {
                 let has_left = host.view().state(id) == Some(State::Left);
                 if has_left && !host.view().is_erased(id) {
                     host.files().rescue_quarantine(id, &host.files().dir(id))?;

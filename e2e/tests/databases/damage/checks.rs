@@ -71,3 +71,17 @@ async fn the_first_write_after_a_restart_of_the_primary_brings_a_check() -> Resu
     write(&pair.primary, "shop", 0).await?;
     wait_diverged(&pair).await
 }
+
+#[tokio::test]
+async fn a_replica_answers_nothing_from_an_edit_that_has_kept_the_files_time() -> Result<()> {
+    let pair = closed_pair(&[]).await?;
+    converges(&pair.primary, &[], 0, &["found equal: 2"]).await?;
+    let dir = dir_of(&pair.replica, "shop").await?;
+    let path = dir.join(DATABASE_FILE);
+    let modified = path.metadata()?.modified()?;
+    tamper(&dir, "UPDATE t SET v = 2").await?;
+    std::fs::File::open(path)?.set_modified(modified)?;
+    let copy = pair.replica.client().in_database("shop");
+    assert_eq!(number(&copy, "SELECT v FROM t").await?, 1);
+    wait_diverged(&pair).await
+}
