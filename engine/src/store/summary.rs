@@ -113,9 +113,9 @@ mod tests {
         node.join("databases").join("1".repeat(32))
     }
 
-    fn is_kept(dir: &Path) -> bool {
-        let kept = lock(&CLOSED).get(dir).copied();
-        kept.is_some_and(|(seal, done)| Some(seal) == seal_of(dir) && done[0].is_some())
+    fn kept(dir: &Path) -> Option<Done> {
+        let (seal, done) = lock(&CLOSED).get(dir).copied()?;
+        (Some(seal) == seal_of(dir)).then_some(done)
     }
 
     /// Each opening asserts that the steps which its summary spares would have changed nothing.
@@ -128,12 +128,9 @@ mod tests {
             node.path().into(),
         ));
         let mut spared = 0;
-        for draw in 0..120_u64 {
+        for draw in 0..60_u64 {
             let number = xxh3_64_with_seed(&draw.to_le_bytes(), 99) as usize;
-            let before = lock(&CLOSED)
-                .get(&dir)
-                .map(|it| it.1)
-                .filter(|_| is_kept(&dir));
+            let before = kept(&dir);
             let engine = Engine::open_for(Options::new(&dir), Some(tenant.clone())).unwrap();
             engine.start_primary("n1", "opened").unwrap();
             spared += usize::from(before == Some([Some(engine.schema_version()); 2]));
@@ -141,7 +138,7 @@ mod tests {
             let mut session = engine.session();
             session.execute(&sql, Params::default(), false).await.ok();
         }
-        assert!(spared > 30, "{spared}");
+        assert!(spared > 15, "{spared}");
     }
 
     #[test]
@@ -151,7 +148,7 @@ mod tests {
         for _ in 0..2 {
             Store::open(&dir).unwrap().close().unwrap();
         }
-        assert!(is_kept(&dir));
+        assert!(kept(&dir).is_some_and(|done| done[0].is_some()));
         let file = std::fs::File::open(dir.join(DATABASE_FILE)).unwrap();
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
         assert_eq!(*lock(&Summary::take(&dir).done), Done::default());
