@@ -92,7 +92,7 @@ def rust_problems(manifest: Manifest) -> Iterator[str]:
             first |= {it.rpartition("::")[2] for it in built} | {folder for folder, _ in SUITE.findall(part.run)}
     for guarantee, named in manifest.guarantees.items():
         if first.isdisjoint(named):
-            yield f"the first tier has no test of {guarantee}: name a quick one in the table of docs/guarantees.md"
+            yield f"the first tier has no test of {guarantee}: name a quick one in e2e/guarantees.toml"
 
 
 if __name__ == "__main__":

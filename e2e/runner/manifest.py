@@ -41,9 +41,10 @@ class Manifest:
         table = tomllib.loads((ROOT / "e2e/parts.toml").read_text())
         self.lists: dict[str, list[str]] = table.pop("lists")
         self.folders: dict[str, list[str]] = table.pop("folders")
-        self.guarantees: dict[str, list[str]] = {}
-        for number, row in re.findall(r"^\| (G\d+)(.*)", (ROOT / "docs/guarantees.md").read_text(), re.MULTILINE):
-            self.guarantees.setdefault(number, []).extend(re.findall(r"`([^`]+)`", row))
+        self.guarantees: dict[str, list[str]] = {
+            number: [name for key, names in entry.items() if key != "faults" for name in names]
+            for number, entry in tomllib.loads((ROOT / "e2e/guarantees.toml").read_text()).items()
+        }
         named = sorted({name for names in self.guarantees.values() for name in names if name.isidentifier()})
         self.filters = table.pop("filters") | {"guarantees": by_name(named), "slow": by_name(self.lists["slow"])}
         self.parts: dict[str, Part] = {}

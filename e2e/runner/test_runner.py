@@ -24,7 +24,7 @@ class Runner(unittest.TestCase):
         shutil.copytree(ROOT / "e2e/runner", self.root / "e2e/runner", ignore=shutil.ignore_patterns("test_*"))
         for name in "e2e/qualify", ".ci/target-dir", ".gitignore":
             self.write(name, (ROOT / name).read_text())
-        for name in "Cargo.lock", "docs/guarantees.md", "e2e/harness/python", "cluster/a/lib.rs", "cluster/b/lib.rs":
+        for name in "Cargo.lock", "e2e/guarantees.toml", "e2e/harness/python", "cluster/a/lib.rs", "cluster/b/lib.rs":
             self.write(name, "")
         self.git("init")
         self.build()
