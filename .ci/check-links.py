@@ -1,17 +1,18 @@
 """Checks that references to the documentation name a page, and a heading, that exists.
 
 Two kinds are checked: relative links in Markdown, and paths such as `docs/backup.md#retention` in any tracked file
-(alerts, comments, messages).
+(alerts, comments, messages). `check-links.py MANUAL FILE…` checks installed files against an installed manual instead.
 """
 
 import functools
+import gzip
 import re
 import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(sys.argv[1]).resolve() if sys.argv[1:] else Path(__file__).resolve().parent.parent
 FENCED = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 HEADING = re.compile(r"^#{1,6} +(.+)$", re.MULTILINE)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
@@ -43,7 +44,9 @@ def references(file: Path) -> Iterator[tuple[Path, str]]:
         for link in LINK.findall(prose(file)):
             if "://" not in link and not link.startswith("mailto:"):
                 yield file.parent, link
-    for mention in MENTION.findall(file.read_text(errors="replace")):
+    content = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
+    # Manual pages escape their hyphens.
+    for mention in MENTION.findall(content.decode(errors="replace").replace("\\-", "-")):
         yield ROOT, mention
 
 
@@ -51,15 +54,19 @@ def problems(file: Path) -> Iterator[str]:
     for directory, reference in references(file):
         path, _, anchor = reference.partition("#")
         target = (directory / path).resolve() if path else file
-        if not target.exists():
+        if not (target.exists() and target.is_relative_to(ROOT)):
             yield f"{reference}: no such file"
         elif anchor and target.suffix == ".md" and anchor not in anchors(target):
             yield f"{reference}: no such heading"
 
 
-def main() -> int:
+def tracked() -> list[str]:
     listed = subprocess.run(["git", "ls-files", "-z"], cwd=ROOT, check=True, capture_output=True, text=True)
-    names = [name for name in listed.stdout.split("\0") if (ROOT / name).is_file()]
+    return [name for name in listed.stdout.split("\0") if (ROOT / name).is_file()]
+
+
+def main() -> int:
+    names = [str(Path(it).resolve()) for it in sys.argv[2:]] or tracked()
     found = sorted({f"links: {name}: {problem}" for name in names for problem in problems(ROOT / name)})
     for line in found:
         print(line, file=sys.stderr)

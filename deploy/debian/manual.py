@@ -1,6 +1,6 @@
-"""Copies the manual into a directory of the package: manual.py DIRECTORY
+"""Copies the manual into a directory of the package or the tarball: manual.py DIRECTORY
 
-A link to a file that the package lacks, such as source code, becomes plain text.
+A link to a file that is not copied, such as source code, becomes plain text.
 """
 
 import re
