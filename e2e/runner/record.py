@@ -13,8 +13,9 @@ from .processes import ROOT, checksum
 
 RECORD = "e2e/record.jsonl"
 FAILURES = ("failed", "known")
-# These files go into the daemon.
-PRODUCT = re.compile(r"(engine|replica|proto|cluster)/(?!(.*/)?tests(/|\.rs))|Cargo\.|\.cargo/")
+# Every file may go into the daemon, except these. Cargo unites features over the manifests of the workspace.
+TOOLING = r"(docs|deploy|e2e|bench|\.ci|\.config)/(?!(.*/)?Cargo\.toml$)|(LICENSE|\.gitignore|rustfmt\.toml)$"
+PRODUCT = re.compile(rf"(?!{TOOLING}|.*\.md$|.*/tests(/|\.rs$))")
 
 
 @dataclass
