@@ -91,12 +91,7 @@ pub fn write(
 ) -> Result<Option<Quarantined>> {
     let to = view.head();
     let (items, transactions) = view.with(|connection| {
-        if from < meta::floor(connection)? {
-            return Err(Error::SnapshotRequired(format!(
-                "the log does not reach back to {from}"
-            )));
-        }
-        let items = log::read_slice(connection, from, to)?;
+        let items = read_tail(connection, from, to)?;
         Ok((items, count_transactions(connection, from)?))
     })?;
     if transactions == 0 {
@@ -116,6 +111,30 @@ pub fn write(
     view.with(|connection| write_items(connection, &mut file, &items))?;
     let counts = file.finish(data_dir)?;
     Ok(Some(Quarantined { path, counts }))
+}
+
+/// Returns whether the log after `from` has a schema statement, or a row other than an epoch record.
+///
+/// # Errors
+///
+/// [`Error::SnapshotRequired`] when the log does not reach back to `from`.
+#[doc(hidden)]
+pub fn has_writes(view: &mut ReadView<'_>, from: Seq) -> Result<bool> {
+    let to = view.head();
+    let items = view.with(|connection| read_tail(connection, from, to))?;
+    Ok(items.iter().any(|item| match item {
+        LogItem::Ddl(_) => true,
+        LogItem::Interval(it) => it.touched.keys().any(|table| table != names::HISTORY_TABLE),
+    }))
+}
+
+fn read_tail(connection: &mut Connection, from: Seq, to: Seq) -> Result<Vec<LogItem>> {
+    if from < meta::floor(connection)? {
+        return Err(Error::SnapshotRequired(format!(
+            "the log does not reach back to {from}"
+        )));
+    }
+    log::read_slice(connection, from, to)
 }
 
 /// The files of a data directory's quarantine. One that cannot be read counts as nothing.

@@ -1,10 +1,11 @@
 //! What only one copy holds is written down so that nothing of it is lost.
 
 use tidegate_engine::log::meta;
+use tidegate_engine::log::openings::openings;
 use tidegate_engine::log::view::read_head;
 use tidegate_engine::snapshot::quarantine::{self, Counts, Quarantined};
-use tidegate_engine::testing::Primary;
-use tidegate_engine::{Error, ReadView, Seq, Store, Value};
+use tidegate_engine::testing::{Pair, Primary};
+use tidegate_engine::{Error, NextEpoch, ReadView, Seq, Store, Value};
 
 use crate::Bench;
 
@@ -112,11 +113,44 @@ fn an_opening_alone_is_nobodys_write() {
     primary.run("CREATE TABLE t(a)").unwrap();
     let before = primary.head().unwrap();
     let store = primary.into_store();
-    let primary = Primary::open_epoch(store, "n1", true, tidegate_engine::NextEpoch::Same);
+    let primary = Primary::open_epoch(store, "n1", true, NextEpoch::Same);
     let primary = primary.unwrap();
     assert!(primary.head().unwrap() > before);
     assert_eq!(write(&primary.store, before).unwrap(), None);
     assert!(quarantine::list(dir.path()).unwrap().is_empty());
+}
+
+fn has_writes_since_first_epoch(store: &Store) -> bool {
+    let mut connection = store.reader().unwrap();
+    let mut view = ReadView::begin(&mut connection, store.gate()).unwrap();
+    let first = openings(&mut view).unwrap()[0].first_seq;
+    quarantine::has_writes(&mut view, first).unwrap()
+}
+
+#[test]
+fn the_first_epoch_record_of_a_file_with_tables_is_no_write() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(dir.path()).unwrap();
+    let mut connection = store.internal().unwrap();
+    connection.execute("CREATE TABLE t(a)", &[]).unwrap();
+    drop(connection);
+    let mut primary = Primary::open_epoch(store, "n1", true, NextEpoch::Same).unwrap();
+    assert!(!has_writes_since_first_epoch(&primary.store));
+
+    primary.run("INSERT INTO t VALUES (1)").unwrap();
+    assert!(has_writes_since_first_epoch(&primary.store));
+}
+
+#[test]
+fn an_epoch_record_that_a_replica_has_applied_is_no_write() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut pair = Pair::new(dir.path()).unwrap();
+    pair.ship().unwrap();
+    assert!(!has_writes_since_first_epoch(&pair.replica.store));
+
+    pair.run("CREATE TABLE t(a)").unwrap();
+    pair.ship().unwrap();
+    assert!(has_writes_since_first_epoch(&pair.replica.store));
 }
 
 #[test]

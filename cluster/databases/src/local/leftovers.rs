@@ -28,7 +28,7 @@ fn was_never_used(host: &Host, id: Id) -> bool {
             return Ok(true);
         };
         Ok(view.head().get() < first.get() + UNWRITTEN_POSITIONS_MAX
-            && quarantine::write(&mut view, store.dir(), first, &[])?.is_none()
+            && !quarantine::has_writes(&mut view, first)?
             && quarantine::list(store.dir())?.is_empty())
     };
     let is_abandoned = host.view().state(id) == Some(State::Gone);
