@@ -41,6 +41,7 @@ mod scrub;
 mod shard;
 mod status;
 mod store;
+mod tasks;
 mod token;
 
 use std::process::ExitCode;
@@ -178,7 +179,7 @@ pub fn main(
     version: &'static str,
 ) -> ExitCode {
     leave_no_core_file();
-    let matches = Cli::command().long_version(version).try_get_matches();
+    let matches = tasks::group(Cli::command().long_version(version)).try_get_matches();
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => {

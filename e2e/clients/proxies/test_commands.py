@@ -27,7 +27,7 @@ def commands(*path):
     text = subprocess.check_output([os.environ["TIDEGATE_BIN"], *path, "-h"], text=True)
     if not re.search(r"^Usage:.*<COMMAND>$", text, re.MULTILINE):
         yield " ".join(path)
-    listed = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    listed = re.split(r"\n(?:Arguments|Options):\n", text)[0]
     for name in re.findall(r"^  (?!help )(\S+)", listed, re.MULTILINE):
         yield from commands(*path, name)
 
