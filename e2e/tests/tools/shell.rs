@@ -115,6 +115,25 @@ async fn a_script_tells_the_file_the_line_and_the_place_of_its_error() -> Result
 }
 
 #[tokio::test]
+async fn the_import_commands_of_sqlite3_load_a_csv_file() -> Result<()> {
+    let dir = tidegate_e2e::scratch()?;
+    let node = node(dir.path(), "a").await?;
+    let file = dir.path().join("tags.csv");
+    let import = |options: &str| format!(".import {options} {} tags", file.display());
+    // Without the option, either separator could be meant.
+    std::fs::write(&file, "id,tag;tag\n1,a;b\n")?;
+    ok(&node, &import("--csv")).await?;
+    std::fs::write(&file, "number,words\n2,c\n")?;
+    ok(&node, &import("--csv --skip 1")).await?;
+    std::fs::write(&file, "3;d\n")?;
+    ok(&node, &import("--csv")).await?;
+
+    let rows = ok(&node, ".mode list\nSELECT * FROM tags;").await?;
+    ensure!(rows.ends_with("1|a;b\n2|c\n3|d\n"), "{rows}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_csv_file_is_imported_whole_or_not_at_all() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let node = node(dir.path(), "a").await?;

@@ -24,6 +24,7 @@ const HELP: &str = "\
 .import FILE TABLE      load CSV or TSV into a table, in one transaction; the first line names the
                         columns of a new table, or those of an existing one in any order
     --separator C       field separator, or `tab`; detected by default
+    --csv               take commas as the separator if the first line has one
     --encoding NAME     character encoding, such as windows-1252; not needed for UTF-8 or for
                         files with a byte order mark
     --skip N            skip N lines before the header

@@ -37,6 +37,11 @@ pub fn marked(text: &str) -> Option<char> {
     separator?.ok()
 }
 
+/// Returns whether commas divide the first record of a text.
+pub fn has_commas(text: &str, line: usize) -> bool {
+    Cut::new(text, line, ',').first() > 1
+}
+
 /// The separator of a text whose first record has this line. `usual` is that of the file's kind.
 pub fn find(text: &str, line: usize, usual: char) -> Result<char, Complaint> {
     let cuts = CANDIDATES.map(|separator| Cut::new(text, line, separator));

@@ -27,6 +27,9 @@ pub struct Form {
     /// The character between fields, or `tab`
     #[arg(long, value_parser = separator::parse, allow_hyphen_values = true)]
     separator: Option<char>,
+    /// Commas separate the fields, as in sqlite3, unless the first line has none
+    #[arg(long, conflicts_with = "separator")]
+    csv: bool,
     /// Lines above the header
     #[arg(long, default_value_t = 0)]
     skip: usize,
@@ -87,6 +90,7 @@ impl<'a> Sheet<'a> {
         let (text, line, marked) = below(text, form.skip);
         let separator = match form.separator.or(marked) {
             Some(separator) => separator,
+            None if form.csv && separator::has_commas(text, line) => ',',
             None => separator::find(text, line, usual)?,
         };
         let dialect = Dialect {
