@@ -11,9 +11,10 @@ fn main() {
     println!("cargo::rerun-if-env-changed=TIDEGATE_COMMIT");
     let given = env::var("TIDEGATE_COMMIT").ok().filter(|it| !it.is_empty());
     let version = env!("CARGO_PKG_VERSION");
+    // `cargo run` passes this variable on to the program, which warns of unknown ones that begin with `TIDEGATE_`.
     match given.or_else(commit) {
-        Some(commit) => println!("cargo::rustc-env=TIDEGATE_LONG_VERSION={version} ({commit})"),
-        None => println!("cargo::rustc-env=TIDEGATE_LONG_VERSION={version}"),
+        Some(commit) => println!("cargo::rustc-env=LONG_VERSION={version} ({commit})"),
+        None => println!("cargo::rustc-env=LONG_VERSION={version}"),
     }
 }
 

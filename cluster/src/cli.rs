@@ -18,7 +18,7 @@ const THREADS_TIME: Duration = Duration::from_millis(500);
 /// Parses the command line and runs it.
 pub fn main() -> ExitCode {
     let _flush = stderr::FlushOnDrop;
-    tidegate_cli::main(serve, preflight::problems, env!("TIDEGATE_LONG_VERSION"))
+    tidegate_cli::main(serve, preflight::problems, env!("LONG_VERSION"))
 }
 
 /// Runs a node until it is told to stop.
