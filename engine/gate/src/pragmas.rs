@@ -281,7 +281,7 @@ pub(super) fn documented() -> [(&'static str, Vec<String>); 4] {
             }),
         ),
         (
-            "Have one value, which may be set again",
+            "Have one value, which may be set again, unless a Hrana stream can switch it",
             named(|rule| match rule {
                 Rule::Fixed(value, _) => Some(format!(" = {value}")),
                 _ => None,

@@ -349,7 +349,7 @@ pub(crate) const PRAGMA_SETTING: Refusal = Refusal {
 pub(crate) const PRAGMA_SEMANTICS: Refusal = Refusal {
     reason: "pragma_semantics",
     what: "PRAGMAs that change what statements mean: ignore_check_constraints, \
-              recursive_triggers and others",
+              reverse_unordered_selects and others",
     why: "the engine does not know this setting or cannot replicate what it changes",
     instead: "leave it out",
 };
