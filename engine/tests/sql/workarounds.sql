@@ -261,6 +261,17 @@ INSERT INTO b VALUES (1, 1, 1), (2, 2, 2), (3, 2, 1);
 INSERT INTO c VALUES (1, 1, 2), (2, 2, 2);
 SELECT b.id, a.id, d.id FROM b JOIN a JOIN b d WHERE a.n = b.m AND d.id = b.n AND a.id = (SELECT max(v) FROM c WHERE v = d.id) AND d.n IN (SELECT n FROM c);
 
+-- ## StaleRowIds
+CREATE TABLE a (id INTEGER PRIMARY KEY, x INT, p INT, q INT);
+CREATE TABLE b (id INTEGER PRIMARY KEY, x INT);
+CREATE TABLE t (p INT, q INT, v);
+CREATE INDEX of_p ON t (p);
+CREATE INDEX of_q ON t (q);
+INSERT INTO a VALUES (1, 1, 1, 0), (2, 2, 0, 0), (3, 3, 0, 2), (4, 4, 0, 0);
+INSERT INTO b VALUES (1, 1), (2, 2), (3, 3), (4, 4);
+INSERT INTO t VALUES (1, 1, 'one'), (2, 2, 'two');
+SELECT a.id, t.rowid, t.v FROM a JOIN b ON a.x = b.x LEFT JOIN t ON t.p = a.p OR t.q = a.q;
+
 -- ## LeftJoins
 CREATE TABLE ticket (id PRIMARY KEY, team INTEGER, total);
 CREATE TABLE team (id INTEGER PRIMARY KEY);

@@ -67,6 +67,8 @@ class Statement(Conditions):
             join = self.pick("JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "CROSS JOIN")
             text += f" {join} {self.derived(source, common)}"
             link = self.link(source, self.random.choice(sources[:at]))
+            if join == "LEFT JOIN" and self.chance(0.2):
+                link = f"({link} OR {self.link(source, self.random.choice(sources[:at]))})"
             if at == 1 and self.chance(0.15):
                 text += f" USING ({self.pick('id', 'org, id', 'k', 'org, k')})"
             elif join != "LEFT JOIN" and self.chance(0.25):
@@ -96,6 +98,9 @@ class Statement(Conditions):
             results.append(f"(SELECT {total} {self.correlated(inner, sources[-1])}) AS total")
         if not sources[1:] and sources[0].table.has_rowid and re.match(r"FROM t\d(?!.*json_each)", rest):
             results.append(f"{self.pick('rowid', '_rowid_', f'{sources[0].alias}.rowid')} AS place")
+        joined = [it for it in sources[1:] if it.table.has_rowid and re.search(rf"JOIN t\d+ {it.alias}\b", rest)]
+        if joined and self.chance(0.5):
+            results.append(f"{joined[-1].alias}.rowid AS place")
         listed = self.pick(", ".join(results), ", ".join(results), f"{sources[-1].alias}.*", "*")
         if ") j ON" in rest:
             return Case(f"{start} {', '.join(results)}, j.key {rest}")

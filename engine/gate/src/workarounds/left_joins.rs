@@ -33,7 +33,7 @@ pub(super) fn fix(clause: &mut FromClause, scope: &Scope<'_>) -> bool {
     changed
 }
 
-fn is_left(join: &JoinedSelectTable) -> bool {
+pub(super) fn is_left(join: &JoinedSelectTable) -> bool {
     matches!(join.operator, JoinOperator::TypedJoin(Some(kind)) if kind.contains(JoinType::LEFT))
 }
 

@@ -135,6 +135,8 @@ workarounds! {
     IndexedExpressions,
     /// Tables joined by hash beside subqueries lose rows. A true subquery prevents the hash join.
     NoHashJoin,
+    /// Beside a hash join, a row of NULLs has the row id of an earlier match. A true subquery prevents the hash join.
+    StaleRowIds,
     /// The ON of a LEFT JOIN takes rows away from the tables before it. The condition gets `IS TRUE`.
     LeftJoins,
     /// A column beside a window function loses its name. It gets an alias.

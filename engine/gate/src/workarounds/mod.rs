@@ -72,6 +72,7 @@ mod row_subqueries;
 pub(super) mod row_values;
 pub(super) mod scope;
 mod spellings;
+mod stale_row_ids;
 mod subqueries_beside_in;
 mod suspects;
 mod table_functions;
@@ -506,6 +507,7 @@ impl<'f> InScope<'f> for Pass<'f> {
         self.changed |=
             IndexedExpressions.apply(|| indexed_expressions::fix(core, order_by, scope))?;
         self.changed |= NoHashJoin.apply(|| no_hash_join::fix(core, scope))?;
+        self.changed |= StaleRowIds.apply(|| stale_row_ids::fix(core, order_by, scope))?;
         if let OneSelect::Select {
             from: Some(from), ..
         } = core

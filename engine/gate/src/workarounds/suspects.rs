@@ -66,7 +66,8 @@ impl Suspects {
         self.seen |= super::row_subqueries::is_suspect(expr);
         self.encloses_column |= super::window_names::is_enclosed_column(expr);
         self.has_window |= is_window(expr);
-        self.may_lose_rows |= no_hash_join::is_suspect(expr);
+        self.may_lose_rows |=
+            no_hash_join::is_suspect(expr) || super::stale_row_ids::is_suspect(expr);
         self.seen |= compound_values::is_suspect(expr) || row_values::is_suspect(expr);
         self.seen |= match expr {
             Expr::FunctionCall { name, args, .. } => is_extreme(name, args.len()),
