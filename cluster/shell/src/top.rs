@@ -94,6 +94,7 @@ struct Session {
     statement_ms: Option<f64>,
     idle_ms: Option<f64>,
     transaction_ms: Option<f64>,
+    write_lock_ms: Option<f64>,
     blocked_by: Option<u32>,
     #[serde(default)]
     killed: bool,

@@ -242,16 +242,23 @@ impl View {
     }
 
     fn write_lock(&self) -> Line {
-        let Some(lock) = &self.sample.write_lock else {
+        let sessions = self.sample.sessions.iter();
+        // The sample's own lock is that of one database, but its sessions may be of all.
+        let own = self
+            .sample
+            .write_lock
+            .iter()
+            .map(|it| (it.session, it.held_ms));
+        let others = sessions
+            .clone()
+            .filter_map(|it| Some((it.id, it.write_lock_ms?)));
+        let Some((id, held_ms)) = own.chain(others).max_by(|a, b| a.1.total_cmp(&b.1)) else {
             return Line::default().and("No session holds the write lock", DIM);
         };
-        let sessions = self.sample.sessions.iter();
-        let waiters = sessions
-            .filter(|one| one.blocked_by == Some(lock.session))
-            .count();
-        let (id, held) = (lock.session, time(lock.held_ms));
+        let waiters = sessions.filter(|one| one.blocked_by == Some(id)).count();
+        let held = time(held_ms);
         let text = format!("Session {id} has held the write lock for {held}");
-        let style = if lock.held_ms >= LONG_MS { RED } else { PLAIN };
+        let style = if held_ms >= LONG_MS { RED } else { PLAIN };
         match waiters {
             0 => Line::default().and(text, style),
             _ => Line::default().and(format!("{text}; {waiters} waiting for it"), style),
@@ -419,6 +426,17 @@ mod tests {
             Sort::Total,
             false,
         )
+    }
+
+    #[test]
+    fn the_write_lock_of_a_named_database_is_shown() {
+        let mut view = view("x");
+        view.sample.write_lock = None;
+        view.sample.sessions[0].write_lock_ms = Some(2000.0);
+        assert_eq!(
+            view.write_lock().print(None, false),
+            "Session 7 has held the write lock for 2.0s; 1 waiting for it"
+        );
     }
 
     #[test]
