@@ -136,6 +136,13 @@ impl Sight {
         })
     }
 
+    /// Returns the archive's newest state if a later epoch of the node's history has begun without it.
+    pub fn abandoned(&self, own: &Standing) -> Option<Mark> {
+        let (end, oldest) = (self.newest?.id, own.history.openings().first()?);
+        let earlier = oldest.epoch..own.history.epoch();
+        (earlier.contains(&end.mark.epoch) && !end.is_on(own)).then_some(end.mark)
+    }
+
     /// `own` must have been read after the sight. `has_uploaded` says that the archive has a state of its last opening.
     pub fn judge(&self, own: &Standing, has_uploaded: bool) -> Verdict {
         if let Some((_, rival)) = binding(&self.notes, own).next() {

@@ -68,7 +68,7 @@ fn report(taken: Option<Taken>, shard: Option<Name>) -> Value {
     };
     let shard = shard.map(|it| format!(" --shard {it}")).unwrap_or_default();
     let message = format!(
-        "the archive is taken back, and catches up now. The discarded history is kept until you delete it:\n  \
+        "the archive is taken back, and catches up now. The discarded history is kept until you delete it. To restore it, add --data-dir to:\n  \
          tidegate restore {} --at @{}{shard}",
         taken.place,
         taken.committed_ms.div_euclid(1000)

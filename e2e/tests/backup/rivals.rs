@@ -11,6 +11,7 @@ use tidegate::backup::retention;
 use tidegate_e2e::listed::{LIMIT, order, promote_offline, run, run_soon};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
+use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 
 use super::repairs::{insert, objects, restored_rows, wait_alarm};
@@ -33,6 +34,18 @@ async fn start(nodes: &mut [Node]) -> Result<()> {
 /// Leaves the nodes stopped.
 fn snapshot(nodes: &mut [Node]) -> Result<()> {
     nodes.iter_mut().try_for_each(Node::kill)?;
+    copy_disks(nodes)
+}
+
+/// Lets the nodes go on in their epoch.
+fn snapshot_frozen(cluster: &Managed) -> Result<()> {
+    let freeze = |on| (0..cluster.nodes.len()).try_for_each(|node| cluster.freeze(node, on));
+    freeze(true)?;
+    copy_disks(&cluster.nodes)?;
+    freeze(false)
+}
+
+fn copy_disks(nodes: &[Node]) -> Result<()> {
     for node in nodes {
         let paths = [node.options().data_dir.clone(), snapshot_of(node)];
         ensure!(Command::new("cp").arg("-a").args(paths).status()?.success());
@@ -141,6 +154,53 @@ async fn the_alarm_of_a_rolled_back_trio_outlasts_later_epochs_until_the_archive
     wait_green(&mut cluster.nodes).await?;
     holds(to, 1, &[]).await?;
     holds(&discarded, 3, &[]).await
+}
+
+#[tokio::test]
+async fn a_trio_that_went_back_within_its_epoch_names_the_restore_of_its_lost_commits() -> Result<()>
+{
+    let dir = tidegate_e2e::scratch()?;
+    let folder = dir.path().join("archive");
+    let to = text(&folder)?;
+    let flags = ["--backup-to", to, "--backup-every=1s", "--lease=3s"];
+    let mut cluster = Managed::start(dir.path(), &["a", "b", "c"], &flags).await?;
+    let primary = cluster.primary().await?;
+    cluster.wait_in_sync(primary, 3).await?;
+    run_soon(&cluster.nodes[primary], "CREATE TABLE t (a)").await?;
+    wait_archived(&mut cluster.nodes[primary]).await?;
+    snapshot_frozen(&cluster)?;
+    run_soon(
+        &cluster.nodes[primary],
+        "INSERT INTO t VALUES (1), (2), (3)",
+    )
+    .await?;
+    wait_archived(&mut cluster.nodes[primary]).await?;
+    let archived = epoch(&cluster.nodes[primary]).await?.to_string();
+
+    roll_back(&mut cluster.nodes).await?;
+    let advice = format!("`tidegate restore --epoch {archived}` gives back");
+    let wait = Wait::new("an alarm that names the lost commits");
+    'found: loop {
+        for node in &cluster.nodes {
+            if backup_of(node).await?["problem"]
+                .to_string()
+                .contains(&advice)
+            {
+                break 'found;
+            }
+        }
+        wait.pause().await?;
+    }
+    wait_green(&mut cluster.nodes).await?;
+
+    holds(to, 0, &[]).await?;
+    let id = std::fs::read_dir(&folder)?
+        .flatten()
+        .map(|it| it.file_name())
+        .find(|it| it.len() == 32);
+    let id = id.context("the cluster's folder")?.to_string_lossy()[..8].to_owned();
+    ensure!(restored_rows(to, &["--epoch", &archived, "--cluster", &id]).await? == 3);
+    Ok(())
 }
 
 async fn refused(node: &Node, command: &str, words: &str) -> Result<()> {

@@ -81,7 +81,8 @@ impl Archive {
         if self.tip().is_some_and(|tip| Some(tip.opening) == opening) {
             self.lookout.uploaded = opening;
         }
-        if opening != self.lookout.opening || self.needs_sight(&own, leads, now)? {
+        let is_new = opening != self.lookout.opening;
+        if is_new || self.needs_sight(&own, leads, now)? {
             self.lookout.opening = None;
             let sight = Sight::read(&self.folder)?;
             own = stand()?;
@@ -91,6 +92,14 @@ impl Archive {
         }
         let verdict = self.verdict(&own);
         self.obey(verdict, &own, leads, now);
+        let sight = self
+            .lookout
+            .sight
+            .as_ref()
+            .filter(|_| is_new && verdict == Verdict::Clear);
+        if let Some(end) = sight.and_then(|it| it.abandoned(&own)) {
+            self.note_abandoned(end, now);
+        }
         if leads && serves {
             self.supersede_stray(verdict, &own);
         }

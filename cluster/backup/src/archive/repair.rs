@@ -5,6 +5,8 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_replica::archive::line::Mark;
+
 use super::audit::Finding;
 use super::tip::Tip;
 use super::{Archive, Course};
@@ -182,6 +184,17 @@ impl Archive {
             "archive_repaired: {why}; the newest state can be restored again, and `tidegate backup verify` shows \
              which earlier ones can"
         ))
+    }
+
+    /// Reports archived commits that the node's history has lost. After all disks went back, nothing else shows the loss.
+    pub(super) fn note_abandoned(&mut self, end: Mark, now: Instant) {
+        let why = format!(
+            "archive_ahead: the archive has commits up to position {} that this database lacks, which `tidegate \
+             restore --epoch {}` gives back",
+            end.at, end.epoch
+        );
+        tracing::error!("{why}");
+        self.repair.repaired = Some((why, now));
     }
 
     /// Raises the alarm for the archive that ends at this tip.
