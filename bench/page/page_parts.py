@@ -173,7 +173,7 @@ PARTS = {
         "A database larger than memory",
         "A pair with `--memory 256MiB` and `ack = 0` holds 500 MB, beside one light writer. CPU time is that of both "
         "nodes and the command, and the peak is that of the largest of them. Extra space is that of the whole volume. "
-        "The DELETE runs in key ranges. The [sizing guide](../docs/sizing.md#what-was-measured) has an earlier run on 5 GB.",
+        "The DELETE runs in key ranges.",
         "bench/large.py $DAEMON {}",
         "500",
         "2",
@@ -182,8 +182,7 @@ PARTS = {
     "tenants": Part(
         "Tenants",
         "Three managed nodes hold [small databases](README.md#tenants). CPU time is that of all nodes and "
-        "commands, and the peak is that of the largest node. The [sizing guide](../docs/sizing.md#what-was-measured) "
-        "has an earlier run with 10,000.",
+        "commands, and the peak is that of the largest node. [LIMITS.md](LIMITS.md#many-databases) has a run with 10,000.",
         "bench/tenants/customers.py $DAEMON --parts writes migrate rejoin replica capped \\\n  {}",
         "--writes 1000 --migrate 1000 --rejoin 1000 --replica 1000 --capped 1000 --seconds 10 --warm-up 5",
         "--writes 4 --migrate 60 --rejoin 60 --replica 60 --capped 60 --seconds 1 --warm-up 0",
