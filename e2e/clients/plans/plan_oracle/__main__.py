@@ -1,6 +1,5 @@
 """Compares the answers of a node of TIDEGATE_BIN with those of SQLite, and of a node that rewrites no query."""
 
-import re
 import sys
 from collections import Counter
 from collections.abc import Callable
@@ -39,7 +38,7 @@ def main() -> bool:
             check_hrana(seed, node, plain, counts)
             check_mysql(seed, node, plain, counts)
     print(", ".join(f"{name} {number}" for name, number in sorted(counts.items())))
-    require_compared(counts, skipped_percent_max=15, excused_percent_max=1)
+    require_compared(counts, skipped_percent_max=15, excused_percent_max=0)
     for name in ("Hrana ~list", "MySQL ~list", "Hrana ~best", "answers with rows"):
         count(name, counts[name])
         if not counts[name]:
@@ -62,19 +61,9 @@ def check_hrana(seed: int, node: Node, plain: Node, counts: Counter[str]) -> Non
             if expected.error:
                 counts["skipped"] += 1
             elif difference := compare("Hrana", partial(ask_hrana, ours), case, expected, number, counts):
-                if not ask_hrana(ours, case).difference(ask_unindexed(tables, case)):
-                    counts.update(compared=-1, wrong=-1, excused=1)
-                    continue
                 fill(tables, other.run)
                 without = ask_hrana(other, case).difference(expected) or "the answer is right"
                 report(seed, tables, case, f"Hrana differs from SQLite in {difference}\nWithout rewrites: {without}")
-
-
-def ask_unindexed(tables: list[Table], case: Case) -> Answer:
-    """SQLite 3.40 misses rows when it searches some indexes by a list of row values. This answer uses only primary keys."""
-    with closing(open_sqlite()) as reference:
-        fill([replace(it, definitions=it.definitions[:1]) for it in tables], reference.execute)
-        return ask_sqlite(reference, replace(case, sql=re.sub(r" INDEXED BY \w+", "", case.sql)), 50_000_000)
 
 
 def check_mysql(seed: int, node: Node, plain: Node, counts: Counter[str]) -> None:

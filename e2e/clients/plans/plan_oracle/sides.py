@@ -1,13 +1,13 @@
 """Runs a case in SQLite or on a node, and gives its answer in a form that can be compared. Writes are rolled back."""
 
-import sqlite3
 from base64 import b64decode, b64encode
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
+import apsw
 from harness.hrana import CLOSE, Client, Request, execute, responses
 from harness.mysql import MySql
 from harness.sessions import SqlError
@@ -60,34 +60,44 @@ def folded(value: object) -> object:
     return float(value) if isinstance(value, int) else value
 
 
-def open_sqlite() -> sqlite3.Connection:
-    """Opens a reference whose answers do not depend on the version of SQLite or on the options of its build."""
-    connection, matcher = sqlite3.connect(":memory:", isolation_level=None), sqlite3.connect(":memory:")
-    # The automatic indexes of some versions miss rows that are equal under RTRIM.
-    connection.execute("PRAGMA automatic_index = OFF")
-    # A blob matches a pattern as its text does, but not in Debian's build.
+def open_sqlite() -> apsw.Connection:
+    """Opens a reference in which a blob matches a pattern as its text does. APSW is built with an option against that."""
+    connection, matcher = apsw.Connection(":memory:"), apsw.Connection(":memory:")
+
+    @lru_cache(None, typed=True)
+    def matches(sql: str, *values: Value) -> int | None:
+        result: int | None = matcher.execute(sql, values).get
+        return result
+
     for name, arity in ("like", 2), ("like", 3), ("glob", 2):
         sql = f"SELECT {name}({', '.join(['CAST(? AS TEXT)'] * arity)})"
-        matches = lru_cache(None, typed=True)(lambda *values, sql=sql: matcher.execute(sql, values).fetchone()[0])
-        connection.create_function(name, arity, matches)
+        connection.create_scalar_function(name, partial(matches, sql), arity)
     return connection
 
 
-def ask_sqlite(connection: sqlite3.Connection, case: Case, instructions: int = INSTRUCTIONS_MAX) -> Answer:
+def ask_sqlite(connection: apsw.Connection, case: Case) -> Answer:
+    names: list[str] = []
+
+    # A cursor describes no columns once its statement has ended.
+    def note_names(cursor: apsw.Cursor, *_: object) -> bool:
+        names.extend(it[0] for it in cursor.get_description())
+        return True
+
+    cursor = connection.cursor()
+    cursor.exec_trace = note_names
     connection.execute("BEGIN")
-    connection.set_progress_handler(lambda: 1, instructions)
+    connection.set_progress_handler(lambda: True, INSTRUCTIONS_MAX)
     try:
-        cursor = connection.execute(case.sql, case.values or ())
-        rows = cursor.fetchall()
-        connection.set_progress_handler(None, 0)
-        ((changed,),) = connection.execute("SELECT changes()")
-        contents = connection.execute(case.check) if case.check else []
-        return answer(case, (it[0] for it in cursor.description or ()), rows, changed, contents)
-    except sqlite3.Error as error:
+        rows = list(cursor.execute(case.sql, case.values or None, can_cache=False))
+        connection.set_progress_handler(None)
+        changed = connection.changes()
+        return answer(case, names, rows, changed, connection.execute(case.check) if case.check else [])
+    except apsw.Error as error:
         return Answer(str(error))
     finally:
-        connection.set_progress_handler(None, 0)
-        connection.rollback()
+        connection.set_progress_handler(None)
+        if connection.in_transaction:
+            connection.execute("ROLLBACK")
 
 
 def ask_hrana(client: Client, case: Case) -> Answer:
