@@ -125,7 +125,7 @@ impl Drill {
                 self.add_voter(&new, &keeps).await?;
             }
         } else {
-            self.recover_by_hand(spares).await?;
+            self.recover_by_hand(spares, &lost).await?;
         }
         if returns {
             self.settle().await?;
@@ -195,7 +195,7 @@ impl Drill {
         Ok(())
     }
 
-    async fn recover_by_hand(&mut self, spares: Vec<String>) -> Result<()> {
+    async fn recover_by_hand(&mut self, spares: Vec<String>, lost: &[String]) -> Result<()> {
         self.step(format!("recovery by hand, with {}", spares.join(", ")));
         for node in self.site.members.clone() {
             self.terminate(&node)?;
@@ -207,6 +207,12 @@ impl Drill {
             self.pause(1_500).await;
             let struck = self.one_of(&self.site.members.clone());
             self.end_somehow(&struck)?;
+        }
+        let primary = self.wait_until_well().await?;
+        let url = self.site.url(&primary);
+        for node in lost {
+            // The command fails for a node without a slot, such as a witness.
+            self.command(&["forget", node, "--url", &url]).await?;
         }
         Ok(())
     }
