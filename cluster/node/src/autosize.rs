@@ -155,7 +155,10 @@ impl Sizes {
         // Shorter reads have as many threads again as long ones.
         let connections = 2 * readers.value + workers.value + transactions_max.value / 2 + 4;
         let cache = (memory / 10 / connections).clamp(MIB, 8 * MIB);
-        let request = (memory / 8).max(config.http.request_bytes_max);
+        // A body and its decoded copy must fit into 7/8 of the memory. Bodies beyond that would only keep each other
+        // from running.
+        let largest_body = config.http.request_bytes_max.min(memory / 16 * 7);
+        let request = (memory / 8).max(largest_body);
         Self {
             workers,
             cache: size("sql.cache", sql.cache, cache, &by_memory),
@@ -392,6 +395,9 @@ mod tests {
         assert_eq!(small.cache.value, MIB);
         assert_eq!(small.result_bytes_max.value, 16 * MIB);
         assert_eq!(small.transactions_max.value, 16);
+        assert_eq!(small.request_memory.value, 56 * MIB);
+        let usual = Sizes::derive(&config(), &limits(1.0, 256 * MIB));
+        assert_eq!(usual.request_memory.value, 96 * MIB);
         let large = Sizes::derive(&config(), &limits(64.0, 512 << 30));
         assert_eq!(large.readers.value, 32);
         assert_eq!(large.cache.value, 8 * MIB);

@@ -131,6 +131,23 @@ class LargeRequests(unittest.TestCase):
         self.assertFalse(self.mysql(text(50)))
         self.assertEqual((self.count("h"), self.count("m")), (0, 0))
 
+    def test_an_idle_node_never_asks_for_a_retry(self) -> None:
+        codes = set()
+        for mib in range(36, 56, 4):
+            with Client(self.node.client_port) as client:
+                statement = {"sql": "SELECT length(?)", "args": [{"type": "text", "value": "x" * mib * MIB}]}
+                client.connection.request("POST", DOORS[0], json.dumps({"stmt": statement}), client.headers)
+                codes.add(json.load(client.connection.getresponse()).get("code"))
+        self.assertEqual(codes - {None}, {"TIDEGATE_TOO_LARGE"})
+
+    def test_a_budget_beyond_the_limit_is_warned_of(self) -> None:
+        warning = "node.memory exceeds the 256 MiB"
+        self.assertNotIn(warning, self.node.log())
+        self.node = Node("lavish", "--role=primary", "--memory=1GiB")
+        self.cgroup = self.node.contain(256)
+        self.enterContext(self.node).wait_ready()
+        self.assertIn(warning, self.node.log())
+
     def run_sql(self, sql: str, *texts: str) -> bool:
         return self.hrana(DOORS[0], {"sql": sql, "args": [{"type": "text", "value": it} for it in texts]})
 

@@ -117,9 +117,7 @@ pub async fn claim(bytes: usize) -> Result<Claim> {
     }));
     waited
         .await
-        .ok()
-        .flatten()
-        .ok_or_else(|| refusal(bytes))
+        .unwrap_or_else(|_| Err(refusal(bytes)))
         .inspect_err(count)
 }
 
@@ -141,20 +139,26 @@ pub fn refusals() -> u64 {
     REFUSALS.load(Relaxed)
 }
 
-async fn wait_as_first(bytes: usize, limit: usize) -> Option<Claim> {
+async fn wait_as_first(bytes: usize, limit: usize) -> Result<Claim> {
     let _expected = Expected::new(bytes);
     let (mut least, mut progress) = (usize::MAX, Instant::now());
     loop {
         if let Some(claim) = grant(bytes, limit) {
-            return Some(claim);
+            return Ok(claim);
         }
         super::note_shortage();
-        let mib = pressure::held_bytes() >> 20;
+        let held = pressure::held_bytes();
+        let mib = held >> 20;
         let may_be_freed = claimed().large + super::reserved_bytes() > 0;
         if mib < least || may_be_freed || is_small(bytes, limit) {
             (least, progress) = (mib, Instant::now());
         } else if progress.elapsed() > STUCK_MAX {
-            return None;
+            // A retry would fare no better if an idle node and the request itself account for all that is held.
+            let is_alone = held <= super::NODE_BYTES + bytes / 4;
+            return Err(match is_alone {
+                true => too_large(bytes, ceiling(limit).saturating_sub(held)),
+                false => refusal(bytes),
+            });
         }
         tokio::time::sleep(POLL).await;
     }
@@ -176,14 +180,18 @@ fn grant(bytes: usize, limit: usize) -> Option<Claim> {
 fn limit_for(bytes: usize) -> Result<Option<usize>> {
     let limit = pressure::limit().filter(|_| bytes > UNCLAIMED_BYTES);
     match limit.map(|limit| ceiling(limit).saturating_sub(IDLE_BYTES)) {
-        Some(max) if bytes > max => Err(Error::TooLarge(format!(
-            "the request needs about {} MiB of memory, and this node has {} MiB for one. Nothing was run: send \
-                 fewer rows or smaller values at once, or raise the node's memory (node.memory)",
-            bytes.div_ceil(1 << 20),
-            max >> 20
-        ))),
+        Some(max) if bytes > max => Err(too_large(bytes, max)),
         _ => Ok(limit),
     }
+}
+
+fn too_large(bytes: usize, max: usize) -> Error {
+    Error::TooLarge(format!(
+        "the request needs about {} MiB of memory, and this node has {} MiB for one. Nothing was run: send fewer \
+         rows or smaller values at once, or raise the node's memory (node.memory)",
+        bytes.div_ceil(1 << 20),
+        max >> 20
+    ))
 }
 
 fn refusal(bytes: usize) -> Error {

@@ -506,7 +506,7 @@ pub const KEYS: &[Key] = &[
         "\"auto\"",
         "Memory for request bodies across all connections; beyond it requests fail with `TIDEGATE_OVERLOADED`. \
          Prepared statements and variables of MySQL connections may use three quarters of it. Auto: an eighth of \
-         the memory, at least `request_bytes_max`.",
+         the memory, but at least the smaller of `request_bytes_max` and 7/16 of the memory.",
     ),
     node(
         "http.keep_alive",
