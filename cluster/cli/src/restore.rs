@@ -417,9 +417,6 @@ fn choose_shard(
     }
 }
 
-/// `tidegate status` prints so many characters of a cluster's id.
-const SHORT_ID_MIN: usize = 8;
-
 /// The one of these that `--cluster`, `--shard` and `--at` leave.
 fn cluster(
     args: &RestoreArgs,
@@ -440,7 +437,9 @@ fn cluster(
     if args.shard.is_some() || named.is_empty() && all.len() > 1 {
         choose_shard(args, &mut all, warnings)?;
     }
-    let is_named = |id: &str, whole: &str| id.len() >= SHORT_ID_MIN && whole.starts_with(id);
+    let is_named = |id: &str, whole: &str| {
+        id.starts_with(crate::status::short_id(whole)) && whole.starts_with(id)
+    };
     all.retain(|folder| named.iter().all(|id| is_named(id, folder.cluster())));
     let why = match (all.len(), named.is_empty()) {
         (1, _) => return Ok(all.swap_remove(0)),

@@ -93,9 +93,13 @@ fn is_well(status: &Value) -> bool {
         && !peers.any(|peer| peer["also_leads"] == true)
 }
 
+/// Returns the characters of a cluster's id that commands print, and that suffice to name it.
+pub(crate) fn short_id(id: &str) -> &str {
+    id.get(..8).unwrap_or(id)
+}
+
 fn show(status: &Value) -> String {
-    let id = status["cluster_id"].as_str().unwrap_or_default();
-    let short = id.get(..8).unwrap_or(id);
+    let short = short_id(status["cluster_id"].as_str().unwrap_or_default());
     let mut text = format!(
         "cluster {} ({short})  epoch {}  head {}  primary {}\n",
         word(&status["cluster_name"]),

@@ -16,7 +16,7 @@ const CHECK_WIDTH: u16 = 12;
 const TEXT_WIDTH: u16 = WIDTH - LEVEL_WIDTH - CHECK_WIDTH - 2;
 
 pub(super) fn text(review: &Review) -> String {
-    let id = review.cluster_id.get(..8).unwrap_or(&review.cluster_id);
+    let id = crate::status::short_id(&review.cluster_id);
     let head = format!(
         "cluster {} ({id})  nodes {}",
         review.cluster_name,
