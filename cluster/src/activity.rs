@@ -82,8 +82,13 @@ async fn sessions(State(frontend): State<Arc<Frontend>>, extensions: Extensions)
     let omitted = listed.len().saturating_sub(SESSIONS_MAX);
     listed.truncate(SESSIONS_MAX);
     shorten_texts(&mut listed);
+    let (node, primary) = {
+        let status = frontend.status.borrow();
+        (status.node.clone(), status.primary.clone())
+    };
     let mut body = json!({
-        "node": frontend.status.borrow().node,
+        "node": node,
+        "primary": primary,
         "sees_all": viewer == Viewer::Admin,
         "omitted": omitted,
         "sessions": listed.iter().map(session).collect::<Vec<_>>(),

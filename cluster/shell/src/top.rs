@@ -61,6 +61,7 @@ enum Sort {
 #[derive(Debug, Default, Deserialize)]
 struct Sample {
     node: String,
+    primary: Option<String>,
     write_lock: Option<WriteLock>,
     blocker: Option<Blocker>,
     omitted: u64,

@@ -253,7 +253,12 @@ impl View {
             .clone()
             .filter_map(|it| Some((it.id, it.write_lock_ms?)));
         let Some((id, held_ms)) = own.chain(others).max_by(|a, b| a.1.total_cmp(&b.1)) else {
-            return Line::default().and("No session holds the write lock", DIM);
+            return match &self.sample.primary {
+                Some(primary) if *primary != self.sample.node => {
+                    Line::default().and(format!("Writes run on the primary, {primary}"), PLAIN)
+                }
+                _ => Line::default().and("No session holds the write lock", DIM),
+            };
         };
         let waiters = sessions.filter(|one| one.blocked_by == Some(id)).count();
         let held = time(held_ms);
@@ -436,6 +441,16 @@ mod tests {
         assert_eq!(
             view.write_lock().print(None, false),
             "Session 7 has held the write lock for 2.0s; 1 waiting for it"
+        );
+    }
+
+    #[test]
+    fn a_replica_names_its_primary() {
+        let mut view = view("n2");
+        (view.sample.write_lock, view.sample.primary) = (None, Some("n1".into()));
+        assert_eq!(
+            view.write_lock().print(None, false),
+            "Writes run on the primary, n1"
         );
     }
 
