@@ -47,6 +47,7 @@ use tidegate_tunnel::{Gateway, Tunnels};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, mpsc, watch};
+use tokio::time::timeout;
 use tonic::service::Routes;
 
 use crate::admin::{self, Admin};
@@ -105,7 +106,15 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);
-    tidegate_engine::memory::set_limit(config.node.memory.unwrap_or(limits.memory));
+    let memory = config.node.memory.unwrap_or(limits.memory);
+    tidegate_engine::memory::set_limit(memory);
+    if memory > limits.memory {
+        tracing::warn!(
+            "node.memory exceeds the {} MiB that the system allows ({}), so the kernel may kill this node: set it to \"auto\"",
+            limits.memory >> 20,
+            limits.memory_from
+        );
+    }
     for size in sizes.iter() {
         tracing::info!(key = size.key, value = size.value, origin = %size.origin, "sized");
     }
@@ -118,6 +127,9 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     }
     Ok(())
 }
+
+/// After its ordered stop, a node waits so long for the control plane.
+const LAST_STEP_MAX: Duration = Duration::from_millis(200);
 
 /// Why a node has stopped in order.
 #[derive(PartialEq, Eq)]
@@ -206,8 +218,11 @@ async fn serve(
         error = node.fault() => Err(error),
     };
     let ended = node.end(outcome, signals).await?;
-    if let Some(control) = control.filter(|_| ended == Ended::ForRecovery) {
-        control.close().await;
+    match (control, &ended) {
+        (Some(control), Ended::ForRecovery) => control.close().await,
+        // Raft logs an error if it outlives its handle. A disk that hangs must not delay the exit.
+        (Some(control), Ended::BySignal) => drop(timeout(LAST_STEP_MAX, control.close()).await),
+        (None, _) => {}
     }
     Ok(ended)
 }

@@ -150,6 +150,7 @@ async fn a_new_member_takes_the_vote_of_one_that_left() -> Result<()> {
     for node in stays {
         fourth.know(&[node.options()]);
         node.stop()?;
+        ensure!(!node.log().contains("ERROR"), "{}", node.log());
         node.options_mut().know(&[&fourth]);
         node.spawn()?;
         node.wait_well(LIMIT).await?;

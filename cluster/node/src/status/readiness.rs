@@ -462,6 +462,7 @@ fn convergence(status: &NodeStatus, bounds: &Bounds, now: Instant) -> Outcome {
             age.as_secs_f64()
         )),
         Verdict::Equal => Err(format!("the proof is {:.0} s old", age.as_secs_f64())),
+        verdict if proof.detail.starts_with(verdict.as_str()) => Err(proof.detail.clone()),
         verdict => Err(format!("{}: {}", verdict.as_str(), proof.detail)),
     }
 }
