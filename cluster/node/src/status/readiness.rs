@@ -475,6 +475,8 @@ fn disk(status: &NodeStatus, bounds: &Bounds) -> Outcome {
     let text = format!("{} MiB free", free >> 20);
     if free >= bounds.disk_free_min {
         Ok(text)
+    } else if status.disk.total_bytes == 0 {
+        Err("not measured yet".to_owned())
     } else {
         let needed = bounds.disk_free_min.div_ceil(1 << 20);
         Err(format!("{text}, and {needed} MiB are needed"))
