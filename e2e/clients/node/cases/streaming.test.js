@@ -1,12 +1,13 @@
-// Cursors whose results exceed the 8 MiB that the nodes of this suite hold whole.
+// Cursors whose results exceed what the nodes of this suite hold whole.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BatchCond, openWs } from "@libsql/hrana-client";
 import { connect } from "@tursodatabase/serverless";
+import { sized } from "../../../harness/sizes.mjs";
 
 const url = process.env.TIDEGATE_URL ?? "http://127.0.0.1:8080";
-const ROWS = 1000;
+const ROWS = sized(1000, 1000, 8000);
 const LARGE = `SELECT value, printf('%10000d', value) FROM generate_series(1, ${ROWS})`;
 const FAILS_LAST = `${LARGE} WHERE abs(-9223372036854775807 - value / ${ROWS})`;
 
