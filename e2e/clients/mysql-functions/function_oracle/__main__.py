@@ -55,7 +55,9 @@ def run(options: argparse.Namespace) -> Counter[str]:
                 if options.log:
                     print(json.dumps({"seed": seed, **dataclasses.asdict(found)}), file=options.log, flush=True)
                 reported[call.form] += 1
-                if reported[call.form] <= options.reports:
+                is_failure = found.verdict in FAILURES
+                if is_failure or reported[call.form] <= options.reports:
+                    print("AssertionError: " * is_failure, end="")
                     print(f"{found.verdict} in {repeat(seed)}, {place}: {call.statement(place)} {found.row or ''}")
                     print(f"    here {shown(found.ours)}; MariaDB {shown(found.mariadb)}; MySQL {shown(found.mysql)}")
         seed += 1
@@ -73,7 +75,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=first_seed(1))
     parser.add_argument("--family", choices=FAMILIES)
     parser.add_argument("--form", default="", metavar="REGEX")
-    parser.add_argument("--reports", type=int, default=2, help="for each form")
+    parser.add_argument("--reports", type=int, default=2, help="of refusals, for each form")
     parser.add_argument("--log", type=argparse.FileType("w"))
     options = parser.parse_args()
     if options.record:
