@@ -25,7 +25,7 @@ use tokio::net::TcpSocket;
 
 /// Longest time that any of them may take, with the limits the node is started with.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
-/// Most memory the node may ever have taken.
+/// The node must never take more than the memory that it is given.
 const MEMORY_KIB_MAX: u64 = 1_024 * 1_024;
 /// What a data directory may hold.
 const KNOWN_FILES: [&str; 8] = [
@@ -171,6 +171,8 @@ async fn start(dir: &Path) -> Result<Node> {
         "2s",
         "--result-bytes-max",
         "16MiB",
+        "--memory",
+        "1GiB",
     ];
     options.extra = limits.map(str::to_owned).into();
     let mut node = Node::start(options)?;
