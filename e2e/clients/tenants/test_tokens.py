@@ -3,14 +3,17 @@
 import base64
 import json
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
 import pymysql
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from harness.servers import single_node
+from harness.servers import Node, single_node
 from harness.waiting import wait_for
 from tenancy import node, two_shards
+
+REVOCATION_SECONDS = 5
 
 
 def encoded(data: bytes) -> str:
@@ -46,7 +49,8 @@ class Tokens(unittest.TestCase):
                 with self.assertRaisesRegex(pymysql.Error, "cannot create or drop"):
                     my.cursor().execute("DROP DATABASE shop")
                 c.command("db", "token", "revoke", "shop", "--label=app")
-                wait_for("refusals", lambda: {c.execute("shop", "SELECT 1", at, token).status for at in nodes} == {401})
+                time.sleep(REVOCATION_SECONDS)
+                self.assertEqual({c.execute("shop", "SELECT 1", at, token).status for at in nodes}, {401})
                 with self.assertRaises(pymysql.Error):
                     my.cursor().execute("SELECT * FROM t")
 
@@ -75,6 +79,23 @@ class Tokens(unittest.TestCase):
                 c.command("db", "restore", "shop")
                 for name in ("shop", "copy"):
                     self.assertEqual(c.admin(f"databases/tokens?name={name}")["tokens"], [])
+
+    def test_an_accepted_loss_does_not_bring_a_revoked_token_back(self) -> None:
+        with node(tokens=True) as c:
+            token, first = c.command("db", "signup", "shop").strip(), c.primary()
+            with Node("replica", "--role=replica", f"--primary={first.peer_url}", *c.flags) as second:
+                second.wait_ready()
+                second.stop()
+                c.command("db", "token", "revoke", "shop", "--label=app")
+                first.kill()
+                second.start()
+                wait_for("the replica", lambda: second.status().get("role") == "replica")
+                c.command("promote", "--accept-loss=any", at=second)
+                c.nodes = {"s1": [second]}
+                c.wait_ready()
+                self.assertEqual(c.execute("shop", "SELECT 1", token=token).status, 401)
+                c.command("db", "token", "confirm", "shop")
+                self.assertEqual(c.sql("shop", "SELECT 1", token=token), [("1",)])
 
     def test_a_reused_name_keeps_its_suspension_and_no_token(self) -> None:
         with node(tokens=True) as c:

@@ -137,4 +137,7 @@ fn records_out_of_order_or_unknown_stop_the_reader() {
         };
         assert!(matches!(end(&bytes), Err(Error::Format(_))), "{case:?}");
     }
+    // A reader that skipped the record would fail too, but only at the end of the bytes.
+    let error = end(&[&start[..], &[99, 0]].concat()).unwrap_err();
+    assert!(error.to_string().contains("unknown type 99"), "{error}");
 }

@@ -147,7 +147,7 @@ fn a_write_that_was_not_captured_is_fatal() {
     blind.execute("BEGIN IMMEDIATE", &[]).unwrap();
     let mut ledger = Ledger::begin(&mut blind).unwrap();
     let changes = blind.execute("INSERT INTO t VALUES (1)", &[]).unwrap();
-    ledger.wrote(changes, true);
+    ledger.wrote(changes, false);
     let error = ledger.seal(&mut blind).unwrap_err();
     assert!(error.is_fatal(), "{error}");
     assert!(logged::tick(&mut blind).unwrap_err().is_fatal());
