@@ -221,7 +221,9 @@ fn generated(seed: u64) -> Vec<String> {
             continue;
         }
         script.push(filled(form, &mut rng));
-        script.push("SELECT * FROM t@ UNION ALL SELECT 'u', *, 0 FROM u@ ORDER BY 1, 2".to_owned());
+        // The keys need no sort, after which SQLite 3.51 would return a whole VIRTUAL REAL as an integer.
+        script.push("SELECT * FROM t@ ORDER BY id".to_owned());
+        script.push("SELECT * FROM u@ ORDER BY k".to_owned());
     }
     script.push("PRAGMA integrity_check".to_owned());
     script
