@@ -11,8 +11,6 @@ use tidegate_engine::statement_gate::{
 const BEFORE_A_TABLE: [&str; 5] = ["FROM", "JOIN", "INTO", "UPDATE", "TABLE"];
 /// How the names of internal tables begin.
 const INTERNAL: [&str; 3] = ["_tidegate_", "turso_cdc", "__turso_"];
-/// What serves questions about the schema, traced writes and writes to views. No client may name these.
-const NAMED_BY_THE_GATE: [&str; 3] = ["_tidegate_list_", "_tidegate_trace", "_tidegate_aux_view_"];
 
 /// Judges a text in every way in which a text from outside is judged.
 pub fn run(data: &[u8]) {
@@ -37,14 +35,12 @@ pub fn run(data: &[u8]) {
 /// What passed once passes again in the words that it was given, as the same kind of thing,
 /// with the session's values put in too.
 ///
-/// That does not hold for a text that names one of [`NAMED_BY_THE_GATE`]. A node sends on the text that it was given.
+/// It may be refused only for an internal name that the gate itself has put in. A node sends on the text that it was given.
 fn passes_again(sql: &str, first: &Inspected, limits: &Limits) {
-    if NAMED_BY_THE_GATE.iter().any(|it| first.sql.contains(it)) {
-        return;
-    }
-    let again = inspect(&first.sql, facts(), limits);
-    let Ok(again) = again else {
-        panic!("{sql:?} became {:?}: {again:?}", first.sql);
+    let again = match inspect(&first.sql, facts(), limits) {
+        Ok(again) => again,
+        Err(error) if error.to_string().contains("_tidegate_") && first.sql != sql => return,
+        Err(error) => panic!("{sql:?} became {:?}: {error:?}", first.sql),
     };
     assert_eq!(
         std::mem::discriminant(&first.kind),
