@@ -90,6 +90,7 @@ fn generate(out: &Path) {
     std::fs::write(out.join("descriptor.bin"), set.encode_to_vec()).expect("written");
 }
 
+/// Clones share their build directory, so the clone that compiled this test may be gone.
 fn crate_dir() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+    PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo or nextest runs this test"))
 }
