@@ -39,7 +39,7 @@ pub fn run(data: &[u8]) {
 fn passes_again(sql: &str, first: &Inspected, limits: &Limits) {
     let again = match inspect(&first.sql, facts(), limits) {
         Ok(again) => again,
-        Err(error) if error.to_string().contains("_tidegate_") && first.sql != sql => return,
+        Err(error) if has_added_name(&error.to_string(), sql) => return,
         Err(error) => panic!("{sql:?} became {:?}: {error:?}", first.sql),
     };
     assert_eq!(
@@ -56,6 +56,12 @@ fn passes_again(sql: &str, first: &Inspected, limits: &Limits) {
             "{sql:?} became {bound:?}"
         );
     }
+}
+
+/// Returns whether a message has an internal name that the client's text lacks.
+fn has_added_name(message: &str, sql: &str) -> bool {
+    let mut names = message.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+    names.any(|name| name.starts_with("_tidegate_") && !sql.contains(name))
 }
 
 /// Looks at words, not at the parser's tree, so that it errs in other places than the gate.
