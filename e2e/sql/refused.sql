@@ -352,6 +352,12 @@ CREATE TABLE wr_chain(id INTEGER PRIMARY KEY, prior UNIQUE DEFAULT 1 REFERENCES 
 -- expect: refused replace_cycle
 REPLACE INTO wr_chain VALUES (1, 1);
 
+-- ## a row that would be missing from the index of a replacing key
+CREATE TABLE wr_null(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, a UNIQUE ON CONFLICT REPLACE);
+INSERT INTO wr_null VALUES (1, NULL);
+-- expect: refused replaced_null
+INSERT INTO wr_null VALUES (1, NULL);
+
 -- ## an upsert under OR IGNORE
 -- expect: refused ignore_upsert
 INSERT OR IGNORE INTO wr(a) VALUES (1) ON CONFLICT DO UPDATE SET b = 2;

@@ -90,12 +90,15 @@ impl TableFacts {
     fn note_key(
         &mut self,
         mut inputs: Vec<String>,
-        terms: impl FnOnce() -> Vec<Expr>,
+        terms: impl Fn() -> Vec<Expr>,
         on_conflict: Option<ResolveType>,
     ) {
-        self.key_terms.extend(self.is_without_rowid.then(terms));
+        self.key_terms.extend(self.is_without_rowid.then(&terms));
         self.has_on_conflict_fail |= on_conflict == FAIL;
-        self.replaces |= on_conflict == REPLACE;
+        if on_conflict == REPLACE {
+            self.replaces = true;
+            self.replacing_keys.push((self.keys.len(), terms()));
+        }
         if on_conflict == Some(ResolveType::Ignore) {
             self.ignoring_keys.push(self.keys.len());
         }
@@ -106,7 +109,7 @@ impl TableFacts {
 }
 
 impl KeyOrder {
-    fn of(term: Option<&Expr>, order: Option<SortOrder>) -> Self {
+    pub(super) fn of(term: Option<&Expr>, order: Option<SortOrder>) -> Self {
         Self {
             collate: match term {
                 Some(Expr::Collate(_, name)) => format!(" COLLATE {}", names::quote(name.as_str())),
@@ -340,6 +343,7 @@ impl Command {
             action,
             table: table.as_str().to_owned(),
             ignores: or_conflict == Some(ResolveType::Ignore),
+            is_upsert: false,
             has_target: false,
             has_only_targets: false,
             is_idle_upsert: false,
@@ -361,6 +365,7 @@ impl Command {
             upsert: has_do_update(upsert),
         };
         Self {
+            is_upsert: upsert.is_some(),
             has_target: upsert.is_some_and(|clause| clause.index.is_some()),
             has_only_targets: clauses(upsert)
                 .last()

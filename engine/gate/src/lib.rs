@@ -82,6 +82,7 @@ mod readings;
 mod reference;
 mod refusals;
 mod replace_cycles;
+mod replaced_nulls;
 mod rewrite;
 mod row_id_targets;
 mod samples;

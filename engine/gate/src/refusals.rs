@@ -58,6 +58,13 @@ pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
     instead: "use an UPDATE and an INSERT, or declare the key without ON CONFLICT REPLACE",
 };
 
+pub(crate) const REPLACED_NULL: Refusal = Refusal {
+    reason: "replaced_null",
+    what: "a plain INSERT that repeats the id of a row and its key with NULL, if both are declared ON CONFLICT REPLACE",
+    why: "the row would be missing from the index of a key that is declared ON CONFLICT REPLACE and holds NULL",
+    instead: "use INSERT OR REPLACE",
+};
+
 pub(crate) const REPLACE_CYCLE: Refusal = Refusal {
     reason: "replace_cycle",
     what: "REPLACE in a table whose ON DELETE actions, or the triggers that they fire, insert into that table or assign \
@@ -546,6 +553,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
 static ALL: &[Refusal] = &[
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
+    REPLACED_NULL,
     REPLACE_CYCLE,
     CONFLICT_CLAUSE,
     RECURSIVE_TRIGGER,

@@ -165,6 +165,8 @@ pub struct TableFacts {
     pub(super) key_terms: Vec<Vec<Expr>>,
     /// The places among `keys` of those declared ON CONFLICT IGNORE.
     pub(super) ignoring_keys: Vec<usize>,
+    /// The places among `keys` of those declared ON CONFLICT REPLACE, with their terms.
+    pub(super) replacing_keys: Vec<(usize, Vec<Expr>)>,
     /// Its definition has a LIKE that `PRAGMA case_sensitive_like` would change.
     pub(super) depends_on_case: bool,
     pub(super) guards: Guards,
@@ -289,6 +291,8 @@ pub(super) struct Command {
     pub table: String,
     /// It says OR IGNORE.
     pub(super) ignores: bool,
+    /// It has an ON CONFLICT clause.
+    pub(super) is_upsert: bool,
     /// It has an ON CONFLICT clause with a target.
     pub(super) has_target: bool,
     /// It has ON CONFLICT clauses, and each has a target.

@@ -18,6 +18,8 @@ pub(super) struct Step<'c> {
     pub cause: Cause,
     /// OR REPLACE is in force: the statement's own, or that of one that fired it.
     pub replaces: bool,
+    /// Its statement has an ON CONFLICT clause.
+    pub is_upsert: bool,
     /// Its statement has an ON CONFLICT clause with a target.
     pub has_target: bool,
     /// Its statement has ON CONFLICT clauses, and each has a target.
@@ -57,6 +59,7 @@ pub(super) fn following<'c>(facts: &'c SchemaFacts, mut open: Vec<Step<'c>>) -> 
             event,
             cause,
             replaces: step.replaces,
+            is_upsert: false,
             has_target: false,
             has_only_targets: false,
             is_overridden: false,
@@ -100,6 +103,7 @@ pub(super) fn own<'c>(command: &'c Command, fired_by: Option<&Step<'_>>) -> Vec<
         event,
         cause,
         replaces: inherits_replace || command.replaces,
+        is_upsert: command.is_upsert,
         has_target: command.has_target,
         has_only_targets: command.has_only_targets,
         is_overridden: inherits || command.resolution.is_some(),

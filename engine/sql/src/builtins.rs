@@ -72,7 +72,7 @@ pub const JOIN: &str = "_tidegate_join";
 pub const OR_INFINITY: &str = "_tidegate_or_infinity";
 /// `dated(time, modifier)`: the time on 2000-01-01, if it has a zone but no date and the modifier adds months.
 pub const DATED: &str = "_tidegate_dated";
-/// `fail(message)`: undoes the statement with this error.
+/// `fail(message)` undoes the statement with this error, and `fail(subject, reason)` with that refusal.
 pub const FAIL: &str = "_tidegate_fail";
 /// `may_be_misread(document)`: false if it has neither an escape nor a hexadecimal number.
 pub const MAY_BE_MISREAD: &str = "_tidegate_may_be_misread";

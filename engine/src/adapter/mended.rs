@@ -65,7 +65,7 @@ fn guarded(stored: &BTreeTable, guards: &[Expr]) -> BTreeTable {
 /// Opens a database with the functions. None counts as deterministic, so none is called ahead of its condition.
 pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     for (name, arity, call) in [
-        (FAIL, FunctionArity::Exact(1), Call(fail)),
+        (FAIL, FunctionArity::Variadic, Call(fail)),
         (
             MAY_BE_MISREAD,
             FunctionArity::Exact(1),
@@ -83,6 +83,7 @@ pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions
 fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
     let message = text(at(args, 0));
     Err(match &*message {
+        subject if args.len() > 1 => to_aborting_error(&text(at(args, 1)), subject),
         "datatype mismatch" => to_aborting_error("SQLITE_MISMATCH", &message),
         it if it.starts_with("cannot store ") => {
             to_aborting_error("SQLITE_CONSTRAINT_DATATYPE", it)

@@ -7,6 +7,7 @@ use turso_core as tc;
 
 use crate::error::{Error, Result};
 use crate::reserve;
+use crate::statement_gate::refusals;
 use crate::value::ValueRef;
 
 /// Runs a call of the engine; a panic becomes an error.
@@ -119,7 +120,7 @@ pub(super) fn to_function_error(message: &str) -> tc::LimboError {
     to_aborting_error("SQLITE_ERROR", message)
 }
 
-/// The same with another code.
+/// The same with another code. The reason of a refusal gives that refusal, whose subject is the message.
 pub(super) fn to_aborting_error(code: &str, message: &str) -> tc::LimboError {
     let marked = format!("{OWN_CODE}{code} {message}");
     tc::LimboError::Raise(turso_parser::ast::ResolveType::Abort, marked)
@@ -131,6 +132,9 @@ pub(super) fn is_function_error(error: &tc::LimboError) -> bool {
 
 fn own_error(marked: &str) -> Error {
     let (code, message) = marked[1..].split_once(' ').unwrap_or_default();
+    if let Some(refusal) = refusals().iter().find(|it| it.reason == code) {
+        return refusal.refuse(message);
+    }
     let known = OWN_CODES.into_iter().find(|known| *known == code);
     sql(known.unwrap_or(OWN_CODES[0]), message.to_owned())
 }

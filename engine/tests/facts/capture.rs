@@ -168,6 +168,18 @@ fn an_update_that_evicts_another_row_does_not_log_the_eviction() {
     }
 }
 
+/// Fact 7b.
+#[test]
+fn a_row_that_replaces_its_id_loses_the_entry_of_a_replacing_null() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    let table =
+        "CREATE TABLE t(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, u UNIQUE ON CONFLICT REPLACE)";
+    let insert = "INSERT INTO t VALUES (1, NULL)";
+    run_all(&mut c, &[table, insert, insert]);
+    assert_ne!(texts(&mut c, "PRAGMA integrity_check"), ["ok"]);
+}
+
 /// Fact 7, in a trigger body.
 #[test]
 fn an_evicting_update_in_a_trigger_does_not_log_the_eviction() {

@@ -155,6 +155,16 @@ async fn compare(node: &Node, script: &[&str]) -> Result<()> {
         .into_iter()
         .enumerate()
     {
+        // This refusal must leave no trace, which the next reads show.
+        if matches!(&outcome, Outcome::Failed(_, why) if why.contains("ON CONFLICT REPLACE and holds NULL"))
+        {
+            ensure!(
+                script[at].starts_with("INSERT  INTO") && script[at].contains("NULL"),
+                "{}: {outcome:?}",
+                script[at]
+            );
+            continue;
+        }
         let right = answer(&sqlite, script[at]);
         let ours = outcome
             .clone()

@@ -18,6 +18,53 @@ fn refused_once(reason: &str, script: &str) {
 }
 
 #[test]
+fn only_the_row_that_would_lose_its_index_entry_is_refused() {
+    const ID: &str = "id INTEGER PRIMARY KEY ON CONFLICT REPLACE";
+    for (columns, same_key, other_key) in [
+        ("a UNIQUE ON CONFLICT REPLACE, b", "NULL, 'y'", "1, 'x'"),
+        (
+            "a, b, UNIQUE (a, b COLLATE NOCASE) ON CONFLICT REPLACE",
+            "NULL, 'X'",
+            "NULL, 'y'",
+        ),
+        (
+            "a, b NOT NULL ON CONFLICT REPLACE DEFAULT 'x', UNIQUE (b, a) ON CONFLICT REPLACE",
+            "NULL, NULL",
+            "NULL, 'y'",
+        ),
+        (
+            "a, b, g AS (a + 1) UNIQUE ON CONFLICT REPLACE",
+            "NULL, 'y'",
+            "1, 'x'",
+        ),
+    ] {
+        let script = format!(
+            "CREATE TABLE t ({ID}, {columns})
+             CREATE TABLE s (id)
+             CREATE TRIGGER r AFTER INSERT ON s BEGIN INSERT INTO t VALUES (NEW.id, {same_key}); END
+             INSERT INTO t VALUES (1, NULL, 'x'), (2, NULL, 'x')
+             INSERT INTO t VALUES (2, {other_key})
+             INSERT INTO t VALUES (1, NULL, 'x') ON CONFLICT DO NOTHING
+             INSERT OR IGNORE INTO t VALUES (1, NULL, 'x')
+             REPLACE INTO t VALUES (1, NULL, 'x')
+             INSERT INTO t VALUES (NULL, {same_key})
+             INSERT INTO s VALUES (4)"
+        );
+        let after = "PRAGMA integrity_check\nDELETE FROM t";
+        same(&format!("{script}\n{after}"));
+        for write in [
+            format!("INSERT INTO t VALUES (5, 5, 5), ('1', {same_key})"),
+            format!(
+                "BEGIN\nINSERT INTO t VALUES (5, 5, 5)\nINSERT INTO t VALUES (1, {same_key})\nCOMMIT"
+            ),
+            "INSERT INTO s VALUES (1)".to_owned(),
+        ] {
+            refused_once("replaced_null", &format!("{script}\n{write}\n{after}"));
+        }
+    }
+}
+
+#[test]
 fn or_replace_does_not_reach_do_update() {
     let script = "CREATE TABLE t (id INTEGER PRIMARY KEY, a UNIQUE)
          INSERT INTO t VALUES (1, 'a'), (2, 'b')
