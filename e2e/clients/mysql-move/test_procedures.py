@@ -158,9 +158,7 @@ class Language(Compared):
             self.assertEqual([cursor.nextset() for _ in range(3)], [True, True, None])
 
 
-class Limits(OnPair):
-    arguments = ("--statement-timeout=2s",)
-
+class Loops(OnPair):
     def define(self, name: str, body: str) -> None:
         self.ours.run(
             f"CREATE PROCEDURE {name}() BEGIN DECLARE CONTINUE HANDLER FOR SQLEXCEPTION DO 0; {body}; END"
@@ -172,12 +170,13 @@ class Limits(OnPair):
             self.assertLess(time.monotonic(), end)
             time.sleep(0.02)
 
-    def test_a_loop_without_statements_times_out(self) -> None:
-        self.define("spin", "LOOP BEGIN END; END LOOP")
-        self.refused("CALL spin", 3024)
+
+class Endless(Loops):
+    arguments = ("--statement-timeout=1h",)
 
     def test_kill_and_a_disconnect_end_a_loop(self) -> None:
-        self.define("busy", "DO GET_LOCK('busy', 0); LOOP DO 1; END LOOP")
+        # This loop never waits for the engine, so nothing but its turns lets the node look at the socket.
+        self.define("busy", "DO GET_LOCK('busy', 0); LOOP SET @a = 1; END LOOP")
         holder = "SELECT IS_USED_LOCK('busy')"
         with MySql(self.primary.mysql_port) as caller:
             call = caller.start("CALL busy")
@@ -197,6 +196,14 @@ class Limits(OnPair):
         with self.assertRaisesRegex(pymysql.OperationalError, "2013"):
             impatient.cursor().execute("CALL busy")
         self.wait(lambda: not self.ours.value(holder))
+
+
+class Limits(Loops):
+    arguments = ("--statement-timeout=2s",)
+
+    def test_a_loop_without_statements_times_out(self) -> None:
+        self.define("spin", "LOOP BEGIN END; END LOOP")
+        self.refused("CALL spin", 3024)
 
     def test_depth(self) -> None:
         self.define("d0", "BEGIN " * 62 + "SELECT 1" + "; END" * 62)

@@ -673,7 +673,8 @@ impl Connection {
 
 /// Ends when the client has closed its connection. Until then it passes on the kills that a guest's entry node sends.
 async fn gone(wire: &mut Wire, of_guest: Option<&Activity>) {
-    while wire.begins().await {
+    // A statement that never waits uses up the task's budget at each poll, and a socket is not read without budget.
+    while tokio::task::unconstrained(wire.begins()).await {
         match of_guest {
             Some(activity) if wire.take_ahead() == Some(KILL) => {
                 activity.kill(Scope::Statement, None, "a client of its entry node");
