@@ -140,10 +140,7 @@ impl Typed {
     /// [`Self::json_compared`] as text.
     pub fn json_digits(&self) -> Self {
         Self::new(
-            compose(
-                "mysql_json_number({}, {})",
-                &[&self.sql, &(3 + u8::from(self.is_constant()))],
-            ),
+            compose("mysql_json_number({}, 3)", &[&self.sql]),
             Class::Text,
         )
     }

@@ -178,7 +178,8 @@ fn overlaps(a: Json, b: Json) -> bool {
 fn as_number(args: &[Value]) -> Outcome {
     let json = document(&args[0]).unwrap_or(Json::Null);
     let (digits, is_valid) = json.digits(args.get(1) == Some(&Value::Integer(1)));
-    // A comparison passes 2, a test for equality 3, and that of a constant 4. MariaDB's answers come with its warning.
+    // A comparison passes 2, and a test for equality 3. Expressions that 0.4.0 has stored pass 4 for a constant.
+    // MariaDB's answers come with its warning.
     let how = args.get(1).and_then(Value::as_integer);
     let is_zero = number(&digits.as_str().into()) == Some(0.0);
     let is_unequal = match (how, &json) {
