@@ -11,7 +11,6 @@
 //! - Beside FAIL, the triggers of a FULLTEXT index fire first, so that each row which stays is in the index.
 //! - An UPDATE of a WITHOUT ROWID table becomes [an upsert](Ordered), which takes the rows in key order.
 //! - Expressions that are wrong for rare values are [mended or guarded](Mending).
-//! - A guard refuses a row that would [lose its entry](replaced_nulls) in an index.
 //! - A BEFORE trigger [checks and converts](unchecked_rows) its row.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +26,7 @@ use super::walk::{self, Reach};
 use super::workarounds::parsed::{expr_of, select_of};
 use super::workarounds::trigger_key_order::Ordered;
 use super::workarounds::unchecked_rows;
-use super::{joined_upserts, replaced_nulls, search};
+use super::{joined_upserts, search};
 use crate::error::Result;
 use crate::names::{self, literal, quote};
 
@@ -48,7 +47,7 @@ pub struct Tracing {
     ordered: Option<Ordered>,
     /// The CREATE TRIGGER of each that reports rows. They must fire before the others.
     pub tallies: Vec<String>,
-    /// Of each that notices the dropped error of an action's trigger, or guards an index. They fire next.
+    /// Of each that notices the dropped error of an action's trigger. They fire next.
     pub sentries: Vec<String>,
     may_drop_errors: bool,
     /// What the rows of the statement itself are reported as.
@@ -89,12 +88,7 @@ impl Tracing {
         let ordered = Ordered::of(steps, ignores, facts);
         let mending = Mending::of(steps, facts);
         let unchecked = unchecked_rows::triggers(steps, facts);
-        let mut sentries = replaced_nulls::guards(steps, facts);
-        if may_drop_errors {
-            sentries.extend(sentries_of(steps, facts));
-        }
         let are_plain = of_actions.aborting.is_empty()
-            && sentries.is_empty()
             && unchecked.is_empty()
             && first.is_empty()
             && mending.is_empty();
@@ -110,7 +104,10 @@ impl Tracing {
                 true => [brackets_of(steps, facts), tallies_of(steps, facts)].concat(),
                 false => Vec::new(),
             },
-            sentries,
+            sentries: match may_drop_errors {
+                true => sentries_of(steps, facts),
+                false => Vec::new(),
+            },
             may_drop_errors,
             target: target(&write.table, write.action == Action::Delete),
         })

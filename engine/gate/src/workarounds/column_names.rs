@@ -35,12 +35,15 @@ pub(super) fn fix_result(statement: &mut Stmt) -> bool {
     };
     let mut changed = false;
     for column in columns {
-        if let ResultColumn::Expr(value, None | Some(As::ImplicitColumnName(_))) = column
-            && let Some(inner) = column_in_parentheses(value)
-        {
+        let ResultColumn::Expr(value, None | Some(As::ImplicitColumnName(_))) = column else {
+            continue;
+        };
+        if let Some(inner) = column_in_parentheses(value) {
             **value = inner.clone();
             changed = true;
         }
+        // A subquery that the engine turns into a join takes the name of its own column. The print gives it an alias.
+        changed |= matches!(bare(value), Expr::Subquery(_));
     }
     changed
 }

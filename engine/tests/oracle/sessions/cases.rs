@@ -25,6 +25,17 @@ pub fn same(scripts: &str) {
 }
 
 #[test]
+fn a_subquery_that_becomes_a_join_keeps_its_name() {
+    same(
+        "CREATE TABLE t (a, b)
+         INSERT INTO t VALUES (1, 2)
+         SELECT (SELECT max(u.b) FROM t u, t v WHERE u.a = t.a) FROM t
+         SELECT ((SELECT max(u.b) FROM t u, t v WHERE u.a = t.a)), a FROM t
+         SELECT * FROM (SELECT (SELECT max(u.b) FROM t u, t v WHERE u.a = t.a) FROM t)",
+    );
+}
+
+#[test]
 fn the_last_row_id_is_the_sessions_own() {
     same(
         "CREATE TABLE t (id INTEGER PRIMARY KEY, v)
