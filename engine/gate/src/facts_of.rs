@@ -1,6 +1,7 @@
 //! From the parsed text of an object to what the gate keeps of it.
 
 use tidegate_sql::markers;
+use tidegate_sql::stored_text::unquoted;
 use turso_parser::ast::*;
 
 use super::object_traits::TriggerBody;
@@ -227,17 +228,17 @@ fn indexed_names(columns: &[IndexedColumn]) -> Vec<String> {
     names.collect()
 }
 
-/// Names of key columns; a column with a COLLATE is still that column.
+/// Names of key columns; a column with a COLLATE is still that column, and so is its name in single quotes.
 fn sorted_names(columns: &[SortedColumn]) -> Vec<String> {
-    let name = |column: &SortedColumn| match column.expr.as_ref() {
-        Expr::Id(name) | Expr::Name(name) => Some(name.as_str().to_owned()),
-        Expr::Collate(inner, _) => match inner.as_ref() {
+    fn name(term: &Expr) -> Option<String> {
+        match term {
             Expr::Id(name) | Expr::Name(name) => Some(name.as_str().to_owned()),
+            Expr::Literal(Literal::String(text)) => Some(unquoted(text)),
+            Expr::Collate(inner, _) => name(inner),
             _ => None,
-        },
-        _ => None,
-    };
-    columns.iter().filter_map(name).collect()
+        }
+    }
+    columns.iter().filter_map(|it| name(&it.expr)).collect()
 }
 
 /// A trigger by its CREATE TRIGGER.

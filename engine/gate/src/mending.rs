@@ -1,12 +1,14 @@
 //! What becomes of the schema's [rare forms](rare_forms) while one write is compiled. Nothing of it is stored.
 //!
-//! Those of triggers, of the views that they read and of defaults are mended. Those of indexes get guards, as CHECKs.
+//! Those of triggers, of the views that they read and of defaults are mended. Those of indexes get guards, as CHECKs,
+//! and so do [keys that replace](replaced_nulls).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use turso_parser::ast::*;
 
+use super::replaced_nulls;
 use super::schema_facts::{Event, SchemaFacts, key};
 use super::steps::Step;
 use super::walk::{self, Reach};
@@ -35,6 +37,12 @@ impl Mending {
                 let rare = facts.guards_of(&step.table).flat_map(|it| &it.conditions);
                 guards.extend(rare.cloned());
                 mending.tables.insert(step.table.clone(), guards);
+            }
+        }
+        for step in steps {
+            for guard in replaced_nulls::guards(step, facts) {
+                let guards = mending.tables.entry(step.table.clone()).or_default();
+                guards.push(guard);
             }
         }
         let (mut open, mut seen) = (Vec::new(), BTreeSet::new());

@@ -2,58 +2,53 @@
 //!
 //! The engine stores the entry of that key before it deletes the row with the same id. A key with NULL has no conflict,
 //! so the old row is still there. If its key is the same, its deletion takes the new entry with it.
-
-use std::collections::BTreeSet;
+//!
+//! A CHECK refuses such a row. Unlike a trigger, it sees the final values, and nothing runs between it and the keys.
 
 use turso_parser::ast::Expr;
 
 use super::refusals::REPLACED_NULL;
 use super::schema_facts::{Event, KeyOrder, SchemaFacts, TableFacts, inputs};
 use super::steps::Step;
-use crate::builtins::FAIL;
+use super::workarounds::parsed::expr_of;
+use crate::builtins::{FAIL, FINDS};
 use crate::names::{literal, quote};
 
-/// Returns the CREATE TRIGGER of each guard that refuses such a row.
-pub(super) fn guards(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {
+/// Returns the conditions that each row of this step must pass.
+pub(super) fn guards(step: &Step<'_>, facts: &SchemaFacts) -> Vec<Expr> {
     // An OR clause makes the engine check the row id first, and an upsert makes it store all entries last.
-    let plain = |it: &&Step<'_>| it.event == Event::Insert && !it.is_overridden && !it.is_upsert;
-    let names = BTreeSet::from_iter(steps.iter().filter(plain).map(|it| &it.table));
-    let tables = names.into_iter().filter_map(|name| facts.table(name));
-    let numbered = tables.filter_map(guard).enumerate();
-    Vec::from_iter(numbered.map(|(at, it)| format!("CREATE TRIGGER _tidegate_null_{at} {it}")))
-}
-
-fn guard(table: &TableFacts) -> Option<String> {
-    let id = quote(table.row_id.as_ref().filter(|_| !table.is_without_rowid)?);
-    let (own, others): (Vec<_>, Vec<_>) =
+    let is_plain = step.event == Event::Insert && !step.is_overridden && !step.is_upsert;
+    let table = facts.table(&step.table);
+    let Some(table) = table.filter(|it| is_plain && !it.is_without_rowid) else {
+        return Vec::new();
+    };
+    let (primary, others): (Vec<_>, Vec<_>) =
         (table.replacing_keys.iter()).partition(|(at, _)| *at == table.primary_key_at);
-    if own.is_empty() || others.is_empty() {
-        return None;
-    }
-    let repeated = Vec::from_iter(others.iter().map(|(_, terms)| repeats_null(table, terms)));
-    let name = quote(&table.name);
-    Some(format!(
-        "BEFORE INSERT ON {name} BEGIN SELECT {FAIL}({}, {}) FROM {name} AS stored \
-         WHERE stored.{id} = NEW.{id} AND ({}); END",
-        literal(&table.name),
-        literal(REPLACED_NULL.reason),
-        repeated.join(" OR ")
-    ))
+    let Some(id) = table.row_id.as_ref().filter(|_| !primary.is_empty()) else {
+        return Vec::new();
+    };
+    let texts = others.iter().map(|(_, terms)| guard(table, id, terms));
+    texts.filter_map(|it| expr_of(&it).ok()).collect()
 }
 
-/// Returns the condition that the stored row has the new row's value of this key, and NULL in it.
-fn repeats_null(table: &TableFacts, terms: &[Expr]) -> String {
-    let (mut are_same, mut are_null) = (Vec::new(), Vec::new());
+fn guard(table: &TableFacts, id: &str, terms: &[Expr]) -> String {
+    let id = quote(id);
+    let mut query = format!("SELECT 1 FROM {} WHERE {id} = ?", quote(&table.name));
+    let mut columns = Vec::new();
     for term in terms {
-        let column = inputs(term).into_iter().next().unwrap_or_default();
-        let conflict = table.null_conflicts.iter().find(|it| it.column == column);
-        let default = conflict.and_then(|it| it.replacement.as_deref());
-        let (column, collate) = (quote(&column), KeyOrder::of(Some(term), None).collate);
-        are_same.push(format!(
-            "stored.{column}{collate} IS ifnull(NEW.{column}, {})",
-            default.unwrap_or("NULL")
-        ));
-        are_null.push(format!("stored.{column} IS NULL"));
+        let column = quote(&inputs(term).into_iter().next().unwrap_or_default());
+        query += &format!(
+            " AND {column}{} IS ?",
+            KeyOrder::of(Some(term), None).collate
+        );
+        columns.push(column);
     }
-    format!("{} AND ({})", are_same.join(" AND "), are_null.join(" OR "))
+    format!(
+        "CASE WHEN {} IS NULL THEN CASE WHEN {FINDS}({}, {id}, {}) THEN {FAIL}({}, {}) END END",
+        columns.join(" IS NULL OR "),
+        literal(&query),
+        columns.join(", "),
+        literal(&table.name),
+        literal(REPLACED_NULL.reason)
+    )
 }

@@ -74,6 +74,8 @@ pub const OR_INFINITY: &str = "_tidegate_or_infinity";
 pub const DATED: &str = "_tidegate_dated";
 /// `fail(message)` undoes the statement with this error, and `fail(subject, reason)` with that refusal.
 pub const FAIL: &str = "_tidegate_fail";
+/// `finds(query, …)`: true if that query gives a row for the other arguments. A CHECK cannot have a subquery.
+pub const FINDS: &str = "_tidegate_finds";
 /// `may_be_misread(document)`: false if it has neither an escape nor a hexadecimal number.
 pub const MAY_BE_MISREAD: &str = "_tidegate_may_be_misread";
 /// `in_zone(function, …)`: that date function of the other arguments, with SQLite's `'utc'`.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
 use tc::schema::{BTreeTable, CheckConstraint, Schema};
 use tc::types::IOResultOr;
-use tidegate_sql::builtins::{FAIL, IN_ZONE, MAY_BE_MISREAD};
+use tidegate_sql::builtins::{FAIL, FINDS, IN_ZONE, MAY_BE_MISREAD};
 use turso_core as tc;
 use turso_parser::ast::Expr;
 
@@ -71,6 +71,7 @@ pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions
             FunctionArity::Exact(1),
             Call(may_be_misread),
         ),
+        (FINDS, FunctionArity::Variadic, Call(finds)),
         (IN_ZONE, FunctionArity::Variadic, Call(in_zone)),
         (UNLESS_AMONG, FunctionArity::Exact(3), Call(unless_among)),
     ] {
@@ -90,6 +91,23 @@ fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
         }
         it => to_function_error(it),
     })
+}
+
+fn finds(connection: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
+    let values = Vec::from_iter(args.iter().skip(1).map(value_of));
+    let mut has_row = false;
+    Nested::new(connection.clone())
+        .read(&text(at(args, 0)), &values, |_| {
+            has_row = true;
+            Ok(())
+        })
+        .map_err(to_core_error)?;
+    Ok(tc::Value::from_i64(has_row.into()))
+}
+
+fn value_of(argument: &tc::Register) -> Value {
+    let value = from_core(argument.get_value());
+    value.to_value().unwrap_or(Value::Null)
 }
 
 fn unless_among(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
@@ -116,7 +134,7 @@ fn in_zone(connection: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::V
     let sql = kept_query(&text(function.get_value()), &are_utc)
         .ok_or_else(|| to_function_error("too many 'utc' modifiers in one call: nest the calls"))?;
     let others = args.iter().zip(are_utc).filter(|(_, is_utc)| !is_utc);
-    let values = others.map(|(it, _)| from_core(it.get_value()).to_value().unwrap_or(Value::Null));
+    let values = others.map(|(it, _)| value_of(it));
     let mut result = Value::Null;
     Nested::new(connection.clone())
         .read(&sql, &Vec::from_iter(values), |row| {

@@ -19,27 +19,30 @@ fn refused_once(reason: &str, script: &str) {
 
 #[test]
 fn only_the_row_that_would_lose_its_index_entry_is_refused() {
-    const ID: &str = "id INTEGER PRIMARY KEY ON CONFLICT REPLACE";
+    // `@` stands for the clause.
     for (columns, same_key, other_key) in [
-        ("a UNIQUE ON CONFLICT REPLACE, b", "NULL, 'y'", "1, 'x'"),
+        ("a UNIQUE @, b", "NULL, 'y'", "1, 'x'"),
         (
-            "a, b, UNIQUE (a, b COLLATE NOCASE) ON CONFLICT REPLACE",
+            "a, b, UNIQUE ('a', b COLLATE NOCASE) @",
             "NULL, 'X'",
             "NULL, 'y'",
         ),
         (
-            "a, b NOT NULL ON CONFLICT REPLACE DEFAULT 'x', UNIQUE (b, a) ON CONFLICT REPLACE",
+            "a, b NOT NULL @ DEFAULT x, UNIQUE (b, a) @",
             "NULL, NULL",
             "NULL, 'y'",
         ),
+        ("a, b, g AS (a + 1) UNIQUE @", "NULL, 'y'", "1, 'x'"),
         (
-            "a, b, g AS (a + 1) UNIQUE ON CONFLICT REPLACE",
+            "a, b NOT NULL @ DEFAULT 'x', g AS (b || 1), UNIQUE (a, g) @",
+            "NULL, NULL",
             "NULL, 'y'",
-            "1, 'x'",
         ),
     ] {
+        let columns = format!("id INTEGER, {columns}, PRIMARY KEY ('id') @")
+            .replace('@', "ON CONFLICT REPLACE");
         let script = format!(
-            "CREATE TABLE t ({ID}, {columns})
+            "CREATE TABLE t ({columns})
              CREATE TABLE s (id)
              CREATE TRIGGER r AFTER INSERT ON s BEGIN INSERT INTO t VALUES (NEW.id, {same_key}); END
              INSERT INTO t VALUES (1, NULL, 'x'), (2, NULL, 'x')
@@ -47,7 +50,8 @@ fn only_the_row_that_would_lose_its_index_entry_is_refused() {
              INSERT INTO t VALUES (1, NULL, 'x') ON CONFLICT DO NOTHING
              INSERT OR IGNORE INTO t VALUES (1, NULL, 'x')
              REPLACE INTO t VALUES (1, NULL, 'x')
-             INSERT INTO t VALUES (NULL, {same_key})
+             INSERT INTO t VALUES (-1, {same_key}), (NULL, {same_key})
+             INSERT INTO t VALUES (8, 8, last_insert_rowid()), (9, 9, last_insert_rowid())
              INSERT INTO s VALUES (4)"
         );
         let after = "PRAGMA integrity_check\nDELETE FROM t";
@@ -62,6 +66,24 @@ fn only_the_row_that_would_lose_its_index_entry_is_refused() {
             refused_once("replaced_null", &format!("{script}\n{write}\n{after}"));
         }
     }
+}
+
+#[test]
+fn a_replacing_null_is_judged_after_the_triggers_of_its_row() {
+    let script = |body: &str| {
+        format!(
+            "CREATE TABLE t (id INTEGER PRIMARY KEY ON CONFLICT REPLACE, b UNIQUE ON CONFLICT REPLACE)
+             INSERT INTO t VALUES (1, 1), (2, NULL)
+             BEGIN
+             ALTER TABLE t RENAME COLUMN b TO a
+             CREATE TRIGGER r BEFORE INSERT ON t BEGIN {body} WHERE id = NEW.id; END
+             INSERT INTO t VALUES (1, NULL), (2, NULL)
+             COMMIT
+             PRAGMA integrity_check"
+        )
+    };
+    same(&script("DELETE FROM t"));
+    refused_once("replaced_null", &script("UPDATE t SET a = NULL"));
 }
 
 #[test]
