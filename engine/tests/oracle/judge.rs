@@ -42,6 +42,8 @@ pub struct Judge {
     /// SQLite in other ways, made when first needed.
     others: Option<Vec<Sqlite>>,
     setups: usize,
+    /// Our rows in the last comparison that differed.
+    differing: Vec<Vec<Value>>,
 }
 
 impl Judge {
@@ -52,6 +54,7 @@ impl Judge {
             loaded: None,
             others: None,
             setups: 0,
+            differing: Vec::new(),
         }
     }
 
@@ -101,7 +104,7 @@ impl Judge {
                     None if self.is_open(&setup, question) => {
                         Verdict::Open("hangs on the plan in SQLite too")
                     }
-                    None => verdict,
+                    None => self.unless_by_index(verdict, &setup, question),
                 }
             }
             _ => verdict,
@@ -151,6 +154,7 @@ impl Judge {
             }
         }
         if let Some(setup) = &mut loaded {
+            verdict = self.unless_by_index(verdict, setup, question);
             setup.after.push(question.clone());
         }
         self.loaded = loaded;
@@ -212,7 +216,10 @@ impl Judge {
                 let ordered = is_ordered(&question.sql);
                 match is_same(mine, right, ordered) {
                     true => compare_names(&question.sql, &names, &right_names),
-                    false => differs(OTHER_ROWS),
+                    false => {
+                        self.differing.clone_from(mine);
+                        differs(OTHER_ROWS)
+                    }
                 }
             }
             (Answer::Refused(reason), Answer::Rows(_)) => Verdict::Refused(reason),
@@ -233,6 +240,18 @@ impl Judge {
             }
             _ => Verdict::Skipped("both refuse it"),
         }
+    }
+
+    /// An index must change no answer, also not through an earlier write. Where one does in SQLite, its answer
+    /// without any counts.
+    fn unless_by_index(&self, verdict: Verdict, setup: &Setup, question: &Question) -> Verdict {
+        if matches!(&verdict, Verdict::Differs(found) if found.what == OTHER_ROWS)
+            && let Answer::Rows(rows) = Sqlite::unindexed(setup).ask(question)
+            && is_same(&self.differing, &rows, is_ordered(&question.sql))
+        {
+            return Verdict::Open(BY_INDEX);
+        }
+        verdict
     }
 
     /// What SQLite chose or changed without having to.
@@ -326,6 +345,9 @@ impl Judge {
         }
     }
 }
+
+/// The two databases may hold other rows afterwards.
+pub const BY_INDEX: &str = "SQLite gives the same answer only without indexes";
 
 /// Where one of several equal values is taken.
 const PICKS: [&str; 7] = [

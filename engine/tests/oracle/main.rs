@@ -29,7 +29,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use generator::{Case, Rng};
-use judge::{Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
+use judge::{BY_INDEX, Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
 use tidegate_engine::statement_gate;
@@ -173,7 +173,7 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
         let differs = matches!(verdict, Verdict::Differs(_));
         let is_done = !matches!(
             verdict,
-            Verdict::Refused(_) | Verdict::Open(FALSE_CONFLICT | NEW_ORPHAN)
+            Verdict::Refused(_) | Verdict::Open(BY_INDEX | FALSE_CONFLICT | NEW_ORPHAN)
         );
         let script = Script {
             setup: setup.clone(),
@@ -231,12 +231,12 @@ fn tables_are_equal(
     let tables = setup.tables.iter();
     let rows = tables.map(|table| Question::plain(format!("SELECT * FROM \"{}\"", table.name)));
     for question in rows.chain(checks.iter().cloned()) {
-        if let Verdict::Differs(found) = judge.read(&question) {
+        if let verdict @ (Verdict::Differs(_) | Verdict::Open(BY_INDEX)) = judge.read(&question) {
             let script = Script {
                 setup: setup.clone(),
                 question,
             };
-            note(seed, script, Verdict::Differs(found), judge, tally);
+            note(seed, script, verdict, judge, tally);
             return false;
         }
     }

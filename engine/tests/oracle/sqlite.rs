@@ -122,6 +122,23 @@ impl Sqlite {
         others
     }
 
+    /// The same database, whose statements have all run without any index that is not a key.
+    pub fn unindexed(setup: &Setup) -> Self {
+        let other = Self::new();
+        other.ask(&Question::plain("PRAGMA automatic_index = OFF"));
+        let statements = setup.statements();
+        let (tables, after) = statements.split_at(statements.len() - setup.after.len());
+        tables.iter().for_each(|it| drop(other.ask(it)));
+        other.enforce_foreign_keys();
+        for statement in after
+            .iter()
+            .filter(|it| !it.sql.starts_with("CREATE INDEX"))
+        {
+            other.ask(statement);
+        }
+        other
+    }
+
     /// The table and the key of each row whose parent is missing.
     pub fn orphans(&self) -> Vec<Vec<Value>> {
         let queries = r#"SELECT format('SELECT %Q, "%w" FROM "%w" AS child WHERE "%w" NOT NULL AND NOT EXISTS
