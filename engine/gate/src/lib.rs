@@ -79,6 +79,7 @@ mod place;
 mod pragmas;
 mod reach;
 mod readings;
+mod reentered_triggers;
 mod reference;
 mod refusals;
 mod replace_cycles;

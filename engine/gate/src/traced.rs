@@ -8,6 +8,7 @@
 //! - The engine applies OR FAIL and OR ROLLBACK also to the errors of DO UPDATE, actions and nested triggers. The reports
 //!   tell where a statement was when it failed.
 //! - The triggers of a foreign key's action run [with OR ABORT](ActionTriggers).
+//! - A trigger that an action [can fire again](reentered_triggers) is skipped while it runs.
 //! - Beside FAIL, the triggers of a FULLTEXT index fire first, so that each row which stays is in the index.
 //! - An UPDATE of a WITHOUT ROWID table becomes [an upsert](Ordered), which takes the rows in key order.
 //! - Expressions that are wrong for rare values are [mended or guarded](Mending).
@@ -26,7 +27,7 @@ use super::walk::{self, Reach};
 use super::workarounds::parsed::{expr_of, select_of};
 use super::workarounds::trigger_key_order::Ordered;
 use super::workarounds::unchecked_rows;
-use super::{joined_upserts, search};
+use super::{joined_upserts, reentered_triggers, search};
 use crate::error::Result;
 use crate::names::{self, literal, quote};
 
@@ -39,6 +40,8 @@ pub struct Tracing {
     first: BTreeSet<String>,
     /// Of those with [upserts to join](joined_upserts).
     joining: BTreeSet<String>,
+    /// Of those that must not fire while they run.
+    reentered: BTreeSet<String>,
     /// Of those that see an unchecked row, with their tables.
     unchecked: BTreeMap<String, TableFacts>,
     /// It also concerns tables and views.
@@ -82,7 +85,8 @@ impl Tracing {
         let tallies = tallies || !of_actions.twinned.is_empty();
         let joining = joined_upserts::triggers(steps, facts);
         let may_drop_errors = ignores && fired().any(fires_more);
-        let reports = tallies || !joining.is_empty() || may_drop_errors;
+        let reentered = reentered_triggers::among(steps, facts);
+        let reports = tallies || !joining.is_empty() || may_drop_errors || !reentered.is_empty();
         let first = fired().filter(|t| may_keep_rows && t.feeds_words());
         let first = BTreeSet::from_iter(first.map(|t| key(&t.name)));
         let ordered = Ordered::of(steps, ignores, facts);
@@ -96,6 +100,7 @@ impl Tracing {
             reporting: fired().filter(|_| reports).map(|t| key(&t.name)).collect(),
             first,
             joining,
+            reentered,
             unchecked,
             mending,
             of_actions,
@@ -175,16 +180,16 @@ impl Tracing {
         if let Some(ordered) = &self.ordered {
             ordered.apply(trigger, commands)?;
         }
-        if let Some((table, follows_parent)) = self.of_actions.twinned.get(&key(trigger)) {
-            let (is_idle, is_target) = (
-                call("is_idle", trigger),
-                call("is_target", &target(table, false)),
-            );
+        let twinned = self.of_actions.twinned.get(&key(trigger));
+        if twinned.is_some() || self.reentered.contains(&key(trigger)) {
+            let mut is_due = call("is_idle", trigger);
+            if let Some((table, follows_parent)) = twinned {
+                let is_target = call("is_target", &target(table, false));
+                let not = if is_twin { "" } else { "NOT" };
+                is_due += &format!(" AND {not} (NOT {is_target} OR {follows_parent})");
+            }
             let own = when.as_ref().map_or("1".to_owned(), ToString::to_string);
-            let not = if is_twin { "" } else { "NOT" };
-            *when = Some(expr_of(&format!(
-                "CASE WHEN {is_idle} AND {not} (NOT {is_target} OR {follows_parent}) THEN {own} END"
-            ))?);
+            *when = Some(expr_of(&format!("CASE WHEN {is_due} THEN {own} END"))?);
         }
         if is_twin || self.of_actions.aborting.contains(&key(trigger)) {
             for command in commands.iter_mut() {

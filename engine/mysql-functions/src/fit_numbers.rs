@@ -3,7 +3,7 @@
 //! Digits that neither a 64-bit integer nor a double keeps are stored as a [`wide`] number. In a column of version 1
 //! they are refused in every `sql_mode`: lax mode changes values as MySQL does, and in no other way.
 
-use super::convert::{bytes, leading_number, number, print_double, text};
+use super::convert::{bytes, leading_number, number, text};
 use super::exact::{DOUBLE_DIGITS, Exact, WHOLE_DOUBLE_MAX};
 use super::fit::{ColumnLimit, Fit, Misfit};
 use super::wide;
@@ -152,8 +152,7 @@ impl Fit {
                 self.whole(real.round_ties_even() as i128, *least, *most)
             }
             (ColumnLimit::Decimal(size, scale, signed), Value::Real(real)) => {
-                let printed = print_double(real.clamp(f64::MIN, f64::MAX));
-                self.fixed(Exact::read(&printed), *size, *scale, *signed)
+                self.fixed(Exact::of_double(real), *size, *scale, *signed)
             }
             (ColumnLimit::Bits(most), Value::Real(real)) if real < 0.0 => {
                 self.bits(&Value::Integer(real as i64), *most)

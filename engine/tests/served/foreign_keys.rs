@@ -133,6 +133,37 @@ async fn as_sqlite(setup: &str, script: &str) {
 }
 
 #[tokio::test]
+async fn an_action_does_not_fire_a_trigger_that_is_running() {
+    let tables = "CREATE TABLE list(id INTEGER PRIMARY KEY)
+         CREATE TABLE item(id INTEGER PRIMARY KEY, list REFERENCES list ON DELETE CASCADE)
+         CREATE TABLE note(id INTEGER PRIMARY KEY, item REFERENCES item ON DELETE CASCADE ON UPDATE CASCADE)
+         CREATE TABLE gone(id)
+         INSERT INTO list VALUES (1), (2), (3), (4), (5), (6)
+         INSERT INTO item SELECT id, id FROM list
+         INSERT INTO note SELECT id, id FROM list";
+    for triggers in [
+        "r AFTER DELETE ON note BEGIN DELETE FROM item WHERE id = old.id + 1; END",
+        "r BEFORE DELETE ON note WHEN old.id > 0 BEGIN DELETE FROM list WHERE id = old.id + 1; END",
+        "r AFTER UPDATE ON note BEGIN UPDATE item SET id = id + 10 WHERE id = old.id + 1; END",
+        "r AFTER DELETE ON note BEGIN INSERT INTO gone VALUES (old.id); END
+         CREATE TRIGGER s AFTER INSERT ON gone BEGIN DELETE FROM item WHERE id = new.id + 1; END",
+    ] {
+        for write in [
+            "DELETE FROM list WHERE id IN (1, 4)",
+            "DELETE FROM item WHERE id = 1",
+            "DELETE FROM note WHERE id = 1",
+            "REPLACE INTO gone VALUES (0)",
+            "UPDATE item SET id = 21 WHERE id = 1",
+            "DROP TABLE list",
+        ] {
+            if !(write.starts_with("DROP") && triggers.contains("FROM list")) {
+                as_sqlite(&format!("{tables}\nCREATE TRIGGER {triggers}"), write).await;
+            }
+        }
+    }
+}
+
+#[tokio::test]
 async fn rows_that_refer_to_each_other_are_deleted_together() {
     as_sqlite(
         TREE,

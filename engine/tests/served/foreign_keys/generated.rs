@@ -57,6 +57,12 @@ fn setup(rng: &mut Rng, tables: &[&str]) -> Vec<String> {
                      BEGIN DELETE FROM {table} WHERE r = old.id; END"
                 ));
             }
+            if columns == "s" && on_delete == "CASCADE" && rng.chance(50) {
+                later.push(format!(
+                    "CREATE TRIGGER {table}_next AFTER DELETE ON {table} \
+                     BEGIN DELETE FROM {parent} WHERE id = old.id + 1; END"
+                ));
+            }
         }
         creates.push(format!("CREATE TABLE {table}({COLUMNS}{keys})"));
         let rows: Vec<String> = (1..=5).map(|id| row(rng, id, 5)).collect();
