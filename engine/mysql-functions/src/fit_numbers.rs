@@ -151,6 +151,7 @@ impl Fit {
             (ColumnLimit::Integer(least, most), Value::Real(real)) => {
                 self.whole(real.round_ties_even() as i128, *least, *most)
             }
+            // At a tie MySQL takes the even 17th digit. The CHECKs of existing generated columns require the greater one.
             (ColumnLimit::Decimal(size, scale, signed), Value::Real(real)) => {
                 self.fixed(Exact::of_double(real), *size, *scale, *signed)
             }
