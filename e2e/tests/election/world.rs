@@ -563,6 +563,8 @@ impl World {
         let (now, asked) = (self.clock(member), self.asked);
         let m = &mut self.members[member];
         m.promise(epoch);
+        // The daemon reads its position from the database, which shows a commit only after its sync.
+        m.sync();
         let run = m.run.as_mut().expect("it runs");
         run.voter.see(m.list, now);
         let hold_left = run.voter.hold_left(m.terms, now);

@@ -146,7 +146,8 @@ impl World {
         // The last link is written.
         self.clock_ms += 10_000;
         let now = self.now();
-        for archive in std::iter::once(&mut self.archive).chain(&mut self.rival) {
+        // The rival goes first, as its turn would: the other may have been killed, and have lost what it had read.
+        for archive in self.rival.iter_mut().chain([&mut self.archive]) {
             read_next(archive, &self.writer, now)?;
             archive.write(now).map_err(anyhow::Error::msg)?;
             wait_made(archive);

@@ -76,17 +76,26 @@ fn call(name: &str, args: &[&str]) -> Call {
     }
 }
 
+/// SQLite takes the bytes of `'"'` for JSONB, which it prints as malformed JSON, and the byte 0xFF for the label `\u0000`.
+fn has_no_right_answer(call: &Call) -> bool {
+    let is_blob = |at: usize, bytes: &[u8]| call.args.get(at) == Some(&Given::Blob(bytes.into()));
+    is_blob(0, b"'\"'") || call.name.starts_with("->") && is_blob(1, b"\xff")
+}
+
 #[test]
 fn generated_calls_give_the_answers_of_sqlite() {
     let sqlite = rusqlite::Connection::open_in_memory().unwrap();
     sqlite.set_prepared_statement_cache_capacity(1000);
-    let (mut context, mut calls, mut differences) = (Context::new(|_| true), BTreeMap::new(), 0);
+    let (mut context, mut calls) = (Context::new(|_| true), BTreeMap::new());
+    let (mut differences, mut excused) = (0, 0);
     for seed in seeds(0, sized(1_000, 1_000, 50_000)) {
         let mut chain = Chain::new(&sqlite, seed);
         for _ in 0..25 {
             let (call, theirs) = chain.call();
             let ours = answer(&mut context, &call);
-            if ours != theirs {
+            if ours != theirs && has_no_right_answer(&call) {
+                excused += 1;
+            } else if ours != theirs {
                 let (ours, theirs) = (format!("{ours:?}"), format!("{theirs:?}"));
                 println!(
                     "{}: {:.900};\n  ours   {ours:.600}\n  SQLite {theirs:.600}",
@@ -100,12 +109,13 @@ fn generated_calls_give_the_answers_of_sqlite() {
         }
     }
     let total: u64 = calls.values().sum();
-    // Even the messages of errors are compared, so no call is skipped or excused.
+    // Even the messages of errors are compared, so no call is skipped.
     Cases {
-        compared: total,
+        compared: total - excused,
+        excused,
         ..Cases::default()
     }
-    .require(0, 0);
+    .require(0, 1);
     assert_eq!(differences, 0, "the statements are above");
     assert!(
         FUNCTIONS

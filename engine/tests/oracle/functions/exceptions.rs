@@ -95,6 +95,7 @@ impl Case<'_> {
                 "open: the last bit of a JSON number, which SQLite does not round to the nearest real"),
             (self.trial.script().contains("json") && self.has_misprinted_real(), "SQLite's fault: the 15th digit of a real in JSON is rounded the wrong way"),
             (self.is_index_wrapped() && is_null, "SQLite's fault: an array index is cut to 32 bits"),
+            (self.is("round") && self.is_rounded_exactly(), "SQLite's fault: a real just below a tie is rounded up"),
             (self.is("log") && is_null && self.has_text(|_| true), "SQLite's fault: the logarithm of what is no number"),
             (self.is("group_concat string_agg") && is_window && has(""), "SQLite's fault: an empty text in a window"),
             (self.trial.name.ends_with("group_object") && self.trial.args.contains(&Given::Null) && (is_window || !self.is_theirs_valid()),
@@ -150,6 +151,18 @@ impl Case<'_> {
         let sql = "SELECT 1 WHERE CAST(?1 AS TEXT) GLOB '*%[jUVW]*' AND strftime('%j', ?2) <> strftime('%j', strftime('%F', ?2))";
         self.trial.args.len() == 2
             && ask(&sqlite(), sql, &self.trial.args).is_ok_and(|rows| !rows.is_empty())
+    }
+
+    /// True when our answer is the nearest to all digits of a real that is no tie. SQLite 3.55 gives it too.
+    fn is_rounded_exactly(&self) -> bool {
+        let [Given::Real(real), Given::Integer(places @ 1..=15)] = self.trial.args[..] else {
+            return false;
+        };
+        let (digits, places) = (format!("{real:.1100}"), places as usize);
+        let fraction = digits.trim_end_matches('0').split('.').nth(1);
+        let nearest = format!("{real:.places$}").parse().map(Given::Real);
+        fraction.is_some_and(|it| it.len() > places + 1)
+            && nearest.is_ok_and(|it| *self.ours == Ok(vec![vec![it]]))
     }
 
     /// True when SQLite gives our answer once the day is written out that its manual assumes for a time alone.
