@@ -304,7 +304,9 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
 
     old = space.run(f"'{os.environ['TIDEGATE_TEST_RELEASED_BIN']}' --version").split()[1]
     space.run(f"git -C '{REPOSITORY}' archive {RELEASES[old]} deploy/helm | tar --extract")
-    chart = Chart(space, "config.cluster.lease=10s", path=space.directory / "deploy/helm/tidegate")
+    limits = {"cpu": "250m", "memory": "256Mi"}
+    values = (f"resources.limits.{key}={value}" for key, value in limits.items())
+    chart = Chart(space, "config.cluster.lease=10s", *values, path=space.directory / "deploy/helm/tidegate")
     writes.begin()
     first = kept()
     assert [name_as_subchart(space, it) for it in ("tidegate", "tide", "live")] == ["tidegate", "tide-db", "live"]
@@ -315,6 +317,7 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
     with writes.during(f"Upgrade from {old}"):
         upgrade()
     assert old not in versions()
+    assert space.get("pod tidegate-0")["spec"]["containers"][0]["resources"]["limits"] == limits
     good = json.loads(space.run("helm status tidegate --output json"))["version"]
     generation = space.get("statefulset tidegate")["metadata"]["generation"]
     with writes.during("Mistyped key and new name refused"):
