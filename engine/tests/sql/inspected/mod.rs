@@ -231,7 +231,7 @@ impl Bench {
             ] {
                 let ours = node.ask(question).await.unwrap();
                 for (ours, theirs) in ours.iter().zip(&theirs) {
-                    assert_eq!(ours, theirs, "{role}: {question}\nafter {after}");
+                    assert_eq!(ours, theirs, "{role}: {question} after {after}");
                 }
                 assert_eq!(
                     ours.len(),
