@@ -252,9 +252,8 @@ conflict. These forms are rejected:
 - RENAME TO builds each partial index again whose condition names the table.
 - NOT NULL directly after a REFERENCES clause is stored as `NOT DEFERRABLE NOT NULL`. A file with such a
   column cannot be imported; load its dump instead.
-- DROP COLUMN of a column with REFERENCES rebuilds the table. This needs a transaction of about three times
-  the table's size, and replicates every row. As in SQLite, it fails if the key is a `FOREIGN KEY (…)` table
-  constraint. Version 0.1.0 rewrote keys into that form at ADD COLUMN and DROP COLUMN.
+- DROP COLUMN of a column with REFERENCES rebuilds the table, at the cost of ALTER COLUMN. As in SQLite, it fails if the key
+  is a `FOREIGN KEY (…)` table constraint. Version 0.1.0 rewrote keys into that form at ADD COLUMN and DROP COLUMN.
 
 ## Supported statements
 
