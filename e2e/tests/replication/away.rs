@@ -15,6 +15,8 @@ use tidegate_e2e::{Client, Pair};
 const CLIENTS: u64 = 16;
 /// Keys that the writes are spread over, so that some repeat as in most applications.
 const KEYS: u64 = 1_000_000;
+/// A replaced row is two changes. At this pace, ten minutes stay below the default `log_keep_rows` on any machine.
+const PACE: Duration = Duration::from_millis(25);
 const RETURN_LIMIT: Duration = Duration::from_secs(300);
 
 fn away() -> Duration {
@@ -31,7 +33,9 @@ async fn number(client: &Client, query: &str) -> Result<i64> {
 async fn write(client: Client, writer: u64, deadline: Instant) -> Result<u64> {
     let mut written = 0;
     let mut state = writer.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
+    let mut pace = tokio::time::interval(PACE);
     while Instant::now() < deadline {
+        pace.tick().await;
         let mut rows = Vec::with_capacity(10);
         for _ in 0..10 {
             state ^= state << 13;
