@@ -12,6 +12,7 @@ use crate::storm::drill::restores::green_until;
 use crate::storm::drill::site::SHARDS;
 
 const TAKE_BACK: &str = "tidegate backup take-back";
+const ASK_ANOTHER: &str = "takes the archive back: ask ";
 const ARCHIVING_MAX: Duration = Duration::from_secs(150);
 /// The writers rest if the command takes longer, because a busy machine leaves it little time to copy.
 const BESIDE_WRITES: Duration = Duration::from_secs(15);
@@ -81,25 +82,34 @@ impl Drill {
             return Ok(());
         }
         self.step(format!("{primary} has the alarm {problem}"));
-        let command = [
-            "backup",
-            "take-back",
-            &self.site.url(&primary),
-            "--output=json",
-        ];
         let turn = self.load.turn.clone();
         let rest = tokio::spawn(async move {
             tokio::time::sleep(BESIDE_WRITES).await;
             let _held = turn.write().await;
             std::future::pending::<()>().await;
         });
-        let said = self.insist_calmly(&command, &[]).await;
+        let said = self.take_back(primary).await;
         rest.abort();
         let said = said?;
         self.count("TakeBack".to_owned());
         match problem.starts_with("archive_ahead") {
             true => self.require_discarded(&said).await,
             false => Ok(()),
+        }
+    }
+
+    /// Runs the command again on the new primary, if the role moves meanwhile.
+    async fn take_back(&mut self, mut primary: String) -> Result<String> {
+        let began = Instant::now();
+        loop {
+            let url = self.site.url(&primary);
+            let command = ["backup", "take-back", &url, "--output=json"];
+            let said = self.insist_calmly(&command, &[ASK_ANOTHER]).await?;
+            if !said.contains(ASK_ANOTHER) {
+                return Ok(said);
+            }
+            ensure!(began.elapsed() < ARCHIVING_MAX, "missed deadline: {said}");
+            primary = self.wait_until_well().await?;
         }
     }
 
