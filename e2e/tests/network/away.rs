@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::node::signal;
 use tidegate_e2e::scenario::{AGE_MAX, Scene, Setup, run};
+use tidegate_e2e::waiting::Wait;
 
 /// Shorter than the time after which an idle transaction is rolled back.
 const STOP_MAX: Duration = Duration::from_secs(9);
@@ -69,14 +70,22 @@ fn a_transaction_that_nobody_ends_holds_up_no_stop() -> Result<()> {
         let write = "UPDATE registers SET writes = writes";
         open.execute("BEGIN IMMEDIATE", &[]).await.rows()?;
         open.execute(write, &[]).await.rows()?;
-        let waiting = tokio::spawn(async move { client.execute(write, &[]).await });
+        let blocked = "UPDATE registers SET writes = writes + 0";
+        let waiting = tokio::spawn(async move { client.execute(blocked, &[]).await });
+        // A request that the node has not read yet can cross the closing of its idle connection.
+        let observer = scene.client(0);
+        let is_listed = async || {
+            let activity = observer.get("/admin/v1/activity").await;
+            activity.is_ok_and(|(_, sessions)| sessions.contains(blocked))
+        };
+        Wait::new("the blocked write").until(is_listed).await?;
         scene.fault_begins();
         let begun = Instant::now();
         scene.nodes[0].stop_in_order()?;
         ensure!(begun.elapsed() < STOP_MAX, "{:?}", begun.elapsed());
         scene.nodes[0].spawn()?;
         scene.fault_ends().await?;
-        // Answered before the end, or not taken any more.
+        // The node answers a request that it has taken before it ends.
         let answer = waiting.await?;
         ensure!(!matches!(answer, Outcome::Indeterminate(_)), "{answer:?}");
         Ok(())
