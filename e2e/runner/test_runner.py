@@ -149,6 +149,19 @@ class Runner(unittest.TestCase):
         self.assertEqual(self.qualify("--minutes", "0.01"), [])
         self.assertIn("no time for: a", self.output)
 
+    def test_a_clone_does_not_run_what_another_clone_has_built(self):
+        clones = [self.root, self.scratch / "two"]
+        self.write("Cargo.toml", '[package]\nname = "tidegate"\nedition = "2024"\n')
+        self.write("src/main.rs", 'fn main() { print!("{}", include_str!("../name")) }')
+        shutil.copytree(*clones)
+        for clone in clones:
+            (clone / "name").write_text(clone.name)
+        variables = {it: value for it, value in os.environ.items() if not it.startswith(("CARGO_TARGET", "CARGO_BUILD"))}
+        variables["XDG_CACHE_HOME"] = str(self.scratch / "cache")
+        command = ["bash", "-euc", "source .ci/target-dir >/dev/null; cargo run --quiet"]
+        for clone in clones * 2:
+            self.assertEqual(subprocess.check_output(command, cwd=clone, env=variables, text=True), clone.name)
+
     def test_unlisted_scripts_and_empty_selections_are_named(self):
         self.write("e2e/clients/s/test", "#!/usr/bin/env bash\n# ./lost\n./called\npython3 -m unittest")
         for name in "called", "lost", "test_one.py", "test_two.py":
