@@ -250,6 +250,8 @@ class Tools(Site):
         self.assertFalse({"mysql_up 1", "mysql_exporter_last_scrape_error 0", ids} - metrics, log.read_text())
 
     def test_mycli_shows_the_status(self) -> None:
+        # mycli divides by the server's uptime in whole seconds.
+        wait_for("a second of uptime", lambda: int(str(self.shop.run("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1])) > 0)
         self.assertIn(b"Uptime", self.command(PIP / "mycli", self.url("mysql"), "--execute", "status"))
 
     def test_dbmate_rolls_back_a_migration_without_statements(self) -> None:
