@@ -90,6 +90,17 @@ class Hazards(SyncCase):
             replica.write(f"INSERT INTO note (text) VALUES ('{replica.client}')").push()
         self.assertEqual(self.sql(NOTES), [(0, "first"), (1, TURSO[-1])])
 
+    def test_a_replace_sends_only_some_cascading_deletions(self):
+        self.sql("CREATE TABLE child (id INTEGER PRIMARY KEY, note REFERENCES note ON DELETE CASCADE)")
+        for client, remaining in zip(TURSO, ([(1,)], []), strict=True):
+            self.sql("REPLACE INTO child VALUES (1, 0), (2, 0)")
+            [replica] = self.synced([client])
+            replica.write("PRAGMA foreign_keys = ON").write("REPLACE INTO note VALUES (0, 'replaced')")
+            self.assertEqual(replica.read("SELECT id FROM child"), [])
+            replica.push()
+            self.assertEqual(self.sql("SELECT id FROM child"), remaining)
+            self.assert_equal_after_pull([replica], "SELECT id FROM child")
+
     def test_a_refused_file_can_still_write(self):
         replicas = self.synced(TURSO)
         order(self.nodes[0], "db", "drop", self.name)

@@ -9,7 +9,7 @@ from embedding import ClientError
 from harness.sessions import Rows, SqlError
 from plans import Step
 from pushes import Push, applied, may_collide
-from states import Change, State, require, require_equal, shape_of, state_of
+from states import Change, Key, State, require, require_equal, shape_of, state_of
 from versions import EDITS, NAMES, VERSIONS, Schema, has_edit, migration
 
 
@@ -103,19 +103,30 @@ class OfflineUser(User):
         for change in step.statements:
             assert isinstance(change, Change)
             [[(last,)]] = self.device.read("SELECT coalesce(max(change_id), 0) FROM turso_cdc")
+            rows = self.rows_by_rowid()
             if self.run("calls", [change.sql(VERSIONS[self.version])]):
                 if is_transaction:
                     del self.unsent[committed:]
                 return
             after = self.local_state()
-            [recorded] = self.device.read(f"SELECT table_name FROM turso_cdc WHERE change_id > {last}")
-            self.note(change, before, after, {change.table, *(table for (table,) in recorded)})
+            [recorded] = self.device.read(f"SELECT table_name, id FROM turso_cdc WHERE change_id > {last}")
+            self.note(change, before, after, {rows[it] for it in recorded if it in rows})
             before = after
         self.device.call("calls", ["COMMIT"] * is_transaction)
 
-    def note(self, change: Change, before: State, after: State, tables: set[str]) -> None:
-        """Adds to the unsent changes what one statement has done in the tables for which the client has recorded it."""
-        for row in (it for it in before if it[0] in tables):
+    def rows_by_rowid(self) -> dict[tuple[object, ...], tuple[str, Key]]:
+        """Maps the table name and row id by which `turso_cdc` names a local row to that row's key in a state."""
+        schema = VERSIONS[self.version]
+        results = self.device.read(*(f"SELECT rowid, id FROM {table.name}" for table in schema.values()))
+        return {
+            (table.name, rowid): (name, key)
+            for (name, table), rows in zip(schema.items(), results, strict=True)
+            for rowid, key in rows
+        }
+
+    def note(self, change: Change, before: State, after: State, recorded: set[tuple[str, Key]]) -> None:
+        """Adds to the unsent changes what one statement has done in its table, and to the other recorded rows."""
+        for row in (it for it in before if it[0] == change.table or it in recorded):
             if row not in after:
                 self.unsent.append(Change("delete", *row, {}))
             elif row != change.row and (cleared := dict(after[row].items() - before[row].items())):
