@@ -76,6 +76,8 @@ struct World {
     archive: Archive,
     /// Another one that believes it is its turn.
     rival: Option<Archive>,
+    /// The other one has been killed since the rival began, and has lost states that only the rival can still write.
+    is_rival_ahead: bool,
     maker: Maker,
     clock_ms: i64,
     began: Instant,
@@ -120,6 +122,7 @@ impl World {
             other: (second.clone(), Some(joined(&second, cluster)?)),
             archive: Archive::new(&archive_in(dir)?, maker.clone(), PACE, false, dir),
             rival: None,
+            is_rival_ahead: false,
             dir: dir.to_owned(),
             schema: Schema::default(),
             primary: Some(primary),
@@ -208,6 +211,10 @@ impl World {
                 is_abandoned: false,
             });
         }
+        // A long step of the clock can make both due, although the rival would have been due earlier.
+        if self.is_rival_ahead {
+            self.rival_turn(now)?;
+        }
         let is_killed = self.generator.percent(3);
         match is_killed {
             // What it has read and not written is gone, but for what another one has read.
@@ -218,14 +225,22 @@ impl World {
             false => self.archive.write(now).map_err(anyhow::Error::msg)?,
         }
         self.tally.killed += usize::from(is_killed);
-        match &mut self.rival {
-            Some(rival) => {
-                read_next(rival, &self.writer, now)?;
-                rival.write(now).map_err(anyhow::Error::msg)
-            }
-            None if is_killed => self.forget_unwritten(),
-            None => Ok(()),
+        if !self.is_rival_ahead {
+            self.rival_turn(now)?;
         }
+        self.is_rival_ahead |= is_killed;
+        if is_killed && self.rival.is_none() {
+            self.forget_unwritten()?;
+        }
+        Ok(())
+    }
+
+    fn rival_turn(&mut self, now: Instant) -> Result<()> {
+        let Some(rival) = &mut self.rival else {
+            return Ok(());
+        };
+        read_next(rival, &self.writer, now)?;
+        rival.write(now).map_err(anyhow::Error::msg)
     }
 
     fn new_archive(&self) -> Result<Archive> {
@@ -284,6 +299,7 @@ impl World {
         }
         self.look_at_schema()?;
         self.archive = self.new_archive()?;
+        self.is_rival_ahead = false;
         if self.rival.is_some() {
             self.rival = Some(self.new_archive()?);
         }
