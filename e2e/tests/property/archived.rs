@@ -1,9 +1,9 @@
 //! An archive of random statements, and what comes back from it.
 //!
 //! A replica has the archive go on, by the production functions and with a clock of this test. The node that writes is
-//! killed at any step, primaries are replaced and lose what nobody else had. What was live is noted after each state
-//! that is read; a restored second must be exactly the last of these that the archive had been given, even one that a
-//! failover abandoned later. In every other round two write at a time.
+//! killed at any step, and closes its database while it reads. Primaries are replaced and lose what nobody else had.
+//! What was live is noted after each state that is read; a restored second must be exactly the last of these that the
+//! archive had been given, even one that a failover abandoned later. In every other round two write at a time.
 
 pub mod damaged;
 pub mod forged;
@@ -201,6 +201,11 @@ impl World {
             other.follow(primary.store())?;
         }
         let (now, head) = (self.now(), self.writer.applier.position());
+        if self.generator.percent(20) {
+            // A change of role closes the database, which interrupts a reading of digests or pages.
+            let read = self.archive.read(&self.writer.store, head, now, &|| true);
+            read.map_err(anyhow::Error::msg)?;
+        }
         read_next(&mut self.archive, &self.writer, now)?;
         let last = self.live.iter().rfind(|live| !live.is_abandoned);
         if last.is_none_or(|last| last.position < head.get()) {

@@ -76,8 +76,8 @@ impl Reader {
         Reading::of(&mut view, None, (store, Also::Copy), stop)
     }
 
-    /// Reads what is committed now. Long readings are given up when `stop` says so. After an error take another
-    /// reader: [`Error::SnapshotRequired`] means that the log does not reach back so far, and
+    /// Reads what is committed now. Long readings are given up when `stop` says so. An error leaves the reader as it
+    /// was: [`Error::SnapshotRequired`] means that the log does not reach back so far, and
     /// [`Error::Diverging`] that this node has given up the state before.
     pub fn read(&mut self, store: &Store, also: Also, stop: &dyn Fn() -> bool) -> Result<Reading> {
         let mut connection = store.reader_for(Purpose::Archive)?;
@@ -113,10 +113,12 @@ impl Reader {
             committed_ms: view.committed_ms()?,
             ..BatchLimits::default()
         };
-        let batch = view.read_batch(mark.at, &mut self.known, store.dir(), &limits)?;
+        // The archive lacks the final values of a batch that is dropped, so they count only after the last error.
+        let mut known = self.known.clone();
+        let batch = view.read_batch(mark.at, &mut known, store.dir(), &limits)?;
         let batch = batch.map(|batch| batch.spool);
         let reading = Reading::of(view, batch, (store, also), stop)?;
-        self.last = (reading.mark, reading.opening);
+        (self.last, self.known) = ((reading.mark, reading.opening), known);
         Ok(reading)
     }
 }
