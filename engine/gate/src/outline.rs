@@ -28,6 +28,9 @@ pub struct Outline {
     pub count: Count,
     /// It can change other rows than those, through triggers or the actions of foreign keys.
     pub changes_more: bool,
+    /// A BEFORE trigger can move an AUTOINCREMENT counter, even if no row changes in the end.
+    #[doc(hidden)]
+    pub may_count_early: bool,
     /// The tables whose deletes in the log are no changes, but evictions or the first half of a new row id.
     pub uncounted_deletes: Vec<String>,
     /// It, a trigger or a constraint within its reach says FAIL.
@@ -207,12 +210,16 @@ impl Outline {
             || has_ambiguous_conflict(steps, facts)
             || are_misled(&fired, buffers, facts)
             || traced::is_asked_by(statement);
+        let counts = |step: &Step<'_>| {
+            step.event == Event::Insert && facts.table(&step.table).is_some_and(|t| t.autoincrement)
+        };
         let may_keep_rows = fails || steps.iter().any(|step| may_fail(step, facts));
         Self {
             verb,
             resolution: write.resolution,
             count,
             changes_more,
+            may_count_early: fired.iter().any(|t| t.is_before) && steps.iter().any(counts),
             has_choices: false,
             uncounted_deletes: uncounted.into_iter().cloned().collect(),
             may_keep_rows,

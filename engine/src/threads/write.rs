@@ -117,7 +117,8 @@ fn write_rows(
             // A count that is taken from the log says nothing about the log.
             let is_independent = outline.count == Count::Reported;
             // An INSERT whose rows were all ignored may still have moved a sequence, which leaves no log row.
-            let is_quiet = !matches!(outline.verb, Verb::Update | Verb::Delete);
+            let is_quiet =
+                !matches!(outline.verb, Verb::Update | Verb::Delete) || outline.may_count_early;
             ledger.wrote(if is_independent { values.changes } else { 0 }, is_quiet);
             Ok((result, values))
         }

@@ -26,6 +26,47 @@ async fn a_write_is_read_back_at_its_position() {
     assert_eq!(node.engine.head().borrow().seq, wrote.position.unwrap());
 }
 
+#[tokio::test]
+async fn a_counter_that_a_trigger_moves_reaches_the_copies_although_no_row_changes() {
+    let node = Node::start();
+    let mut session = node.session();
+    let count = "INSERT OR IGNORE INTO a(x) VALUES (1)";
+    for sql in [
+        "CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT, x UNIQUE)",
+        "CREATE TABLE t(v UNIQUE)",
+        "CREATE TABLE audited(v)",
+        "CREATE VIEW w AS SELECT * FROM t",
+        "INSERT INTO t VALUES (1), (2)",
+        count,
+        &format!("CREATE TRIGGER d BEFORE DELETE ON t BEGIN {count}; SELECT RAISE(IGNORE); END"),
+        &format!("CREATE TRIGGER u BEFORE UPDATE ON t BEGIN {count}; END"),
+        &format!("CREATE TRIGGER i INSTEAD OF DELETE ON w BEGIN {count}; END"),
+        &format!("CREATE TRIGGER l AFTER UPDATE ON audited BEGIN {count}; END"),
+    ] {
+        ok(&mut session, sql).await;
+    }
+    let (mut copies, counter) = (node.copies(), "SELECT seq FROM sqlite_sequence");
+    copies.check(node.engine.store()).unwrap();
+    for (begin, end) in [("SELECT 1", "SELECT 1"), ("BEGIN", "COMMIT")] {
+        for sql in [
+            "DELETE FROM t",
+            "UPDATE OR IGNORE t SET v = 2 WHERE v = 1",
+            "DELETE FROM w",
+        ] {
+            let before = integer(&mut session, counter).await;
+            for sql in [begin, sql, end] {
+                ok(&mut session, sql).await;
+            }
+            assert!(integer(&mut session, counter).await > before, "{sql}");
+            copies.check(node.engine.store()).expect(sql);
+        }
+    }
+    // A statement that cannot have moved a counter still commits nothing.
+    let head = node.engine.head().borrow().seq;
+    ok(&mut session, "UPDATE audited SET v = 1").await;
+    assert_eq!(node.engine.head().borrow().seq, head);
+}
+
 /// A client that goes on elsewhere asks for this position, so it must cover what was read.
 #[tokio::test]
 async fn a_read_tells_the_newest_position_before_and_after_a_checkpoint() {
