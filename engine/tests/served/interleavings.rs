@@ -244,12 +244,24 @@ impl Transaction {
             ok(session, "ROLLBACK").await;
             return false;
         }
+        if is_committed_read && statement.sql == "ROLLBACK TO s" && answer.is_ok() {
+            self.forget_undone();
+        }
         if !(is_committed_read && (statement.role == Role::Read || answer.is_err())) {
             self.has_written |= statement.role == Role::Write;
             self.last_step = step;
             self.answered.push((statement, answer));
         }
         true
+    }
+
+    /// A write that is undone has left nothing either, and later reads may have seen it. Earlier reads stay true.
+    fn forget_undone(&mut self) {
+        let savepoint = (self.answered.iter()).rposition(|(it, _)| it.sql == "SAVEPOINT s");
+        let mut later = savepoint.expect("it was set")..self.answered.len();
+        if let Some(write) = later.find(|at| self.answered[*at].0.role == Role::Write) {
+            self.answered.truncate(write);
+        }
     }
 
     fn expect_conflict(&self, error: &Error) {
