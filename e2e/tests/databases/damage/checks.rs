@@ -60,6 +60,23 @@ async fn a_write_to_a_closed_database_brings_a_check_only_if_a_file_was_touched(
 }
 
 #[tokio::test]
+async fn a_check_that_a_closing_cuts_short_is_repeated() -> Result<()> {
+    let pair = closed_pair(&[]).await?;
+    // Comparing this table takes longer than the database stays open, and `t` comes after it.
+    let shop = pair.primary.client().in_database("shop");
+    let fill =
+        "CREATE TABLE a AS SELECT value, 'row ' || value AS name FROM generate_series(1, 300000)";
+    run(&shop, fill).await?;
+    write_and_close(&pair, 1).await?;
+    converges(&pair.primary, &[], 0, &["found equal: 2"]).await?;
+    wait_closed(&pair.primary.client(), "shop").await?;
+    wait_closed(&pair.replica.client(), "shop").await?;
+    falsify(&pair.primary, "UPDATE t SET v = 2 WHERE id = 4711").await?;
+    write(&pair.primary, "shop", 0).await?;
+    wait_diverged(&pair).await
+}
+
+#[tokio::test]
 async fn the_first_write_after_a_restart_of_the_primary_brings_a_check() -> Result<()> {
     let mut pair = closed_pair(&[]).await?;
     converges(&pair.primary, &[], 0, &["found equal: 2"]).await?;

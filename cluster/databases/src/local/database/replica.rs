@@ -66,6 +66,10 @@ impl Database {
         }
         let last = follower.state.borrow().clone();
         (self.host.ledger().checks).keep(self.id, &last.proof, follower.basis());
+        // A newer epoch record asks for a check. If the closing has cut that short, the verifier must repeat it.
+        if tracked.mark.is_some_and(|it| it.nonce != follower.basis()) {
+            self.host.ledger().checks.note(self.id, None);
+        }
         match tracked
             .mark
             .zip(seq)
