@@ -27,9 +27,13 @@ async fn write_and_close(pair: &Pair, id: i64) -> Result<()> {
 
 /// Asks for no check itself.
 async fn wait_diverged(pair: &Pair) -> Result<()> {
+    wait_diverged_in(pair, "t row 4711").await
+}
+
+async fn wait_diverged_in(pair: &Pair, place: &str) -> Result<()> {
     eventually(async || {
         let (code, text) = pair.replica.client().get("/db/shop/convergence").await?;
-        ensure!(code == 409 && text.contains("t row 4711"), "{code} {text}");
+        ensure!(code == 409 && text.contains(place), "{code} {text}");
         Ok(())
     })
     .await
@@ -73,7 +77,8 @@ async fn a_check_that_a_closing_cuts_short_is_repeated() -> Result<()> {
     wait_closed(&pair.replica.client(), "shop").await?;
     falsify(&pair.primary, "UPDATE t SET v = 2 WHERE id = 4711").await?;
     write(&pair.primary, "shop", 0).await?;
-    wait_diverged(&pair).await
+    // The database can also close before the check has named the row.
+    wait_diverged_in(&pair, "table t").await
 }
 
 #[tokio::test]
