@@ -56,6 +56,11 @@ impl Chore {
     }
 }
 
+/// Returns whether a copy differs and needs no further check, so that only a repair is left to do.
+fn is_found_diverged(ledger: &Ledger, id: Id) -> bool {
+    matches!(ledger.faults.get(&id), Some(Fault::Diverged(_))) && !ledger.checks.is_unfinished(id)
+}
+
 impl Replication {
     pub(crate) fn start_chores(self: &Arc<Self>) {
         let taken = Arc::new(Taken::default());
@@ -129,7 +134,7 @@ impl Replication {
             .keys()
             .filter(|id| !ledger.own.get(**id).is_dropped);
         let due = faulty.map(|id| (*id, Chore::Copy)).chain(due);
-        let due = due.filter(|(id, _)| !matches!(ledger.faults.get(id), Some(Fault::Diverged(_))));
+        let due = due.filter(|(id, _)| !is_found_diverged(&ledger, *id));
         let next = behind
             .chain(due)
             .find(|(id, chore)| !taken.contains_key(id) && chore.is_possible(&ledger, *id))?;
@@ -183,7 +188,7 @@ impl Replication {
                 .verified(id)
                 .is_some_and(|at| chore == Chore::Copy || at >= began);
             let is_judged = match ledger.faults.get(&id) {
-                Some(fault) => matches!(fault, Fault::Diverged(_)),
+                Some(_) => is_found_diverged(ledger, id),
                 None => is_verified || !ledger.upstream.offers(id),
             };
             (is_level && is_judged).then_some(())

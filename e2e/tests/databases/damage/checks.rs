@@ -27,13 +27,9 @@ async fn write_and_close(pair: &Pair, id: i64) -> Result<()> {
 
 /// Asks for no check itself.
 async fn wait_diverged(pair: &Pair) -> Result<()> {
-    wait_diverged_in(pair, "t row 4711").await
-}
-
-async fn wait_diverged_in(pair: &Pair, place: &str) -> Result<()> {
     eventually(async || {
         let (code, text) = pair.replica.client().get("/db/shop/convergence").await?;
-        ensure!(code == 409 && text.contains(place), "{code} {text}");
+        ensure!(code == 409 && text.contains("t row 4711"), "{code} {text}");
         Ok(())
     })
     .await
@@ -63,22 +59,32 @@ async fn a_write_to_a_closed_database_brings_a_check_only_if_a_file_was_touched(
     Ok(())
 }
 
-#[tokio::test]
-async fn a_check_that_a_closing_cuts_short_is_repeated() -> Result<()> {
+/// Has a closing cut short the check that follows these edits of the primary's file.
+async fn diverges_after_a_closing(edits: &str) -> Result<()> {
     let pair = closed_pair(&[]).await?;
-    // Comparing this table takes longer than the database stays open, and `t` comes after it.
+    // Comparing `b` takes longer than the database stays open. `a` comes before it, and `t` after it.
     let shop = pair.primary.client().in_database("shop");
+    run(&shop, "CREATE TABLE a AS SELECT 1 AS v").await?;
     let fill =
-        "CREATE TABLE a AS SELECT value, 'row ' || value AS name FROM generate_series(1, 300000)";
+        "CREATE TABLE b AS SELECT value, 'row ' || value AS name FROM generate_series(1, 300000)";
     run(&shop, fill).await?;
     write_and_close(&pair, 1).await?;
     converges(&pair.primary, &[], 0, &["found equal: 2"]).await?;
     wait_closed(&pair.primary.client(), "shop").await?;
     wait_closed(&pair.replica.client(), "shop").await?;
-    falsify(&pair.primary, "UPDATE t SET v = 2 WHERE id = 4711").await?;
+    falsify(&pair.primary, edits).await?;
     write(&pair.primary, "shop", 0).await?;
-    // The database can also close before the check has named the row.
-    wait_diverged_in(&pair, "table t").await
+    wait_diverged(&pair).await
+}
+
+#[tokio::test]
+async fn a_check_that_a_closing_cuts_short_is_repeated() -> Result<()> {
+    diverges_after_a_closing("UPDATE t SET v = 2 WHERE id = 4711").await
+}
+
+#[tokio::test]
+async fn a_check_that_is_cut_short_after_a_first_difference_names_the_others() -> Result<()> {
+    diverges_after_a_closing("UPDATE a SET v = 2; UPDATE t SET v = 2 WHERE id = 4711").await
 }
 
 #[tokio::test]

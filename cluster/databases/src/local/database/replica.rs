@@ -65,11 +65,8 @@ impl Database {
             forwarder.disconnect();
         }
         let last = follower.state.borrow().clone();
-        (self.host.ledger().checks).keep(self.id, &last.proof, follower.basis());
-        // A newer epoch record asks for a check. If the closing has cut that short, the verifier must repeat it.
-        if tracked.mark.is_some_and(|it| it.nonce != follower.basis()) {
-            self.host.ledger().checks.note(self.id, None);
-        }
+        let nonce = tracked.mark.map(|it| it.nonce);
+        (self.host.ledger().checks).close(self.id, &last.proof, follower.basis(), nonce);
         match tracked
             .mark
             .zip(seq)

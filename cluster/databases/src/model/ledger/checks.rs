@@ -7,6 +7,9 @@ use tidegate_replica::proof::{PassReport, Proof, Verdict};
 
 use crate::model::name::Id;
 
+/// A diverged copy gets so many incomplete checks in a row. A table that cannot be compared makes every check incomplete.
+const INCOMPLETE_MAX: u8 = 3;
+
 /// See the module's head.
 #[derive(Debug, Default)]
 pub struct Checks {
@@ -15,6 +18,8 @@ pub struct Checks {
     /// The live ones, those that are not verified first.
     by_age: BTreeSet<(Option<Instant>, Id)>,
     diverged: HashMap<Id, PassReport>,
+    /// The diverged ones whose last checks were incomplete: when the last one ended, and how many there were in a row.
+    unfinished: HashMap<Id, (Instant, u8)>,
     /// Checks that began before this prove nothing.
     voided: Option<Instant>,
     /// The peer address of the primary that they were made with.
@@ -89,6 +94,31 @@ impl Checks {
             Some(report) => self.diverged.insert(id, report.clone()),
             None => self.diverged.remove(&id),
         };
+        match (&proof.diverged, &proof.last) {
+            // This follower has not ended a check yet.
+            (Some(_), None) => {}
+            (Some(_), Some(last)) if !last.why.is_empty() => {
+                let (ended, count) = self.unfinished.entry(id).or_insert((last.ended, 1));
+                if std::mem::replace(ended, last.ended) != last.ended {
+                    *count = count.saturating_add(1);
+                }
+            }
+            _ => drop(self.unfinished.remove(&id)),
+        }
+    }
+
+    /// Keeps what a follower has found when its database closes under this nonce. A newer epoch record asks for a
+    /// check, which the closing may have cut short, so a proof on another basis is void.
+    pub(crate) fn close(&mut self, id: Id, proof: &Proof, basis: u64, nonce: Option<u64>) {
+        self.keep(id, proof, basis);
+        if nonce.is_some_and(|it| it != basis) {
+            self.note(id, None);
+        }
+    }
+
+    /// Returns whether a diverged copy needs another check to name all that differs, because the last was cut short.
+    pub(crate) fn is_unfinished(&self, id: Id) -> bool {
+        (self.unfinished.get(&id)).is_some_and(|(_, count)| *count < INCOMPLETE_MAX)
     }
 
     /// Forgets all that was found about a copy.
@@ -112,5 +142,49 @@ impl Checks {
             diverged: self.diverged.get(&id).cloned(),
             ..Proof::default()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    fn diverged(why: &str, ended: Instant) -> Proof {
+        let report = PassReport {
+            why: why.to_owned(),
+            ..PassReport::of(Verdict::Diverged, ended)
+        };
+        Proof {
+            last: Some(report.clone()),
+            diverged: Some(report),
+            ..Proof::default()
+        }
+    }
+
+    #[test]
+    fn an_incomplete_check_of_a_diverged_copy_is_repeated_but_not_for_ever() {
+        let (mut checks, id, start) = (Checks::default(), Id::CATALOG, Instant::now());
+        let steps = [
+            ("cut short", true),
+            ("", false),
+            ("cut short", true),
+            ("a table is missing", true),
+            ("a table is missing", false),
+            ("a table is missing", false),
+        ];
+        for (second, (why, is_repeated)) in (0..).zip(steps) {
+            let proof = diverged(why, start + Duration::from_secs(second));
+            checks.keep(id, &proof, 0);
+            checks.keep(id, &proof, 0);
+            let reopened = checks.proof(id);
+            checks.keep(id, &reopened, 0);
+            assert_eq!(checks.is_unfinished(id), is_repeated, "{second}");
+        }
+
+        checks.forget(id);
+        checks.keep(id, &diverged("cut short", start), 0);
+        assert!(checks.is_unfinished(id));
     }
 }
