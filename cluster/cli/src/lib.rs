@@ -182,7 +182,8 @@ pub fn main(
     let matches = tasks::group(Cli::command().long_version(version)).try_get_matches();
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
-        Err(error) => {
+        Err(mut error) => {
+            tasks::suggest_nested(&Cli::command(), &mut error);
             error.print().ok();
             // --help and --version come as errors too.
             let exit = if error.use_stderr() {

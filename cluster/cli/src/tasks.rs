@@ -1,8 +1,9 @@
-//! The main help groups the commands by task, which clap cannot do.
+//! Helps to find a command in two ways that clap lacks: the main help groups them by task, and an error names nested ones.
 
 use std::fmt::Write;
 
 use clap::Command;
+use clap::error::{ContextKind, ContextValue, Error};
 
 const TASKS: [(&str, &[&str]); 8] = [
     ("Run nodes", &["serve", "dev", "config"]),
@@ -61,11 +62,39 @@ pub fn group(main: Command) -> Command {
     main.help_template(template)
 }
 
+/// Adds to the error for an unknown command those of the same name within other commands, such as `db migrate`.
+pub fn suggest_nested(main: &Command, error: &mut Error) {
+    let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidSubcommand) else {
+        return;
+    };
+    let parents = main.get_subcommands();
+    let parents = parents.filter(|it| it.find_subcommand(typed).is_some());
+    let tips = parents.map(|it| format!("try '{} {} {typed}'", main.get_name(), it.get_name()));
+    let tips: Vec<_> = tips.map(Into::into).collect();
+    if !tips.is_empty() {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
 
     use super::*;
+
+    #[test]
+    fn a_command_without_its_parent_is_suggested_with_it() {
+        let said = |word: &str| {
+            let main = crate::Cli::command();
+            let parsed = main.clone().try_get_matches_from(["tidegate", word]);
+            let mut error = parsed.unwrap_err();
+            suggest_nested(&main, &mut error);
+            error.to_string()
+        };
+
+        assert!(said("migrate").contains("try 'tidegate db migrate'"));
+        assert!(!said("nonsense").contains("try 'tidegate"));
+    }
 
     #[test]
     fn the_help_lists_each_command_once_and_nothing_else() {

@@ -89,4 +89,6 @@ class Migrations(unittest.TestCase):
                 sql = f"CREATE TABLE t (v INT) ENGINE=InnoDB; INSERT INTO {table} VALUES (1);"
                 body = {"name": "a", "dialect": "mysql", "files": [{"name": "1", "sql": sql}]}
                 c.admin("databases/migrate", body, status=status)
+                look = c.admin("databases/migrate", body | {"dry_run": True})
+                self.assertEqual("1 of its 2 statements have run" in str(look), status == 400, look)
             self.assertEqual(c.sql("a", "SELECT v FROM t"), [("1",)])

@@ -229,6 +229,9 @@ async fn a_static_pair_that_went_back_an_epoch_raises_the_alarm_and_takes_its_ar
         wait_alarm(node, COMMAND).await?;
     }
     refused(&nodes[0], "base", COMMAND).await?;
+    let (_, review) = tidegate(&["doctor", &nodes[0].client().url()], LIMIT).await?;
+    ensure!(review.contains("archive_ahead"), "{review}");
+    ensure!(!review.contains("seen a base backup"), "{review}");
     let file = dir.path().join("stale.db");
     let words = [
         "restore",

@@ -227,6 +227,7 @@ async fn a_waiting_write_names_the_holder_and_is_never_run_once_killed() -> Resu
     let (code, shown) = tidegate(&["top", &client.url()], READY_LIMIT).await?;
     let waits = format!("waiting for {}", idle["id"]);
     ensure!(code == 0 && shown.matches(&waits).count() == 2, "{shown}");
+    ensure!(shown.contains("`tidegate kill ID`"), "{shown}");
 
     kill(&client, &waiting, "statement").await?;
     failed(doomed.await?, "SQLITE_INTERRUPT", "killed")?;

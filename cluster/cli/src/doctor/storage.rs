@@ -31,7 +31,9 @@ pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> 
         found.add(level, Some(&node.name), problem, remedy);
     }
     let age = ages(cluster, "recoverable_ms").reduce(f64::min);
-    if age.is_none() && cluster.holders().any(|it| it.archives()) {
+    // An alarm, which is a finding of its own, can withhold the time although base backups exist.
+    let is_explained = cluster.holders().any(|it| it.has_alarm("backup"));
+    if age.is_none() && !is_explained && cluster.holders().any(|it| it.archives()) {
         let remedy = "Wait for the first one; `tidegate backup list` shows it.";
         found.add(Warning, None, "No node has seen a base backup yet.", remedy);
     }

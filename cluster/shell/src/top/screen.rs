@@ -14,6 +14,8 @@ const DETAIL_LINES: usize = 3;
 const NAME_WIDTH_MAX: usize = 24;
 /// Times from this one on are highlighted.
 const LONG_MS: f64 = 1e3;
+/// A report has this in place of the screen's keys.
+const KILL_HINT: &str = "To stop a statement, run `tidegate kill ID` against this node.";
 
 const SESSIONS: [Column; 9] = [
     Column::text("ID", 0),
@@ -106,7 +108,11 @@ impl View {
     pub fn report(&self, width: Option<usize>) -> Vec<Line> {
         let screen = width.unwrap_or(usize::MAX);
         let mut lines = self.summary(0);
-        lines.extend(self.sessions(&self.rows(), screen));
+        let rows = self.rows();
+        lines.extend(self.sessions(&rows, screen));
+        if !rows.is_empty() {
+            lines.push(Line::default().and(KILL_HINT, DIM));
+        }
         lines.extend(self.shapes(screen));
         lines
     }

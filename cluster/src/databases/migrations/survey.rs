@@ -81,9 +81,16 @@ impl<'a> Survey<'a> {
         }
         for file in pending {
             let task = Task::of(file, order, history, limits);
-            survey
-                .tasks
-                .push(task.map_err(|error| about(&file.name, error))?);
+            let task = task.map_err(|error| about(&file.name, error))?;
+            if order.dry_run && task.resumption.done > 0 {
+                survey.warnings.push(format!(
+                    "{} is partly applied: {} of its {} statements have run, and a migration resumes after them",
+                    file.name,
+                    task.resumption.done,
+                    task.plan.statements.len()
+                ));
+            }
+            survey.tasks.push(task);
         }
         Ok(survey)
     }

@@ -571,6 +571,13 @@ async fn a_rolled_back_shard_takes_the_archives_of_its_databases_back() -> Resul
     let primary = &shards.all[1].nodes[shards.all[1].primary().await?];
     wait_alarm(primary, "backup take-back", true).await?;
     place.wait_rows("out", 4).await?;
+    let restore = format!(
+        "restore {} --shard s2 --data-dir {}",
+        place.to,
+        place.path("stale")
+    );
+    let said = command(&restore).await?;
+    ensure!(said.contains("database `out`: archive_ahead"), "{said}");
 
     let url = shards.primary(0).await?.url();
     let said = command(&format!("backup take-back {url}")).await?;

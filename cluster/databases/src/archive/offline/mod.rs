@@ -416,6 +416,9 @@ impl Planned {
         let (into, mut told) = (Becomes::Node(staged.dir().to_owned()), Vec::new());
         let (proven, _) = restore::with_detours(folder, &self.plan, &into, &mut told)
             .map_err(|error| error.within(&format!("database `{name}`")))?;
+        for why in &mut told {
+            *why = format!("database `{name}`: {why}");
+        }
         let is_proven = proven.at == self.plan.reached();
         if !is_proven {
             told.push(format!(
