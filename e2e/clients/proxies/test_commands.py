@@ -178,7 +178,7 @@ class Commands:
             node.kill()
         survivor = self.nodes[0]
         survivor.start()
-        wait_for("the survivor", lambda: survivor.status().get("control"))
+        wait_for("the survivor's database", lambda: survivor.status().get("cluster_id"))
         wait_for("the proxy to find no ready node", self.has_no_ready_node, pause=0.2)
         self.says(f"recover {self.at(survivor)} --accept-loss", f"{survivor.name} is the primary")
         survivor.kill()
