@@ -20,8 +20,6 @@ mod feed_keys;
 mod functions;
 #[path = "released/keys.rs"]
 mod keys;
-#[path = "released/paths.rs"]
-mod paths;
 #[path = "released/shards.rs"]
 mod shards;
 #[path = "released/stored.rs"]
