@@ -1,0 +1,1 @@
+"""One statement, asked in ways that must agree."""
