@@ -79,6 +79,12 @@ class MySql8(Server):
             return False
         return True
 
+    def admit_app(self) -> None:
+        """Waits for the server, and creates the user that the other servers of the harness have."""
+        self.wait_ready()
+        with MySql(self.mysql_port, user="root", password="") as root:
+            root.script("CREATE USER app IDENTIFIED BY 'secret'", "GRANT ALL ON tidegate.* TO app")
+
 
 class MySql(Session):
     def __init__(

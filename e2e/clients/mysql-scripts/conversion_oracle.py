@@ -8,7 +8,7 @@ from collections.abc import Callable
 from conversions import Case, sample, setup
 from harness.cases import require_compared
 from harness.copies import checked_pair
-from harness.mysql import MYSQL8, MySql, MySql8, mariadb
+from harness.mysql import MYSQL8, MySql8, mariadb
 from harness.sizes import first_seed, repeat, sized
 from oracle import COLLATION
 from scripts import CHECKS_MAX, Clients
@@ -39,14 +39,6 @@ def answers(port: int, cases: list[Case], check: Callable[[], object] = lambda: 
     return found
 
 
-def admit_app(server: MySql8) -> None:
-    server.wait_ready()
-    root = MySql(server.mysql_port, user="root", password="")
-    root.run("CREATE USER app IDENTIFIED BY 'secret'")
-    root.run("GRANT ALL ON tidegate.* TO app")
-    root.close()
-
-
 def main() -> int:
     if not MYSQL8.exists():
         print("MySQL 8.4 is not installed: run .ci/install")
@@ -56,7 +48,7 @@ def main() -> int:
     print(repeat(seed))
     cases = sample(seed, sized(100, 1000, None))
     with mariadb("--character-set-server=utf8mb4", f"--collation-server={COLLATION}") as first, MySql8() as second:
-        admit_app(second)
+        second.admit_app()
         maria, mysql = answers(first.mysql_port, cases), answers(second.mysql_port, cases)
     counts: Counter[str] = Counter()
     for at in 0, 1:

@@ -3,7 +3,6 @@
 import sys
 from collections import Counter
 
-from conversion_oracle import admit_app
 from conversions import Case
 from grammar import case
 from harness.cases import require_compared
@@ -36,7 +35,7 @@ def main() -> int:
     print(repeat(chosen[0]))
     cases = [case(seed) for seed in chosen]
     with MySql8() as server:
-        admit_app(server)
+        server.admit_app()
         expected = answers(server.mysql_port, cases)
     counts: Counter[str] = Counter()
     with checked_pair() as copies:

@@ -5,7 +5,6 @@ from collections import Counter
 from collections.abc import Callable
 from itertools import zip_longest
 
-from conversion_oracle import admit_app
 from conversions import Case
 from harness.cases import require_compared
 from harness.copies import checked_pair
@@ -58,7 +57,7 @@ def main() -> int:
     with mariadb() as first:
         maria = answers(first.mysql_port, cases)
     with MySql8() as second:
-        admit_app(second)
+        second.admit_app()
         mysql = answers(second.mysql_port, cases)
     counts: Counter[str] = Counter()
     with checked_pair() as copies:
