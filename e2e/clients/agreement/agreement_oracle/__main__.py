@@ -19,8 +19,8 @@ from .applications import SHIPPED, application_tables
 from .cases import SINK, Cases
 from .dice import Dice
 from .inventions import invented_tables, with_invented_indexes
-from .judging import Twins, without_names
-from .schemas import Column, Kind, Schema, Table, filled
+from .judging import Judge, without_names
+from .schemas import Schema, filled
 from .shrinking import Failure
 from .sides import OverHrana, OverMySql
 
@@ -32,7 +32,7 @@ PROTOCOLS = ("hrana", "mysql")
 
 
 @contextmanager
-def started(is_mysql: bool) -> Iterator[Twins]:
+def started(is_mysql: bool) -> Iterator[Judge]:
     with ExitStack() as stack:
         nodes = [
             stack.enter_context(single_node(*it)) for it in ((), ("--query-rewrites=false", "--synchronous=normal"))
@@ -40,47 +40,41 @@ def started(is_mysql: bool) -> Iterator[Twins]:
         tested, unrewritten = (
             OverMySql(stack.enter_context(MySql(it.mysql_port))) if is_mysql else OverHrana(it) for it in nodes
         )
-        yield Twins(tested, unrewritten, is_mysql)
+        yield Judge(tested, unrewritten, is_mysql)
 
 
 def generated_schema(is_mysql: bool, random: Random, paths: list[Path]) -> Schema:
     """A third of the schemas are those of applications, or all if the user has named some."""
-    schema = Schema(is_mysql, has_capitals=random.random() < 0.5, is_analyzed=not is_mysql and random.random() < 0.2)
+    schema = Schema(is_mysql, has_capitals=random.random() < 0.5)
     if paths or random.random() < 1 / 3:
         tables, numbers = application_tables(random.choice(paths or SHIPPED), is_mysql, random), (0, 0, 1)
     else:
         tables, numbers = invented_tables(schema, random), (1, 2, 3)
     tables = [with_invented_indexes(it, schema, random, random.choice(numbers)) for it in tables]
-    return replace(schema, tables=tuple(filled(it, random, schema.has_capitals) for it in tables))
+    is_analyzed = random.random() < 0.2
+    tables = [replace(filled(it, random, schema.has_capitals), is_analyzed=is_analyzed) for it in tables]
+    return replace(schema, tables=tuple(tables))
 
 
 class Run:
     def __init__(self, options: argparse.Namespace) -> None:
         self.options = options
         self.cases: Counter[str] = Counter()
+        self.passed: Counter[str] = Counter()
         self.skips: Counter[str] = Counter()
         self.kinds: Counter[str] = Counter()
 
     def must_stop(self) -> bool:
         return bool(self.kinds) and not self.options.keep_going
 
-    def play(self, twins: Twins, protocol: str, seed: int) -> None:
+    def play(self, judge: Judge, protocol: str, seed: int) -> None:
         random = Random(f"{protocol} {seed}")
-        schema = generated_schema(protocol == "mysql", random, self.options.schema)
-        sink = Table(SINK, (Column("n", Kind.INTEGER, "BIGINT"), Column("s", Kind.TEXT, "TEXT")), (), ())
-        loaded = replace(schema, tables=(*schema.tables, sink))
-        if error := twins.load(loaded):
-            self.skips[f"{protocol}: schema: {error:.300}"] += 1
-            self.cases["skipped"] += CASES_OF_A_SEED
-            return
-        indexes = [(table, it) for table in schema.tables for it in table.indexes]
+        schema = generated_schema(judge.is_mysql, random, self.options.schema)
+        tables = [*schema.tables, SINK]
+        indexes = [(table, it.name) for table in schema.tables for it in table.indexes] or [(schema.tables[0], "")]
         for number in range(CASES_OF_A_SEED):
-            favourite = schema.tables[0]
-            if indexes:
-                missing = indexes[number * len(indexes) // CASES_OF_A_SEED]
-                favourite = missing[0]
-                if twins.missing != missing:
-                    twins.leave_out(*missing)
+            # Each index in turn is left out of a twin, and the cases favour its table.
+            favourite, index = indexes[number * len(indexes) // CASES_OF_A_SEED]
             is_invalid = random.random() < self.options.invalid
             for _ in range(ATTEMPTS):
                 dice = Dice(random)
@@ -88,29 +82,27 @@ class Run:
                 if is_invalid:
                     dice = dice.with_fault(random)
                     case = Cases(schema, dice, favourite).case()
-                if twins.is_telling(case):
+                if judge.is_telling(tables, case):
                     break
-            verdict = twins.judge(case)
+            case.index = index
+            verdict = judge.judge(tables, case)
             self.cases[verdict.outcome] += 1
             if verdict.outcome == "compared":
-                self.cases[
+                self.passed[
                     f"{protocol} {'invalid statements' if case.fault else 'writes' if case.check else 'queries'}"
                 ] += 1
             elif verdict.outcome == "skipped":
                 self.skips[f"{protocol}: {without_names(verdict.reason)}"] += 1
             elif verdict.outcome == "failed":
-                self.report(Failure(twins, schema, favourite, dice.tape, case, verdict), protocol, seed)
+                self.report(Failure(judge, schema, favourite, dice.tape, tables, case, verdict), protocol, seed)
                 if self.must_stop():
                     return
-                if twins.schema is not loaded:
-                    twins.load(loaded)
 
     def report(self, failure: Failure, protocol: str, seed: int) -> None:
-        """Prints the first failures of each kind."""
-        for step in failure.shrink_statement, failure.shrink:
-            if self.kinds[f"{protocol}: {failure.kind()}"] >= self.options.examples:
-                break
-            step()
+        """Shrinks and prints the first failures of each kind."""
+        for step in failure.shrink_statement, failure.shrink_tables, failure.shrink_statement, failure.shrink_tables:
+            if self.kinds[f"{protocol}: {failure.kind()}"] < self.options.examples:
+                step()
         kind = f"{protocol}: {failure.kind()}"
         self.kinds[kind] += 1
         if self.kinds[kind] <= self.options.examples:
@@ -138,20 +130,19 @@ def main() -> bool:
         )
 
     with ExitStack() as stack:
-        twins = {it: stack.enter_context(started(it == "mysql")) for it in PROTOCOLS if options.protocol in (None, it)}
+        judges = {it: stack.enter_context(started(it == "mysql")) for it in PROTOCOLS if options.protocol in (None, it)}
         while has_more() and not run.must_stop():
-            for protocol, it in twins.items():
+            for protocol, it in judges.items():
                 if not run.must_stop():
                     run.play(it, protocol, seed)
             seed += 1
     for title, counts in ("skipped", run.skips.most_common(20)), ("failed", sorted(run.kinds.items())):
         for name, number in counts:
             print(f"{number:6} {title}: {name}")
-    checked = {name: number for name, number in sorted(run.cases.items()) if name.startswith(PROTOCOLS)}
-    for name, number in checked.items():
+    for name, number in run.passed.items():
         count(name, number)
     print(f"seeds {first} to {seed - 1} in {time.monotonic() - start:.0f} s: {run.cases['failed']} failed")
-    print("passed:", checked)
+    print("passed:", dict(sorted(run.passed.items())))
     if not run.kinds:
         require_compared(run.cases, skipped_percent_max=10, excused_percent_max=0)
     return bool(run.kinds)

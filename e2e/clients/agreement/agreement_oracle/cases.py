@@ -1,15 +1,16 @@
 """Generates a case: a query with the other ways to ask it, a write, or an invalid statement."""
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from .queries import Queries, Query
-from .schemas import TWIN, Expression, Kind, Table
+from .schemas import TWIN, Column, Expression, Kind, Table
 from .scopes import Scope, Source
 
 # This number moves a key beyond those of all rows.
 SHIFT = 1000
-SINK = "sink"
+SINK = Table("sink", (Column("n", Kind.INTEGER, "BIGINT"), Column("s", Kind.TEXT, "TEXT")), (), ())
 
 
 @dataclass
@@ -25,6 +26,15 @@ class Case:
     partitions: list[str] = field(default_factory=list)
     # This is the query with that condition as its last result, where no index can serve it.
     flagged: str = ""
+    # One twin lacks the index of this name.
+    index: str = ""
+
+    def view_creation(self) -> list[str]:
+        return [f"CREATE VIEW {name} AS {sql}" for name, sql in self.views.items()]
+
+    def used(self, tables: Iterable[Table]) -> list[Table]:
+        text = self.text()
+        return [it for it in tables if f"{it}{TWIN}" in text]
 
     def text(self) -> str:
         return " ".join([*self.views.values(), self.sql])
@@ -43,7 +53,7 @@ class Cases(Queries):
     def read(self) -> Case:
         query = self.query(Scope("results"))
         case = Case(self.with_common_tables(str(query)), query=query)
-        if case.sql.count("SELECT") == 1 and "JOIN" not in case.sql and self.dice.chance(0.5):
+        if case.sql.count("SELECT") == 1 and not re.search(r"JOIN|\ba9\b", case.sql) and self.dice.chance(0.5):
             case.sql = re.sub(r"\ba0\.| AS a0\b", "", case.sql)
         condition = query.having if query.is_grouped else query.where
         if condition and not query.has_windows and not query.tail:

@@ -297,7 +297,11 @@ class Expressions(Chooser, ABC):
         suffix = f" FILTER (WHERE {self.condition(rows, 0)})" if self.dice.chance(0.1 * (not self.is_mysql)) else ""
         if kind == Kind.TEXT and self.dice.chance(0.15):
             text = self.settled(Expression(self.function(rows, kind, 0), kind))
-            return f"group_concat({text} ORDER BY {text}){suffix}"
+            if rows.identity and self.dice.chance(0.5):
+                name = "json_group_array" if self.dice.chance(0.3 * (not self.is_mysql)) else "group_concat"
+                order = [self.term(rows).sql + self.direction(), *rows.identity]
+                return f"lower({name}({text} ORDER BY {', '.join(order)}){suffix})"
+            return f"group_concat({'DISTINCT ' * self.dice.chance(0.3)}{text} ORDER BY {text}){suffix}"
         return self.aggregate_call(rows, kind, suffix, "DISTINCT " * self.dice.chance(0.2))
 
     def aggregate_call(self, rows: Scope, kind: Kind, suffix: str, distinct: str = "") -> str:
@@ -315,10 +319,13 @@ class Expressions(Chooser, ABC):
             case "count":
                 return f"count({distinct}{self.any_value(rows, 1)}){suffix}"
             case "avg":
-                mean = f"avg({distinct}{self.value(rows, kind, 1)}){suffix} * 4"
-                return f"floor({mean})" if self.is_mysql else f"CAST({mean} AS INTEGER)"
+                return self.whole(f"avg({distinct}{self.value(rows, kind, 1)}){suffix} * 4")
         call = f"{name}({distinct * (name == 'sum')}{self.value(rows, kind, 1)}){suffix}"
         return self.settled(Expression(call, kind)).sql
+
+    def whole(self, quotient: str) -> str:
+        """Drops the fraction, which would make a sum depend on the order of its terms."""
+        return f"floor({quotient})" if self.is_mysql else f"CAST({quotient} AS INTEGER)"
 
     def direction(self) -> str:
         nulls = self.dice.pick((" NULLS LAST", " NULLS FIRST")) if self.dice.chance(0.12 * (not self.is_mysql)) else ""
@@ -329,7 +336,8 @@ class Expressions(Chooser, ABC):
         """Only a window whose order is total has a function or a frame that tells peers apart."""
         inner = scope.local().at("window")
         partition = self.dice.some(lambda _: self.term(inner).sql, 0.5, 0.1)
-        order = self.dice.some(lambda _: self.term(inner).sql + self.direction(), 0.75, 0.15)
+        terms = self.dice.some(lambda _: self.term(inner), 0.75, 0.15)
+        order = [it.sql + self.direction() for it in terms]
         is_total = bool(scope.identity) and self.dice.chance(0.6)
         order += scope.identity * is_total
         clauses = [f"{name} {', '.join(it)}" for name, it in (("PARTITION BY", partition), ("ORDER BY", order)) if it]
@@ -342,19 +350,24 @@ class Expressions(Chooser, ABC):
             edge=2 * is_total,
         )
         if form in ("aggregate", "edge") and order and self.dice.chance(0.4):
-            unit = self.dice.form(RANGE=1, ROWS=3 * is_total, GROUPS=not self.is_mysql)
-            clauses.append(f"{unit} {self.dice.pick(FRAMES if unit == 'RANGE' else FRAMES + BOUNDED_FRAMES)}")
+            unit = self.dice.form(RANGE=2, ROWS=3 * is_total, GROUPS=not self.is_mysql)
+            has_distances = unit != "RANGE" or (len(order) == len(terms) == 1 and terms[0].kind == Kind.INTEGER)
+            clauses.append(f"{unit} {self.dice.pick(FRAMES + BOUNDED_FRAMES * has_distances)}")
+            if self.dice.chance(0.15 * (not self.is_mysql)):
+                clauses.append(f"EXCLUDE {self.dice.pick(('CURRENT ROW', 'GROUP', 'TIES'))}")
         over = f" OVER ({' '.join(clauses)})"
         if form == "aggregate" and self.dice.chance(0.1 * (not self.is_mysql)):
             over = f" FILTER (WHERE {self.condition(replace(inner, has_subqueries=False), 0)}){over}"
         inner = replace(inner, has_subqueries=False)
         match form:
             case "rank":
-                return self.dice.pick(("rank()", "dense_rank()")) + over
+                name = self.dice.form(rank=3, dense_rank=3, percent_rank=1, cume_dist=1)
+                return f"{name}(){over}" if name in ("rank", "dense_rank") else self.whole(f"{name}(){over} * 8")
             case "number":
                 return self.dice.pick(("row_number()", "row_number()", "ntile(3)")) + over
             case "neighbour":
-                return self.dice.pick(("lag({})", "lead({})", "lag({}, 2)")).format(self.value(inner, kind, 1)) + over
+                call = self.dice.pick(("lag({})", "lead({})", "lag({}, 2)", "lead({}, 1, {})"))
+                return re.sub("{}", lambda _: self.value(inner, kind, 1), call) + over
             case "edge":
                 call = self.dice.pick(("first_value({})", "last_value({})", "nth_value({}, 2)"))
                 return call.format(self.value(inner, kind, 1)) + over

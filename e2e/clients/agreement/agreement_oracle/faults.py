@@ -65,6 +65,7 @@ COMMON = {
     "collation": ("({c} COLLATE absent = 'a')", "({c} COLLATE absent)"),
 }
 SQLITE_ONLY = {
+    "quoted name": ('"absent"', '{a}."absent"', "[absent]"),
     "filter": ("abs({c}) FILTER (WHERE 1)", "count(*) FILTER (WHERE max({c}))", "rank() FILTER (WHERE 1) OVER ()"),
     "SQLite's rules": (
         "coalesce({c})",

@@ -1,30 +1,25 @@
-"""Keeps twins of a schema, asks a case in every way, and compares the answers."""
+"""Asks a case in every way, and compares the answers."""
 
 import re
 from collections import Counter
-from collections.abc import Iterable
-from dataclasses import dataclass, field
-from typing import NamedTuple
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field, replace
 
 from .cases import Case
-from .schemas import TWIN, Index, Schema, Table
+from .schemas import TWIN, Table
 from .sides import Answer, Row, Side, Sqlite, Statement
+from .ways import RefusedSchema, Way
 
 # An error with these words is a failure, even if every way gives it.
-BROKEN = re.compile(r"CORRUPT|[Cc]orrupt|panic|TIDEGATE_INTERNAL|[Ii]nternal error|^20(06|13):")
-DEFAULT = "default"
-
-
-class Way(NamedTuple):
-    name: str
-    side: Side
-    suffix: str
-
-    def named(self, sql: str) -> str:
-        return sql.replace(TWIN, self.suffix)
-
-    def run(self, script: Iterable[str]) -> str:
-        return self.side.run([self.named(it) for it in script])
+BROKEN = re.compile(r"CORRUPT|[Cc]orrupt|panic|_INTERNAL|[Ii]nternal error|^20(06|13):")
+NAMES = re.compile(
+    r"\b\w+\.\w+|\b\w+\(\)|\b\d+(st|nd|rd|th)\b|(?<= )[a-z]?\d+\w*|(?<!\w)'[\w.]*'|(?<=column name: )\w+"
+)
+DEFAULT, SQLITE = "default", "SQLite"
+BARE, LESS, UNREWRITTEN = "without indexes", "without one index", "without rewrites"
+PARTITIONS = "partitions"
+# The ways that cost least come first.
+CHECKS = (SQLITE, BARE, UNREWRITTEN, LESS, PARTITIONS)
 
 
 @dataclass
@@ -33,101 +28,76 @@ class Verdict:
     outcome: str
     reason: str = ""
     details: list[str] = field(default_factory=list)
+    # This one of the checks is enough to show the failure.
+    witness: str = SQLITE
 
 
-class Twins:
-    """The same rows with all indexes, with all but one, with none, on a node without rewrites, and in SQLite."""
-
+class Judge:
     def __init__(self, tested: Side, unrewritten: Side, is_mysql: bool) -> None:
-        self.default = Way(DEFAULT, tested, "")
-        self.bare = Way("without indexes", tested, "_bare")
-        self.less = Way("without one index", tested, "_less")
-        self.sqlite = Way("SQLite", Sqlite(is_mysql), "")
-        self.unrewritten = Way("without rewrites", unrewritten, "")
-        self.schema = Schema(is_mysql, has_capitals=False)
-        self.missing: tuple[Table, Index] | None = None
+        self.is_mysql = is_mysql
+        sides = {DEFAULT: tested, BARE: tested, LESS: tested, UNREWRITTEN: unrewritten, SQLITE: Sqlite(is_mysql)}
+        suffixes = {BARE: "_bare", LESS: "_less"}
+        self.ways = {name: Way(side, suffixes.get(name, ""), is_mysql) for name, side in sides.items()}
 
-    def load(self, schema: Schema) -> str:
-        """Replaces the tables, and returns the first error."""
-        old, self.schema, self.missing = self.schema, schema, None
-        errors = []
-        for way in self.default, self.bare, self.less, self.unrewritten, self.sqlite:
-            creation = (schema.bare() if way in (self.bare, self.sqlite) else schema).creation()
-            errors.append(way.run([*(f"DROP TABLE IF EXISTS {it}{TWIN}" for it in old.tables), *creation]))
-        return next(filter(None, errors), "")
+    def ask(self, way: str, tables: Iterable[Table], case: Case, *others: str) -> list[Answer]:
+        used = case.used(tables)
+        if way == LESS:
+            used = [replace(it, indexes=tuple(one for one in it.indexes if one.name != case.index)) for it in used]
+        return self.ways[way].ask([it.bare() for it in used] if way in (BARE, SQLITE) else used, case, *others)
 
-    def leave_out(self, table: Table, index: Index) -> None:
-        """Drops the index from one twin, and gives that twin back the index that it lacked."""
-        is_mysql = self.schema.is_mysql
-        script = [self.missing[0].index_creation(self.missing[1], is_mysql)] if self.missing else []
-        if error := self.less.run([*script, f"DROP INDEX {index.name}{TWIN}" + f" ON {table}{TWIN}" * is_mysql]):
-            raise AssertionError(error)
-        self.missing = table, index
-
-    def ask(self, way: Way, case: Case, *others: str) -> list[Answer]:
-        statements = [Statement(way.named(it), way.named(case.check), case.is_bound) for it in (case.sql, *others)]
-        if not case.views:
-            return way.side.ask(statements)
-        error = way.run(view_creation(case))
-        answers = [Answer(error) for _ in statements] if error else way.side.ask(statements)
-        way.run(f"DROP VIEW IF EXISTS {it}" for it in reversed(case.views))
-        return answers
-
-    def is_telling(self, case: Case) -> bool:
+    def is_telling(self, tables: Collection[Table], case: Case) -> bool:
         """Asks SQLite, which is cheap, whether the case changes a row or has several, or is as invalid as it claims."""
-        [answer] = self.ask(self.sqlite, case)
+        [answer] = self.ask(SQLITE, tables, case)
         if case.fault or answer.error:
             return answer.error not in ("", "interrupted")
         return answer.changed > 0 or len(answer.rows) > (0 if case.query and case.query.limit else 1)
 
-    def judge(self, case: Case) -> Verdict:
-        [reference] = self.ask(self.sqlite, case)
-        if reference.error == "interrupted":
-            return Verdict("skipped", "too slow in SQLite")
-        if case.fault:
-            return self.judge_invalid(case, reference.error) if reference.error else Verdict("valid")
-        if reference.error and not self.schema.is_mysql:
+    def judge(self, tables: Collection[Table], case: Case, checks: Collection[str] = CHECKS) -> Verdict:
+        try:
+            [reference] = self.ask(SQLITE, tables, case)
+            if reference.error == "interrupted":
+                return Verdict("skipped", "too slow in SQLite")
+            if case.fault:
+                return self.judge_invalid(tables, case, checks, reference) if reference.error else Verdict("valid")
+            return self.judge_valid(tables, case, checks, reference)
+        except RefusedSchema as error:
+            return Verdict("failed" if BROKEN.search(str(error)) else "skipped", f"schema: {error}")
+
+    def judge_valid(self, tables: Collection[Table], case: Case, checks: Collection[str], reference: Answer) -> Verdict:
+        if reference.error and not self.is_mysql:
             return Verdict("skipped", f"SQLite: {reference.error}")
+        others = [*case.partitions, case.flagged] if case.partitions and PARTITIONS in checks else []
         # The query without its condition can be much larger than the query itself.
-        others = [*case.partitions, case.flagged] if case.partitions else []
-        if others and any(it.error == "interrupted" for it in self.ask(self.sqlite, case, case.flagged)):
+        if others and self.ask(SQLITE, tables, replace(case, sql=case.flagged))[0].error == "interrupted":
             others = []
         asked = list(dict.fromkeys([case.sql, *others]))
-        answered = dict(zip(asked, self.ask(self.default, case, *asked[1:]), strict=True))
-        answer, parts = answered[case.sql], [answered[it] for it in others]
-        answers = {DEFAULT: answer}
-        for way in self.bare, self.less, self.unrewritten:
-            if way != self.less or (self.missing and f"{self.missing[0]}{TWIN}" in case.text()):
-                [answers[way.name]] = self.ask(way, case)
-        for it in *answers.values(), *parts:
+        answered = dict(zip(asked, self.ask(DEFAULT, tables, case, *asked[1:]), strict=True))
+        answers = {DEFAULT: answered[case.sql]}
+        has_index = any(it.name == case.index for table in case.used(tables) for it in table.indexes)
+        for way in BARE, UNREWRITTEN, LESS:
+            if way in checks and (way != LESS or has_index):
+                [answers[way]] = self.ask(way, tables, case)
+        for way, it in *answers.items(), *((PARTITIONS, it) for it in answered.values()):
             if BROKEN.search(it.error):
-                return Verdict("failed", f"broken: {without_names(it.error)}", [*described(answers), it.error])
+                return Verdict("failed", f"broken: {without_names(it.error)}", [*described(answers), it.error], way)
         if all(it.error for it in answers.values()):
-            return Verdict("skipped", answer.error)
-        if not self.schema.is_mysql:
-            answers[self.sqlite.name] = reference
-        return compared(case, answers) or partitioned(case, parts) or Verdict("compared")
+            return Verdict("skipped", answers[DEFAULT].error)
+        if not self.is_mysql:
+            answers = {DEFAULT: answers[DEFAULT], SQLITE: reference} | answers
+        return compared(case, answers) or partitioned(case, [answered[it] for it in others]) or Verdict("compared")
 
-    def judge_invalid(self, case: Case, error: str) -> Verdict:
-        answers = {DEFAULT: self.ask(self.default, case)[0]}
-        if not answers[DEFAULT].error:
-            answers |= {it.name: self.ask(it, case)[0] for it in (self.bare, self.unrewritten)}
-        details = [*described(answers), f"SQLite: {error}", f"fault: {case.fault}"]
-        if broken := [it.error for it in answers.values() if BROKEN.search(it.error)]:
-            return Verdict("failed", f"broken: {without_names(broken[0])}", details)
-        if all(it.error for it in answers.values()):
+    def judge_invalid(self, tables: Collection[Table], case: Case, checks: Collection[str], refusal: Answer) -> Verdict:
+        [answer] = self.ask(DEFAULT, tables, case)
+        if answer.error and not BROKEN.search(answer.error):
             return Verdict("compared")
-        return Verdict("failed", f"accepted: {without_names(error)}", details)
-
-
-def view_creation(case: Case) -> list[str]:
-    return [f"CREATE VIEW {name} AS {sql}" for name, sql in case.views.items()]
+        others = {it: self.ask(it, tables, case)[0] for it in (BARE, UNREWRITTEN) if it in checks}
+        details = [*described({DEFAULT: answer, SQLITE: refusal} | others), f"fault: {case.fault}"]
+        reason = f"broken: {answer.error}" if answer.error else f"accepted: {refusal.error}"
+        return Verdict("failed", without_names(reason), details)
 
 
 def without_names(error: str) -> str:
-    return re.sub(
-        r"\b\w+\.\w+|\b\w+\(\)|(?<= )\d+\w*|'[^']*'|(?<=column name: )\w+", "…", error.partition(" in CREATE")[0]
-    )[:110]
+    return NAMES.sub("…", error.partition(" in CREATE VIEW")[0])[:160]
 
 
 def described(answers: dict[str, Answer]) -> list[str]:
@@ -156,13 +126,16 @@ def compared(case: Case, answers: dict[str, Answer]) -> Verdict | None:
     def order(answer: Answer) -> object:
         return query and texts((tuple(row[it] for it in query.ordered) for row in answer.rows), query.is_folded)
 
-    given = {name: it for name, it in answers.items() if not it.error}
+    default = answers[DEFAULT]
+    for way, answer in answers.items():
+        # SQLite accepts some statements that a node always refuses.
+        if way != SQLITE and bool(answer.error) != bool(default.error):
+            reason = f"refused in some ways: {without_names(default.error or answer.error)}"
+            return Verdict("failed", reason, described(answers), way)
     for name, aspect in ("rows" if query else "changes", rows), ("order", order):
-        first, *others = (aspect(it) for it in given.values())
-        if any(it != first for it in others):
-            return Verdict("failed", f"different {name}", described(answers))
-    if errors := [it.error for it in answers.values() if it.error]:
-        return Verdict("failed", f"refused in some ways: {without_names(errors[0])}", described(answers))
+        for way, answer in answers.items():
+            if aspect(answer) != aspect(default):
+                return Verdict("failed", f"different {name}", described(answers), way)
     return None
 
 
@@ -176,10 +149,10 @@ def partitioned(case: Case, parts: list[Answer]) -> Verdict | None:
     def bag(rows: Iterable[Row]) -> object:
         return set(texts(rows, query.is_folded)) if query.is_distinct else Counter(texts(rows))
 
-    answers = dict(zip([*case.partitions, case.flagged], parts, strict=True))
-    details = [f"{Statement(sql.replace(TWIN, '')).with_values()[0]}: {it.rows!s:.400}" for sql, it in answers.items()]
+    answers = zip([*case.partitions, case.flagged], parts, strict=True)
+    details = [f"{Statement(sql.replace(TWIN, '')).with_values()[0]}: {it.rows!s:.400}" for sql, it in answers]
     if bag(whole.rows) != bag(true.rows + false.rows + null.rows):
-        return Verdict("failed", "partitions differ from the whole", details)
+        return Verdict("failed", "different partitions and whole", details, PARTITIONS)
     if bag(true.rows) != bag(row[:-1] for row in flagged.rows if row[-1]):
-        return Verdict("failed", "a condition differs from its value", details)
+        return Verdict("failed", "different condition and result", details, PARTITIONS)
     return None

@@ -137,6 +137,12 @@ class Queries(Expressions):
 
         def join(slot: int) -> str:
             left, right = self.dice.pick(sources), self.source(scope, slot + 1)
+            if first is None and self.dice.chance(0.04):
+                nested = self.source(scope, slot + 5)
+                outer, inner = (self.dice.pick(("LEFT JOIN", "JOIN")) for _ in range(2))
+                pair = f"({right.sql} {inner} {nested.sql} ON {self.link(scope, right, nested)[0]})"
+                sources.extend(it if it.table else replace(it, keys=()) for it in (right, nested))
+                return f" {outer} {pair} ON {self.link(scope, left, self.dice.pick((right, nested)))[0]}"
             is_free = first is None
             kind = self.dice.form(INNER=5, LEFT=6, RIGHT=1.2 * is_free, FULL=is_free and not self.is_mysql, CROSS=0.3)
             names = [
@@ -156,6 +162,9 @@ class Queries(Expressions):
                 test = f" ON {link}{more}"
                 if is_lookup and kind in ("INNER", "LEFT"):
                     right = replace(right, determined_by=left.alias)
+            if kind == "FULL":
+                # A subquery's key can be NULL on either side, and then it no longer tells the rows apart.
+                sources[:] = [it if it.table else replace(it, keys=()) for it in sources]
             sources.append(right)
             return f" {kind} JOIN {right.sql}{test}".replace(" INNER", "", kind == "INNER")
 
@@ -187,7 +196,7 @@ class Queries(Expressions):
             groups, values=groups.values + settled, indexed=groups.indexed + settled, identity=tuple(terms), rows=rows
         )
 
-    def restriction(self, rows: Scope) -> str:
+    def restriction(self, rows: Scope) -> list[str]:
         conditions = []
         if rows.outer and self.dice.chance(0.85):
             outer = self.dice.pick(rows.outer)
@@ -204,20 +213,33 @@ class Queries(Expressions):
             )
         if self.dice.chance(0.25 if conditions else 0.5):
             conditions.append(self.condition(rows))
-        return " AND ".join(conditions)
+        return conditions
 
     @branch
     def select(self, scope: Scope, kinds: Sequence[Kind] = (), is_total: bool = False) -> tuple[Query, Scope]:
         """Returns a SELECT without an order, and the scope of its results. A total has exactly one row."""
         source, rows = self.joined(scope)
-        query = Query({}, source, self.restriction(rows.at("WHERE")))
+        links = []
+        if self.dice.chance(0.07):
+            left, right = self.dice.pick(rows.sources), self.source(scope, 9)
+            link, is_lookup = self.link(scope.at("WHERE"), left, right)
+            links.append(link)
+            source += f", {right.sql}"
+            rows = rows.over(*rows.sources, replace(right, determined_by=left.alias * is_lookup))
+        query = Query({}, source, " AND ".join(links + self.restriction(rows.at("WHERE"))))
         terms: list[str] = []
         query.is_grouped = is_total or self.dice.chance(0.85 / (1 + scope.level) if self.theme == "groups" else 0.25)
-        if is_total:
+        extreme, is_keyed = "", len(rows.identity) == 1 and rows.sources[0].table is not None
+        if query.is_grouped and not self.is_mysql and is_keyed and self.dice.chance(0.2 * (not kinds)):
+            # Beside its only aggregate, which is min or max of a key, SQLite takes columns from the row that has it.
+            terms = self.dice.some(lambda _: self.term(rows.at("GROUP BY")).sql, 0.8)
+            extreme = f"{self.dice.pick(('max', 'min'))}({rows.identity[0]})"
+            rows = replace(rows, identity=())
+        elif is_total:
             rows = replace(rows.over(), sources=rows.sources, rows=rows)
         elif query.is_grouped:
             terms, rows = self.grouped(rows)
-        query.has_windows = not is_total and self.dice.chance(self.share("windows", 0.1, 0.8))
+        query.has_windows = not (is_total or extreme) and self.dice.chance(self.share("windows", 0.1, 0.8))
         rows = rows.at("results", query.has_windows)
         # No source has a column of these names, which would take precedence in GROUP BY.
         prefix = "xyzpq"[scope.level]
@@ -228,7 +250,11 @@ class Queries(Expressions):
                 lambda at: (f"{prefix}{at}", self.any_value(rows)), 0.9, 0.7, 0.4, 0.15, at_least_one=True
             )
             query.results = dict(results)
-        if query.is_grouped and not terms:
+        if extreme:
+            query.results[f"{prefix}9"] = next(
+                Expression(extreme, it.kind) for it in rows.values if f"({it})" in extreme
+            )
+        elif query.is_grouped and not terms:
             name, value = next(iter(query.results.items()))
             query.results[name] = Expression(self.aggregate(rows, value.kind), value.kind)
         if query.is_grouped and not is_total and self.dice.chance(0.5):
@@ -342,6 +368,10 @@ class Queries(Expressions):
     @branch
     def scalar_subquery(self, scope: Scope, kind: Kind) -> str:
         inner = scope.inner(self.dice.chance(0.75))
+        if self.dice.chance(0.08):
+            # This subquery has no FROM.
+            bare = replace(inner, values=inner.outer, outer=(), has_subqueries=False)
+            return f"(SELECT {self.value(bare, kind, 1)})"
         if self.dice.chance(0.45):
             return f"({self.query(inner, [kind], limit='1')})"
         return f"({self.select(inner, [kind], is_total=True)[0]})"

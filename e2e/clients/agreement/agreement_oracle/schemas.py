@@ -86,6 +86,7 @@ class Table:
     indexes: tuple[Index, ...] = ()
     options: str = ""
     rows: tuple[dict[str, Value], ...] = ()
+    is_analyzed: bool = False
 
     def __str__(self) -> str:
         return self.name
@@ -94,7 +95,7 @@ class Table:
         return [it for it in self.columns if not it.generated]
 
     def bare(self) -> "Table":
-        return replace(self, constraints=(), indexes=(), options="")
+        return replace(self, constraints=(), indexes=(), options="", is_analyzed=False)
 
     def creation(self, is_mysql: bool) -> Iterator[str]:
         parts = [
@@ -109,6 +110,8 @@ class Table:
             names = [it.name for it in self.stored()]
             rows = ", ".join(f"({', '.join(literal(row[it]) for it in names)})" for row in self.rows)
             yield f"INSERT INTO {self.name}{TWIN} ({', '.join(names)}) VALUES {rows}"
+        if self.is_analyzed:
+            yield f"ANALYZE {'TABLE ' * is_mysql}{self.name}{TWIN}"
 
     def index_creation(self, index: Index, is_mysql: bool) -> str:
         terms = [f"({it})" if is_mysql and not is_column(it.sql) else it.sql for it in index.terms]
@@ -123,16 +126,6 @@ class Schema:
     # Otherwise every text is in lower case, and no collation makes two different values equal.
     has_capitals: bool
     tables: tuple[Table, ...] = ()
-    is_analyzed: bool = False
-
-    def creation(self) -> list[str]:
-        statements = [sql for table in self.tables for sql in table.creation(self.is_mysql)]
-        if self.is_analyzed:
-            statements += [f"ANALYZE {'TABLE ' * self.is_mysql}{it}{TWIN}" for it in self.tables]
-        return statements
-
-    def bare(self) -> "Schema":
-        return replace(self, tables=tuple(it.bare() for it in self.tables), is_analyzed=False)
 
 
 def is_column(sql: str) -> bool:

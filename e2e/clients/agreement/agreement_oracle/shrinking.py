@@ -2,13 +2,12 @@
 
 import re
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import islice
 
 from .cases import Case, Cases
 from .dice import Dice, Tape
-from .judging import Twins, Verdict, view_creation
+from .judging import LESS, Judge, Verdict
 from .schemas import TWIN, Schema, Table
 from .sides import Statement
 
@@ -20,24 +19,20 @@ FEATURES = re.compile(
 
 @dataclass
 class Failure:
-    twins: Twins
-    # The generator keeps seeing this schema, while `twins` has ever less of it.
+    judge: Judge
+    # The generator keeps seeing this schema, while `tables` has ever less of it.
     schema: Schema
     favourite: Table
     tape: Tape
+    tables: list[Table]
     case: Case
     verdict: Verdict
 
-    def shrink(self) -> None:
-        """Leaves the twins with the reduced schema."""
-        for _ in range(2):
-            self.shrink_statement()
-            self.shrink_schema()
-
-    def fails(self, case: Case) -> bool:
-        verdict = self.twins.judge(case)
+    def fails(self, tables: list[Table], case: Case) -> bool:
+        """Keeps the tables and the case if they fail for the same reason."""
+        verdict = self.judge.judge(tables, case, [self.verdict.witness])
         if is_same := (verdict.outcome, verdict.reason) == (self.verdict.outcome, self.verdict.reason):
-            self.case, self.verdict = case, verdict
+            self.tables, self.case, self.verdict = tables, case, verdict
         return is_same
 
     def shrink_statement(self) -> None:
@@ -45,10 +40,10 @@ class Failure:
         while True:
             for at, tape in enumerate(islice(self.tape.simpler(), start, None), start):
                 dice = Dice(None, tape)
-                case = Cases(self.schema, dice, self.favourite).case()
+                case = replace(Cases(self.schema, dice, self.favourite).case(), index=self.case.index)
                 if size(case) < size(self.case) and (text := repr(case)) not in tried:
                     tried.add(text)
-                    if self.fails(case):
+                    if self.is_complete(case) and self.fails(self.tables, case):
                         self.tape, start = dice.tape, at
                         break
             else:
@@ -56,47 +51,40 @@ class Failure:
                     return
                 start = 0
 
-    def shrink_schema(self) -> None:
-        schema, missing = self.twins.schema, self.twins.missing
-        text = self.case.text()
+    def is_complete(self, case: Case) -> bool:
+        """Says whether the tables still have all columns that the case names."""
+        kept = {(table.name, it.name) for table in self.tables for it in table.columns}
+        lost = [
+            it for table in case.used(self.schema.tables) for it in table.columns if (table.name, it.name) not in kept
+        ]
+        return not any(re.search(rf"\b{it.name}\b", case.text()) for it in lost)
 
-        def attempt(smaller: Schema) -> bool:
-            if self.twins.load(smaller):
-                return False
-            for table in smaller.tables:
-                if missing and missing[1] in table.indexes:
-                    self.twins.leave_out(table, missing[1])
-            return self.fails(self.case)
-
-        used = replace(schema, tables=tuple(it for it in schema.tables if f"{it}{TWIN}" in text))
-        for smaller in used, replace(used, is_analyzed=False):
-            if smaller != schema and attempt(smaller):
-                schema = smaller
-        for at in range(len(schema.tables)):
+    def shrink_tables(self) -> None:
+        for at, table in enumerate(self.tables):
             start = 0
-            with suppress(StopIteration):
-                while True:
-                    table = next(islice(smaller_tables(schema.tables[at], text), start, None))
-                    smaller = replace(schema, tables=(*schema.tables[:at], table, *schema.tables[at + 1 :]))
-                    if attempt(smaller):
-                        schema = smaller
-                    else:
-                        start += 1
-        attempt(schema)
+            while self.case.used([table]) and (
+                smaller := next(islice(smaller_tables(self.tables[at], self.case.text()), start, None), None)
+            ):
+                start += not self.fails([*self.tables[:at], smaller, *self.tables[at + 1 :]], self.case)
 
     def kind(self) -> str:
         """Failures of one cause tend to have the same reason, and the same clauses once they are shrunk."""
-        if not self.verdict.reason.startswith(("different", "partitions", "a condition")):
+        if self.case.fault:
+            return f"{self.verdict.reason} ({self.case.fault.rpartition(' in ')[2]})"
+        if not self.verdict.reason.startswith("different"):
             return self.verdict.reason
-        features = sorted(set(FEATURES.findall(" ".join([*view_creation(self.case), self.case.sql]))))
+        features = sorted(set(FEATURES.findall(" ".join([*self.case.view_creation(), self.case.sql]))))
         return f"{self.verdict.reason} with {', '.join(features) or 'a plain query'}"
 
     def script(self) -> list[str]:
+        """Returns the statements, and as comments the answers of all ways."""
         sql, values = Statement(self.case.sql, is_bound=self.case.is_bound).with_values()
-        statements = [*self.twins.schema.creation(), *view_creation(self.case), sql.replace("\n", " ")]
-        notes = [f"parameters: {values}"] * bool(values) + self.verdict.details
-        if self.twins.missing:
-            notes.append(f"the one index is {self.twins.missing[1].name}")
+        statements = [it for table in self.case.used(self.tables) for it in table.creation(self.schema.is_mysql)]
+        statements += [*self.case.view_creation(), sql.replace("\n", " ")]
+        notes = [f"parameters: {values}"] * bool(values)
+        notes += self.judge.judge(self.tables, self.case).details or self.verdict.details
+        if any(LESS in it for it in notes):
+            notes.append(f"the one index is {self.case.index}")
         return [f"{it.replace(TWIN, '')};" for it in statements] + [f"-- {it}" for it in notes]
 
 
@@ -109,6 +97,8 @@ def smaller_tables(table: Table, statement: str) -> Iterator[Table]:
     yield from (
         replace(table, indexes=table.indexes[:at] + table.indexes[at + 1 :]) for at in range(len(table.indexes))
     )
+    if table.is_analyzed:
+        yield replace(table, is_analyzed=False)
     if table.options:
         yield replace(table, options="")
     elif table.constraints:

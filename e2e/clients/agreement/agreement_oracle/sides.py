@@ -60,17 +60,13 @@ class Side(ABC):
     @abstractmethod
     def ask(self, statements: list[Statement]) -> list[Answer]: ...
 
-    def run(self, script: list[str]) -> str:
-        """Runs all statements, and returns the first error."""
-        answers = self.ask([Statement(it) for it in script])
-        return next((f"{it.error} in {sql}" for sql, it in zip(script, answers, strict=True) if it.error), "")
-
 
 class Sqlite(Side):
     """For MySQL's dialect it only tells whether a statement is valid, and about how much work and rows it has."""
 
     def __init__(self, is_mysql: bool) -> None:
         self.connection, self.is_mysql = apsw.Connection(":memory:", statementcachesize=0), is_mysql
+        self.connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         if is_mysql:
             self.connection.create_collation("utf8mb4_bin", lambda left, right: (left > right) - (left < right))
             for name, arity in ("year", 1), ("greatest", 2), ("least", 2):
