@@ -17,6 +17,7 @@ mod empty;
 mod feed;
 mod mysql;
 mod placing;
+mod protocols;
 mod recovery;
 mod stopping;
 
@@ -28,6 +29,7 @@ use std::time::{Duration, Instant};
 use axum::middleware::from_fn_with_state;
 use axum::{Extension, Router};
 use tidegate_databases::Databases;
+use tidegate_engine::protocol::Members;
 use tidegate_engine::{Lease, Seq};
 use tidegate_node::options::{engine_options, to_usize};
 use tidegate_node::unfinished::Unfinished;
@@ -193,6 +195,7 @@ async fn serve(
     let met = node.serve_peers(peer, databases.serve_peers(services));
     node.start_services(databases.parts().frontend.clone());
     node.watch_peers(met);
+    node.watch_protocols();
     if !node.config.cluster.is_witness {
         tokio::select! {
             started = keeper.start() => started?,
@@ -293,6 +296,7 @@ impl Node {
         };
         let mut options = engine_options(&config, &sizes);
         options.lease = lease.clone();
+        options.members = Members::unknown();
         let mount = Arc::new(Mount::new(options));
         let id = NodeId::new(&config.node.id)
             .map_err(|error| Error::Unsupported(format!("node.id: {error}")))?;
@@ -303,10 +307,10 @@ impl Node {
             connect: guards.peers.map(|tls| tls as &'static dyn Connect),
             ..settings(&config.cluster)
         };
-        let links = Links::new(settings).speaking_as(&config.node.id);
         let cluster = &config.cluster;
         let sightings = Sightings::of(&cluster.peers, cluster.primary.as_deref());
         let sightings = watch::Sender::new(sightings);
+        let links = Links::new(settings, &config.node.id, sightings.subscribe());
         let status = watch::Sender::new(status);
         let dashboard = || Arc::new(Dashboard::new(&config, status.subscribe(), settings));
         let tasks = Tasks::new();
@@ -506,6 +510,7 @@ impl Node {
             engine: self.mount.current(),
             facts: facts.subscribe(),
             followers: self.followers.clone(),
+            members: self.mount.options().members.clone(),
             met,
             settings: self.settings,
         };

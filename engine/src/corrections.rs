@@ -22,16 +22,19 @@ mod rounding;
 mod tables;
 pub(crate) mod weights;
 
+use turso_parser::ast::Stmt;
+
 use crate::adapter::Connection;
 use crate::checks::index_check::Index;
 use crate::error::{Error, Result};
-use crate::log::meta;
+use crate::log::{logged, meta};
 use crate::names::{self, CORRECTED_TABLE};
 use crate::schema::objects::Objects;
 use crate::schema::{TableShape, exact_indexes, parse_one, texts};
 use crate::search::computed::Content;
 use crate::statement_gate::ExactIndex;
 use crate::statement_gate::arrow_paths::respell;
+use crate::statement_gate::search::SearchTable;
 use crate::stored_text::carried;
 
 /// Runs a schema statement, and logs it if the database has a log.
@@ -110,6 +113,27 @@ pub(crate) fn export(connection: &mut Connection) -> Result<()> {
         {
             tracing::warn!("{duplicates}");
         }
+    }
+    Ok(())
+}
+
+/// Has `run` run a schema statement. The first index, generated column or FTS5 content with a corrected function uses it
+/// from the start.
+pub(crate) fn with_corrected_functions(
+    connection: &mut Connection,
+    statement: &Stmt,
+    run: impl FnOnce(&mut Connection) -> Result<()>,
+) -> Result<()> {
+    if connection.begins_to_hold(statement) {
+        logged::run_ddl(connection, &marker())?;
+    }
+    // A view and the FTS5 table over it can come in either order, and neither statement computes anything.
+    let may_begin = (matches!(statement, Stmt::CreateView { .. })
+        || SearchTable::of_stand_in(statement).is_some())
+        && connection.held_functions().is_empty();
+    run(connection)?;
+    if may_begin && !connection.held_functions().is_empty() {
+        logged::run_ddl(connection, &marker())?;
     }
     Ok(())
 }

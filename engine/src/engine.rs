@@ -462,11 +462,6 @@ impl Engine {
         self.shared.facts.replaced.subscribe()
     }
 
-    /// A feature of the schema that a node of version 0.1.0 cannot use.
-    pub fn new_schema_feature(&self) -> Option<&'static str> {
-        self.shared.facts.get().of_gate().new_form()
-    }
-
     /// The stored names of the TEMP tables of all sessions.
     pub fn temporary_tables(&self) -> Vec<String> {
         let facts = self.shared.facts.get();
@@ -475,12 +470,6 @@ impl Engine {
             .filter(|name| crate::names::is_temporary(name))
             .cloned()
             .collect()
-    }
-
-    /// The replicas of this node that may run version 0.1.0. Blocks.
-    pub fn older_members(&self) -> Result<Vec<String>> {
-        let _pass = self.store().gate().enter();
-        crate::threads::members::older(&mut self.store().reader()?)
     }
 
     /// The data directory and its connections.

@@ -84,6 +84,7 @@ pub mod parsing;
 pub mod pool;
 pub mod preflight;
 pub mod progress;
+pub mod protocol;
 #[doc(hidden)]
 pub mod quotes;
 pub mod reals;

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::lease::Lease;
+use crate::protocol::Members;
 use crate::statement_gate::Limits;
 use crate::store::{CACHE_KIB_DEFAULT, Synchronous};
 
@@ -25,6 +26,8 @@ pub struct Options {
     pub ack_wait_max: Duration,
     /// Until when this node may answer as the primary; see `lease`.
     pub lease: Lease,
+    /// These are the other members of the cluster, with their protocols.
+    pub members: Members,
     /// How durable a commit is when it is answered.
     pub synchronous: Synchronous,
     /// Page cache of each connection, in KiB.
@@ -91,6 +94,7 @@ impl Options {
             ack_missing: 0,
             ack_wait_max: Duration::from_secs(5),
             lease: Lease::unlimited(),
+            members: Members::none(),
             synchronous: Synchronous::Full,
             cache_kib: CACHE_KIB_DEFAULT,
             foreign_keys: true,

@@ -489,7 +489,7 @@ impl Store {
             }
             texts::adopt(connection)?;
             for object in texts::objects(connection, None)? {
-                crate::log::meta::note_mysql_duty(connection, &object.sql)?;
+                crate::log::meta::note_marker(connection, &object.sql)?;
             }
             corrections::adopt(connection)
         })
@@ -613,10 +613,10 @@ fn internal_tables() -> Vec<String> {
 fn check_format(connection: &mut Connection) -> Result<()> {
     let sql = format!("SELECT value FROM {} WHERE key = ?", names::META_TABLE);
     match connection.query_integer(&sql, &["format".into()])? {
-        Some(FORMAT_VERSION..=crate::log::meta::FORMAT_WITH_BOTH) => Ok(()),
+        Some(number) if crate::log::meta::Format::parse(number).is_some() => Ok(()),
         other => Err(Error::Format(format!(
-            "the internal tables have format {other:?}; this version of Tidegate knows \
-             {FORMAT_VERSION}. Use the version that wrote them, or a snapshot"
+            "the internal tables have format {other:?}, which this version of Tidegate does not know. Use the \
+             version that wrote them, or a snapshot"
         ))),
     }
 }

@@ -18,11 +18,8 @@ pub mod peer {
     }
 }
 
-/// Version of the peer protocol that this crate holds.
-pub const PROTOCOL_VERSION: u32 = 1;
-
-/// Name of the metadata entry that carries the version of the protocol.
-pub const PROTOCOL_METADATA: &str = "tidegate-protocol";
+/// Each call and each response carries the protocol of its sender's release under this name.
+pub const PROTOCOL_METADATA: &str = "tidegate-protocol-number";
 
 /// No message is larger. Both sides set it as their limit in both directions.
 pub const MESSAGE_BYTES_MAX: usize = 1024 * 1024;

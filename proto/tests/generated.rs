@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use prost::Message;
+use prost_types::{EnumDescriptorProto, FieldDescriptorProto};
 
 const UPDATE: &str = "UPDATE_PROTO";
 
@@ -49,9 +50,9 @@ fn the_descriptor_names_the_service_for_reflection() {
     assert_eq!(services, expected);
 }
 
-/// A new field breaks struct literals, a new value or kind breaks matches, a new call breaks implementations.
+/// A peer of an earlier release reads a number as what it meant there.
 #[test]
-fn released_messages_enums_and_services_are_unchanged() {
+fn released_fields_values_and_calls_keep_their_meaning() {
     let file = |bytes: &[u8]| {
         let mut set = prost_types::FileDescriptorSet::decode(bytes).expect("a descriptor set");
         set.file.remove(0)
@@ -59,14 +60,33 @@ fn released_messages_enums_and_services_are_unchanged() {
     let released = file(include_bytes!("released-descriptor.bin"));
     let current = file(tidegate_proto::FILE_DESCRIPTOR_SET);
     assert!(!released.message_type.is_empty());
-    for message in &released.message_type {
-        assert!(current.message_type.contains(message), "{}", message.name());
+    for old in &released.message_type {
+        let mut all = current.message_type.iter();
+        let new = all.find(|it| it.name == old.name).expect(old.name());
+        for field in &old.field {
+            let same = new.field.iter().find(|it| it.number == field.number);
+            let form = |it: &FieldDescriptorProto| (it.r#type, it.type_name.clone(), it.label);
+            assert_eq!(same.map(form), Some(form(field)), "{}", field.name());
+        }
+        assert_values_stay(&old.enum_type, &new.enum_type);
     }
-    for values in &released.enum_type {
-        assert!(current.enum_type.contains(values), "{}", values.name());
+    assert_values_stay(&released.enum_type, &current.enum_type);
+    for old in &released.service {
+        let mut all = current.service.iter();
+        let new = all.find(|it| it.name == old.name).expect(old.name());
+        for call in &old.method {
+            assert!(new.method.contains(call), "{}", call.name());
+        }
     }
-    for service in &released.service {
-        assert!(current.service.contains(service), "{}", service.name());
+}
+
+fn assert_values_stay(released: &[EnumDescriptorProto], current: &[EnumDescriptorProto]) {
+    for old in released {
+        let new = current.iter().find(|it| it.name == old.name);
+        for value in &old.value {
+            let stays = new.is_some_and(|it| it.value.contains(value));
+            assert!(stays, "{}", value.name());
+        }
     }
 }
 

@@ -12,11 +12,13 @@ use std::time::{Duration, Instant};
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::rt::TokioIo;
+use tidegate_engine::protocol::Protocol;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
 use tidegate_proto::peer::v1::{DescribeReply, DescribeRequest};
-use tidegate_proto::{MESSAGE_BYTES_MAX, PROTOCOL_METADATA, PROTOCOL_VERSION};
+use tidegate_proto::{MESSAGE_BYTES_MAX, PROTOCOL_METADATA};
 use tokio::net::TcpStream;
 use tonic::codegen::http::Uri;
+use tonic::metadata::MetadataMap;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Response};
 use tower::{Service, ServiceExt, service_fn};
@@ -33,20 +35,17 @@ pub(crate) const BASE_BACKUP_METADATA: &str = "tidegate-base-backup";
 /// Metadata of a Describe request: see [`note_feed_used`].
 pub(crate) const FEED_METADATA: &str = "tidegate-feed";
 
-/// Metadata of Follow. In the request: this release can hold named databases. In the response: the cluster has them.
+/// Metadata of the response to Follow: the cluster has named databases.
 pub(crate) const DATABASES_METADATA: &str = "tidegate-databases";
 /// Metadata of the response to Follow, for a named database: the epoch of the primary.
 pub(crate) const EPOCH_METADATA: &str = "tidegate-epoch";
 
 /// Metadata of a Follow request: this replica takes [offers](tidegate_engine::overlap).
 pub(crate) const OVERLAP_METADATA: &str = "tidegate-overlap";
-/// The follower of a named database asks for this interval of heartbeats, in milliseconds. Releases up to 0.3.0 ignore it.
-pub(crate) const HEARTBEAT_METADATA: &str = "tidegate-heartbeat-ms";
 /// Metadata of Follow. The request asks for a quiet stream, which has no heartbeats, and the response grants it.
-/// Releases up to 0.4.0 ignore it.
 pub(crate) const QUIET_METADATA: &str = "tidegate-quiet";
 
-/// A peer address with this path, and an id behind it, is that of a named database. Earlier releases serve nothing there.
+/// A peer address with this path, and an id behind it, is that of a named database.
 pub const DATABASES_PATH: &str = "/databases/";
 
 /// Bytes that one stream may have under way before the receiver must take some.
@@ -203,14 +202,14 @@ impl Line {
     }
 }
 
-/// The name of the base backup that a node's archive builds on. `None` when it has none, or is of an earlier release.
+/// The name of the base backup that a node's archive builds on. `None` when it has none.
 pub async fn base_backup(url: &str, asking: &str, settings: &Settings) -> Result<Option<String>> {
     let reply = reply(url, &Asking::named(asking), settings).await?;
     let name = reply.metadata().get(BASE_BACKUP_METADATA);
     Ok(name.and_then(|name| name.to_str().ok()).map(str::to_owned))
 }
 
-/// Tells a node that this one's change feed has subscribers, which may resume there. Earlier releases ignore it.
+/// Tells a node that this one's change feed has subscribers, which may resume there.
 pub async fn note_feed_used(url: &str, asking: &str, settings: &Settings) -> Result<()> {
     let mut request = request(Asking::named(asking).encode());
     let used = tonic::metadata::MetadataValue::from_static("used");
@@ -240,21 +239,18 @@ async fn send_on(
     Ok(reply.map_err(|_| Error::network(format!("{url} did not answer in time")))??)
 }
 
-/// Adds [`DATABASES_METADATA`].
-pub(crate) fn name_databases(metadata: &mut tonic::metadata::MetadataMap) {
-    metadata.insert(
-        DATABASES_METADATA,
-        tonic::metadata::MetadataValue::from_static("1"),
-    );
-}
-
 /// A request with the metadata that every call carries.
 pub fn request<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
-    let version = PROTOCOL_VERSION.to_string();
-    let version = version.parse().expect("a number is valid metadata");
-    request.metadata_mut().insert(PROTOCOL_METADATA, version);
+    let own = Protocol::CURRENT.get().into();
+    request.metadata_mut().insert(PROTOCOL_METADATA, own);
     request
+}
+
+/// Returns the protocol that the sender of a call or a response has announced.
+pub(crate) fn announced(metadata: &MetadataMap) -> Option<Protocol> {
+    let number = metadata.get(PROTOCOL_METADATA)?.to_str().ok()?;
+    number.parse().ok().map(Protocol::new)
 }
 
 #[cfg(test)]

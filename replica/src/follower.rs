@@ -23,7 +23,6 @@ use std::time::Instant;
 
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::{Applier, Engine, Error as EngineError, Seq};
-use tidegate_proto::PROTOCOL_VERSION;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -478,7 +477,6 @@ impl Follower {
         self.draft.applied = applied;
         self.draft.received = applied;
         Ok(Hello {
-            protocol_version: PROTOCOL_VERSION,
             node: self.config.node.clone(),
             boot: self.config.boot,
             standing,

@@ -15,7 +15,7 @@
 //! | [`sessions`] | client sessions forwarded to the primary |
 //! | [`wire`], [`parts`], [`dial`], `channels`, [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
 //! | `condition`, `lineage` | what a damaged copy tells its peers, and what identifies it when it cannot be read |
-//! | `earlier_releases` | the only place that reads the messages of peers, for those that send no reasons |
+//! | `previous_release` | what is sent or read only for peers of 0.5.0 |
 //! | [`intake`], [`lag`], [`backoff`], [`promise`] | stream validation, lag, retry delays and epoch fencing |
 //!
 //! Limits and intervals are in [`settings`]. Membership, leases, HTTP and configuration files belong to other crates.
@@ -29,8 +29,6 @@ pub mod blocking;
 pub mod channels;
 mod condition;
 pub mod dial;
-#[doc(hidden)]
-pub mod earlier_releases;
 pub mod error;
 pub mod follower;
 pub mod history;
@@ -42,6 +40,8 @@ pub mod lineage;
 pub mod link;
 mod locks;
 pub mod parts;
+#[doc(hidden)]
+pub mod previous_release;
 pub mod promise;
 pub mod proof;
 pub mod resolver;

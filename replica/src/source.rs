@@ -23,6 +23,8 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::exits::Purpose;
+use tidegate_engine::log::meta;
+use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{
     Batch, BatchLimits, Engine, Error as EngineError, FinalsKnown, Head, ReadView, Seq, clock,
 };
@@ -33,6 +35,7 @@ use tonic::Status;
 
 use crate::error::{Error, Result};
 use crate::history::SnapshotReason;
+use crate::ids::NodeId;
 use crate::locks::lock;
 use crate::proof::asking::Question;
 use crate::settings::Settings;
@@ -95,6 +98,8 @@ pub struct Source<'a> {
     offering: Option<Offering>,
     bookmark: Option<Bookmark>,
     keeping: Option<Keeping>,
+    /// This is the name and the protocol of a follower that runs an earlier release.
+    older: Option<(NodeId, Protocol)>,
 }
 
 enum Event {
@@ -105,6 +110,14 @@ enum Event {
     Command(Command),
     Timer,
     Closed,
+}
+
+/// Tells a follower that the database needs a later protocol than its own.
+fn needs_later(needed: Protocol) -> String {
+    let release = needed.release();
+    format!(
+        "the database has stored forms of release {release}, which your version would misread; upgrade"
+    )
 }
 
 impl<'a> Source<'a> {
@@ -136,6 +149,7 @@ impl<'a> Source<'a> {
             offering: None,
             bookmark: None,
             keeping: None,
+            older: None,
         }
     }
 
@@ -298,6 +312,7 @@ impl<'a> Source<'a> {
             return Ok(false);
         };
         let (batches, question) = self.read(connection, head, due.step)?;
+        self.check_protocol(connection)?;
         for dated in batches {
             self.send_committed(&dated, 0)?;
         }
@@ -309,6 +324,19 @@ impl<'a> Source<'a> {
         let asked = message.map(|message| self.send(message)).transpose()?;
         self.account.lock().publish(None);
         Ok(asked.is_some())
+    }
+
+    /// Ends the stream of a follower that has turned out to be too old, or would misread what was just read for it. The
+    /// primary does not know the followers of a replica, so it may have begun to store new forms nevertheless.
+    fn check_protocol(&self, connection: &mut Connection) -> Result<()> {
+        let Some((node, protocol)) = &self.older else {
+            return Ok(());
+        };
+        let _pass = self.engine.store().gate().enter();
+        let needed = meta::needed_protocol(connection)?;
+        let refusal = self.engine.members().refusal(node.as_str());
+        let refusal = refusal.or_else(|| (*protocol < needed).then(|| needs_later(needed)));
+        refusal.map_or(Ok(()), |why| Err(Error::network(why)))
     }
 
     /// The batches that follow what was sent, and the step of a pass that belongs behind them.

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
-use tidegate_replica::earlier_releases;
+use tidegate_replica::previous_release;
 
 use super::address::{Address, CLIENT_DEFAULT};
 use super::{Exit, Failure, Output, roles};
@@ -91,7 +91,7 @@ fn awaits_decision(control: &Value) -> bool {
     let in_words = || {
         control["joining"]
             .as_str()
-            .is_some_and(earlier_releases::awaits_decision)
+            .is_some_and(previous_release::awaits_decision)
     };
     control["awaits_decision"]
         .as_bool()

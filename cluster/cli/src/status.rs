@@ -282,7 +282,6 @@ fn versions(status: &Value) -> String {
     format!("versions: {}", each.collect::<Vec<_>>().join(", "))
 }
 
-/// Releases up to 0.4.0 do not report this.
 fn oldest_release(oldest: &Value) -> Option<String> {
     let version = oldest["version"].as_str()?;
     let mut line = format!("oldest release that can open the data: {version}");

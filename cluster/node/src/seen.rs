@@ -87,6 +87,12 @@ impl Sighting {
         self.error.is_none() && self.heard.is_some_and(fresh)
     }
 
+    /// Returns why this node does not work with it, if its release is too old.
+    pub fn refusal(&self) -> Option<String> {
+        let peer = self.described.as_ref()?;
+        peer.protocol.refusal(peer.node.as_str())
+    }
+
     /// It has said what its database holds, or that it has none.
     pub fn is_known(&self) -> bool {
         self.described.as_ref().is_some_and(|peer| peer.is_open)

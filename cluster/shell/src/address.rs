@@ -367,7 +367,7 @@ impl Node {
 /// A node's answer to a call of the admin API that it does not have, with the cause as its message.
 fn of_older_node(text: &str) -> Option<String> {
     let mut told: Value = serde_json::from_str(text).ok()?;
-    let call = tidegate_replica::earlier_releases::unknown_call(told["message"].as_str()?)?;
+    let call = tidegate_replica::previous_release::unknown_call(told["message"].as_str()?)?;
     let (_, path) = call.split_once(' ')?;
     let message = path.starts_with("/admin/v1/").then(|| {
         format!("the node runs an older version of Tidegate than this command, and lacks {call}: upgrade the node")

@@ -26,6 +26,7 @@ use serde_json::{Value, json};
 use tidegate_databases::tally::Figures;
 use tidegate_databases::{Database, Name};
 use tidegate_engine::damage::{Damage, Kind};
+use tidegate_engine::protocol::Protocol;
 use tidegate_front::routes::Mount;
 use tidegate_node::deadlines;
 use tokio::sync::Notify;
@@ -212,6 +213,10 @@ impl Health {
         let node = self.metrics.all_databases();
         if let Some(oldest) = node.and_then(|it| oldest_release::json(it, scope)) {
             body["oldest_release"] = oldest;
+        }
+        if let Some(node) = node {
+            let lowest = node.parts().mount.options().members.lowest();
+            body["protocol"] = json!({"own": Protocol::CURRENT.get(), "lowest": lowest.get()});
         }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body

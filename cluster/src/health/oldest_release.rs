@@ -6,61 +6,51 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate_databases::{DEFAULT, Databases, Id};
-use tidegate_engine::oldest_release::Need;
+use tidegate_engine::protocol::Protocol;
 use tokio_util::sync::CancellationToken;
 
 use super::databases::name_within;
 use crate::auth::Scope;
 
 const PERIOD: Duration = Duration::from_secs(1);
+const REASON: &str = "stored forms that earlier releases would misread";
 
-/// Returns the highest need, with the named database that has it. It is unknown while `default` is closed.
-fn highest(node: &Databases) -> Option<(Need, Option<Id>)> {
-    let own = node.parts().frontend.engine.get()?.need();
-    let named = node.need().filter(|(need, _)| *need > own);
-    Some(named.map_or((own, None), |(need, id)| (need, Some(id))))
+/// Returns the highest needed protocol, with the named database that needs it. It is unknown while `default` is closed.
+fn highest(node: &Databases) -> Option<(Protocol, Option<Id>)> {
+    let own = node.parts().frontend.engine.get()?.needed_protocol();
+    let named = node.needed_protocol().filter(|(needed, _)| *needed > own);
+    Some(named.map_or((own, None), |(needed, id)| (needed, Some(id))))
 }
 
 /// Returns the field `oldest_release` of a status.
 pub(super) fn json(node: &Databases, scope: &Scope) -> Option<Value> {
-    let (need, id) = highest(node)?;
+    let (needed, id) = highest(node)?;
     Some(json!({
-        "version": need.release(),
-        "reason": need.reason(),
+        "version": needed.release(),
+        "reason": (needed > Protocol::FLOOR).then_some(REASON),
         "database": id.and_then(|id| name_within(node, scope, id)),
     }))
 }
 
-/// Logs the release at startup and whenever it rises, be it by a statement, by replication or by an import.
+/// Logs a release above the floor at startup and whenever it rises, be it by a statement, by replication or by an import.
 pub(crate) async fn log(
     node: Arc<Databases>,
     stopping: CancellationToken,
 ) -> Result<(), Infallible> {
-    let mut known: Option<Need> = None;
+    let mut known = Protocol::FLOOR;
     while !stopping.is_cancelled() {
-        if let Some((need, id)) = highest(&node) {
-            let is_raised = |it: Need| need > it && need.release() != it.release();
-            if known.replace(need.clone()).is_none_or(is_raised) {
-                tell(&need, &id.map_or(DEFAULT.to_owned(), |id| node.label(id)));
-            }
+        if let Some((needed, id)) = highest(&node)
+            && std::mem::replace(&mut known, needed) < needed
+        {
+            let release = needed.release();
+            tracing::info!(
+                database = id.map_or(DEFAULT.to_owned(), |id| node.label(id)),
+                "the oldest release that can open the data is {release}, because of {REASON}"
+            );
         }
         tokio::time::timeout(PERIOD, stopping.cancelled())
             .await
             .ok();
     }
     Ok(())
-}
-
-fn tell(need: &Need, database: &str) {
-    let reason = match need {
-        Need::Duty(Some(subject)) => Some(subject.as_str()),
-        _ => need.reason(),
-    };
-    if let Some(reason) = reason {
-        let release = need.release();
-        tracing::info!(
-            database,
-            "the oldest release that can open the data is {release}, because of {reason}"
-        );
-    }
 }

@@ -114,7 +114,7 @@ async fn wait_rebuilt(node: &mut Node) -> Result<()> {
 async fn check_gives_no_snapshot(node: &Node) -> Result<()> {
     let mut peer = dial::dial(&node.options().peer_url(), &Settings::default()).await?;
     let request = dial::request(SnapshotRequest {
-        protocol_version: tidegate_proto::PROTOCOL_VERSION,
+        protocol_version: tidegate_replica::previous_release::PROTOCOL_VERSION,
         cluster_id: String::new(),
         node_id: "n3".to_owned(),
     });

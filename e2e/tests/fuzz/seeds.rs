@@ -288,7 +288,6 @@ fn hello(source: u8, openings: usize, seq: u64) -> Vec<u8> {
 
 fn said(openings: usize, seq: u64) -> Hello {
     Hello {
-        protocol_version: 1,
         node: NodeId::new("n2").expect("a name"),
         boot: BootId::new([9; 16]),
         standing: Standing {

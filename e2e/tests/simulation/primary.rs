@@ -9,7 +9,6 @@ use std::time::Instant;
 
 use tidegate_e2e::rng::Rng;
 use tidegate_engine::{FinalsKnown, Seq, Slot, SlotState};
-use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_replica::history::{Admission, Refusal, SnapshotReason, admit};
 use tidegate_replica::ids::{BootId, NodeId};
@@ -211,10 +210,9 @@ impl Primary {
         let standing = self.disk.standing();
         let facts = self.disk.facts(true);
         let is_itself = self.run.as_ref().is_some_and(|run| run.boot == hello.boot);
-        let verdict = match hello.protocol_version == PROTOCOL_VERSION {
-            _ if is_itself => Admission::Refused(Refusal::Itself),
-            true => admit(&standing, facts, &hello.standing),
-            false => Admission::Refused(Refusal::Protocol),
+        let verdict = match is_itself {
+            true => Admission::Refused(Refusal::Itself),
+            false => admit(&standing, facts, &hello.standing),
         };
         let greeting = match verdict {
             Admission::Accepted => self.accept(number, hello, now),
@@ -247,10 +245,7 @@ impl Primary {
             .followers
             .save_with(&hello.node, |slots| store(disk, slots));
         let mut feeding = Feeding::new(self.settings, applied, now);
-        // Every third stream is that of a released version.
-        if !number.is_multiple_of(3) {
-            feeding.pipeline();
-        }
+        feeding.pipeline();
         let feed = Feed {
             node: hello.node.clone(),
             boot: hello.boot,

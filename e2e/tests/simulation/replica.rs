@@ -8,7 +8,6 @@ use std::time::Instant;
 
 use tidegate_e2e::rng::Rng;
 use tidegate_engine::{Seq, Spool};
-use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_replica::error::Error;
 use tidegate_replica::follower::following::Following;
@@ -158,7 +157,6 @@ impl Replica {
         }
         run.events.clear();
         let hello = Hello {
-            protocol_version: PROTOCOL_VERSION,
             node: self.node.clone(),
             boot: run.boot,
             standing: self.disk.standing(),

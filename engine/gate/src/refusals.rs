@@ -193,9 +193,9 @@ pub(crate) const MYSQL_DUTY: Refusal = Refusal {
 
 pub(crate) const OLDER_MEMBER: Refusal = Refusal {
     reason: "older_member",
-    what: "the first schema object of a kind that an earlier version lacks, while a replica may run that version",
-    why: "the replica runs a version without this feature, or has not connected since it was upgraded",
-    instead: "upgrade and start it, or remove it with `tidegate forget`",
+    what: "a form that the previous release would misread, while a member may run that release",
+    why: "the member runs a version without this feature, or has not answered since this node started",
+    instead: "upgrade and start it, or remove it from the cluster",
 };
 
 pub(crate) const VIRTUAL_TABLE: Refusal = Refusal {

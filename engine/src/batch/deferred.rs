@@ -49,7 +49,7 @@ impl Deferred {
             true => texts::run(connection, &stand_in(sql)?)?,
             false => texts::run(connection, sql)?,
         }
-        crate::log::meta::note_mysql_duty(connection, sql)?;
+        crate::log::meta::note_marker(connection, sql)?;
         for mut index in take(connection)? {
             if creates || met.iter().any(|it| it.name == index.name) {
                 index.sql = original(&index.sql)?;

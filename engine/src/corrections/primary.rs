@@ -1,14 +1,11 @@
-//! A primary takes the step when no replica of an earlier release is left.
+//! A primary takes the step in one transaction.
 
 use super::{Corrected, correct};
 use crate::adapter::Connection;
 use crate::engine::Engine;
 use crate::error::Result;
 use crate::log::logged::{self, Ledger};
-use crate::log::meta::Level;
-use crate::statement_gate::unsupported_by;
 use crate::threads::commit::{CommitFailure, commit};
-use crate::threads::members;
 use crate::threads::shared::Shared;
 
 impl Engine {
@@ -19,14 +16,8 @@ impl Engine {
         Ok(self.store().kept_reader()?.newest_held_functions())
     }
 
-    /// The replicas of this node that may lack the corrected functions. Blocks.
-    pub fn uncorrected_members(&self) -> Result<Vec<String>> {
-        let _pass = self.store().gate().enter();
-        members::below(&mut self.store().reader()?, Level::CorrectedFunctions)
-    }
-
     /// On a primary: ends the holding of functions, and rebuilds the indexes that this changes. Writes wait meanwhile.
-    /// It is refused while there are [`Self::uncorrected_members`]. Blocks.
+    /// Blocks.
     pub fn correct_functions(&self) -> Result<Corrected> {
         self.with_own_connection(in_transaction)
     }
@@ -55,10 +46,6 @@ fn in_transaction(connection: &mut Connection, shared: &Shared) -> Result<Correc
     let ledger = Ledger::begin(connection)?;
     if connection.held_functions().is_empty() {
         return Ok(Corrected::default());
-    }
-    let older = members::below(connection, Level::CorrectedFunctions)?;
-    if !older.is_empty() {
-        return Err(unsupported_by("corrected functions in indexes", &older));
     }
     let corrected = correct(connection, run_logged)?;
     commit(connection, ledger, shared).map_err(CommitFailure::into_error)?;

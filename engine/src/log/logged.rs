@@ -207,7 +207,7 @@ pub fn run_ddl(connection: &mut Connection, sql: &str) -> Result<bool> {
         return Ok(false);
     }
     change.note(connection)?;
-    super::meta::note_mysql_duty(connection, sql)?;
+    super::meta::note_marker(connection, sql)?;
     if effect == DdlEffect::Trigger {
         tick(connection)?;
     } else {

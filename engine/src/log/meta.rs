@@ -17,14 +17,8 @@ use crate::adapter::{Connection, Reads};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::names;
+use crate::protocol::Protocol;
 use crate::value::Value;
-
-/// The format of a `default` that has named databases beside it. Its tables are those of format 1.
-const FORMAT_WITH_DATABASES: i64 = 2;
-/// The format of a database that has had a duty of the MySQL listener (ADR 390). Its tables are the same.
-pub(crate) const FORMAT_WITH_DUTIES: i64 = 3;
-/// The format of a database of which both are true.
-pub(crate) const FORMAT_WITH_BOTH: i64 = 4;
 
 pub(crate) const FORMAT: &str = "format";
 const CLUSTER_ID: &str = "cluster_id";
@@ -35,25 +29,55 @@ const RESTORED_FROM: &str = "restored_from";
 const DEFAULTS_FILLED: &str = "defaults_filled";
 const INDEXES_CHECKED: &str = "indexes_checked";
 /// With the name of a replica behind it.
-const UPGRADED: &str = "upgraded:";
-/// The same.
 const FINGERPRINT: &str = "fingerprint:";
 const WEIGHTS: &str = "weights";
 /// With the name of an index behind it.
 const COLLIDING: &str = "colliding:";
 
-/// What a replica's release can apply and serve. Each level includes those before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum Level {
-    /// Version 0.1.0, or a replica that has not connected.
-    First = 0,
-    /// The schema features of version 0.2.0.
-    SchemaFeatures = 1,
-    /// The corrected functions of version 0.3.0, and its cleared tables.
-    CorrectedFunctions = 2,
-    /// MySQL's stored programs, and the other duties of its listener.
-    MysqlDuties = 3,
+/// What the row `format` says. A release opens no database whose number it does not know.
+///
+/// The number is 1, plus 1 with named databases, plus 2 with duties, plus 100 times a needed protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Format {
+    /// This is a `default` that has named databases beside it.
+    has_databases: bool,
+    /// The database has had a duty of the MySQL listener (ADR 390).
+    has_duties: bool,
+    /// Releases before this protocol would misread the database.
+    pub needs: Protocol,
+}
+
+impl Format {
+    /// No database needs an earlier protocol, because those did not mark it.
+    const UNMARKED: Protocol = Protocol::V5;
+
+    /// Returns `None` for a number that this release does not know.
+    pub(crate) fn parse(number: i64) -> Option<Self> {
+        let (flags, needs) = (number % 100 - 1, u32::try_from(number / 100).ok()?);
+        let needs = Protocol::new(needs).max(Self::UNMARKED);
+        ((0..4).contains(&flags) && needs <= Protocol::CURRENT).then_some(Self {
+            has_databases: flags & 1 != 0,
+            has_duties: flags & 2 != 0,
+            needs,
+        })
+    }
+
+    fn read(source: &mut impl Reads) -> Result<Self> {
+        let number = read(source, FORMAT)?.and_then(|it| it.as_integer());
+        let unknown = || Error::Format(format!("the internal tables have format {number:?}"));
+        number.and_then(Self::parse).ok_or_else(unknown)
+    }
+
+    fn change(connection: &mut Connection, change: impl FnOnce(&mut Self)) -> Result<()> {
+        let mut format = Self::read(connection)?;
+        change(&mut format);
+        let needs = match format.needs > Self::UNMARKED {
+            true => i64::from(format.needs.get()),
+            false => 0,
+        };
+        let flags = i64::from(format.has_databases) + 2 * i64::from(format.has_duties);
+        write(connection, FORMAT, &Value::Integer(1 + flags + 100 * needs))
+    }
 }
 
 /// A cluster's identity: made once, at the first opening of its history.
@@ -130,43 +154,37 @@ pub fn set_cluster_id(connection: &mut Connection, id: ClusterId) -> Result<()> 
 
 /// Whether this is the `default` of a cluster with named databases.
 pub fn has_databases(source: &mut impl Reads) -> Result<bool> {
-    Ok(matches!(
-        read(source, FORMAT)?,
-        Some(Value::Integer(FORMAT_WITH_DATABASES | FORMAT_WITH_BOTH))
-    ))
+    Ok(Format::read(source)?.has_databases)
 }
 
 /// Notes it, inside the caller's transaction.
 pub fn set_has_databases(connection: &mut Connection, has: bool) -> Result<()> {
-    let has_duties = has_mysql_duties(connection)?;
-    set_format(connection, has, has_duties)
+    Format::change(connection, |it| it.has_databases = has)
 }
 
-/// Whether this database needs a release of [`Level::MysqlDuties`].
+/// Returns whether this database has had a duty of the MySQL listener.
 pub fn has_mysql_duties(source: &mut impl Reads) -> Result<bool> {
-    Ok(matches!(
-        read(source, FORMAT)?,
-        Some(Value::Integer(FORMAT_WITH_DUTIES | FORMAT_WITH_BOTH))
-    ))
+    Ok(Format::read(source)?.has_duties)
 }
 
-/// Notes it for good if this schema statement creates the marker of a duty, inside the caller's transaction.
-pub(crate) fn note_mysql_duty(connection: &mut Connection, sql: &str) -> Result<()> {
-    if tidegate_sql::duties::Marker::of_sql(sql).is_none() {
-        return Ok(());
+/// Returns the protocol that a node needs to hold this database.
+pub fn needed_protocol(source: &mut impl Reads) -> Result<Protocol> {
+    Ok(Format::read(source)?.needs.max(Protocol::FLOOR))
+}
+
+/// Notes for good that this schema statement marks a duty or a protocol, if it does, inside the caller's transaction.
+pub(crate) fn note_marker(connection: &mut Connection, sql: &str) -> Result<()> {
+    match Protocol::marked_by(sql) {
+        Some(needs) if needs > Protocol::CURRENT => Err(Error::Format(format!(
+            "the data needs release {} or a later one",
+            needs.release()
+        ))),
+        Some(needs) => Format::change(connection, |it| it.needs = it.needs.max(needs)),
+        None if tidegate_sql::duties::Marker::of_sql(sql).is_some() => {
+            Format::change(connection, |it| it.has_duties = true)
+        }
+        None => Ok(()),
     }
-    let with_databases = has_databases(connection)?;
-    set_format(connection, with_databases, true)
-}
-
-fn set_format(connection: &mut Connection, with_databases: bool, with_duties: bool) -> Result<()> {
-    let format = match (with_databases, with_duties) {
-        (false, false) => 1,
-        (true, false) => FORMAT_WITH_DATABASES,
-        (false, true) => FORMAT_WITH_DUTIES,
-        (true, true) => FORMAT_WITH_BOTH,
-    };
-    write(connection, FORMAT, &Value::Integer(format))
 }
 
 /// The floor of this copy's log.
@@ -297,38 +315,6 @@ pub fn set_fingerprint(
     }
 }
 
-/// The level of a replica the last time that it connected.
-pub fn level(source: &mut impl Reads, node: &str) -> Result<Level> {
-    Ok(match read(source, &format!("{UPGRADED}{node}"))? {
-        None => Level::First,
-        Some(Value::Integer(3..)) => Level::MysqlDuties,
-        Some(Value::Integer(2)) => Level::CorrectedFunctions,
-        Some(_) => Level::SchemaFeatures,
-    })
-}
-
-/// Notes it.
-pub fn set_level(connection: &mut Connection, node: &str, level: Level) -> Result<()> {
-    let key = format!("{UPGRADED}{node}");
-    match level {
-        Level::First => remove(connection, &key),
-        level => write(connection, &key, &Value::Integer(level as i64)),
-    }
-}
-
-/// True when this replica supported the schema features of version 0.2.0 the last time that it connected.
-pub fn is_upgraded(source: &mut impl Reads, node: &str) -> Result<bool> {
-    Ok(level(source, node)? > Level::First)
-}
-
-/// Notes whether it does.
-pub fn set_upgraded(connection: &mut Connection, node: &str, is_upgraded: bool) -> Result<()> {
-    match is_upgraded {
-        true => set_level(connection, node, Level::SchemaFeatures),
-        false => set_level(connection, node, Level::First),
-    }
-}
-
 pub(crate) fn fill_random(bytes: &mut [u8]) -> Result<()> {
     getrandom::fill(bytes).map_err(|e| Error::Io(format!("cannot generate random bytes: {e}")))
 }
@@ -371,6 +357,14 @@ fn write(connection: &mut Connection, key: &str, value: &Value) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_format_is_known_up_to_the_current_protocol() {
+        let needs = |number| Format::parse(number).map(|it| it.needs.get());
+        assert_eq!([1, 4, 601, 604].map(needs), [5, 5, 6, 6].map(Some));
+        let later = 100 * i64::from(Protocol::CURRENT.get() + 1) + 1;
+        assert_eq!([-1, 0, 5, 600, 605, later].map(needs), [None; 6]);
+    }
 
     #[test]
     fn a_cluster_id_survives_its_text() {

@@ -15,7 +15,6 @@
 use crate::adapter::{Connection, Reads};
 use crate::change::Seq;
 use crate::error::{Error, Result};
-use crate::log::meta;
 use crate::names;
 
 /// Slots of one node. Who asks for one more is told to wait.
@@ -87,10 +86,7 @@ pub fn store(connection: &mut Connection, slots: &[Slot]) -> Result<()> {
 
 /// Takes the slot of a node that will not come back. False if it had none.
 pub fn remove(connection: &mut Connection, node: &str) -> Result<bool> {
-    connection.in_transaction(|connection| {
-        meta::set_upgraded(connection, node, false)?;
-        Ok(delete(connection, node)? > 0)
-    })
+    connection.in_transaction(|connection| Ok(delete(connection, node)? > 0))
 }
 
 /// Stores slots inside the caller's transaction.

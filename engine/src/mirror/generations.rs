@@ -10,7 +10,6 @@ use crate::log::logged::{self, Ledger};
 use crate::log::meta;
 use crate::log::openings::{self, EPOCHS_APART};
 use crate::threads::commit::{CommitFailure, commit};
-use crate::threads::members;
 use crate::value::Value;
 
 /// Numbers that one lost epoch may have used, and the most epochs that are allowed for.
@@ -39,7 +38,6 @@ impl Engine {
             connection.execute("BEGIN IMMEDIATE", &[])?;
             let mut ledger = Ledger::begin(connection)?;
             if !table_exists(connection, TABLE)? {
-                members::check(connection, "embedded replicas")?;
                 let columns = "id INTEGER PRIMARY KEY, owner TEXT, lineage TEXT, epoch INTEGER, oldest INTEGER, newest INTEGER";
                 logged::run_ddl(connection, &format!("CREATE TABLE {TABLE} ({columns})"))?;
             }

@@ -15,8 +15,6 @@ use crate::statement_gate::search::{SearchTable, WORDS_PREFIX, words_declaration
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Making {
     Nothing,
-    /// Those of release 0.2.0, with words in small letters.
-    Unstamped,
     /// Those of this build.
     Stamped,
     /// The same, also in the place of those of release 0.2.0.
@@ -73,7 +71,6 @@ impl Changes {
                 .to_ascii_lowercase();
             let stamp = match making {
                 Making::Nothing => break,
-                Making::Unstamped => String::new(),
                 Making::Stamped | Making::Renewed => format!("_{}_{mark}", forms::fingerprint()),
             };
             let mut names = numbers

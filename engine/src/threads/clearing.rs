@@ -12,11 +12,9 @@ use crate::adapter::Connection;
 use crate::ddl::parse_one;
 use crate::error::Result;
 use crate::log::logged::{self, CLEARED, CLEARED_ROWS_MIN, Ledger};
-use crate::log::meta::Level;
 use crate::names;
 use crate::statement_gate::{Kind, SchemaFacts, SessionValues, Verb};
 use crate::threads::known::Known;
-use crate::threads::members;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::write::{self, Gate};
 
@@ -34,7 +32,6 @@ pub(super) fn run(
     let (known, facts) = (&*statement.inspected, gate.facts.of_gate());
     if let Some(table) = known.emptied.get_or_init(|| emptied(known, facts))
         && is_large(connection, table)?
-        && members::below(connection, Level::CorrectedFunctions)?.is_empty()
     {
         known.outline.check_duties(statement.cancel.is_translated)?;
         let outcome = clear(connection, table, statement, limits);

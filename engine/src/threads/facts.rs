@@ -5,10 +5,10 @@
 //! of the statements inspected under them, so that a statement sent again is not parsed
 //! again. When the schema changes, both are replaced together.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
-use tidegate_sql::duties::Marker;
 use tidegate_sql::hints::Hint;
 use tidegate_sql::shared_map::SharedMap;
 use tokio::sync::watch;
@@ -18,7 +18,7 @@ use crate::budget::PlanShare;
 use crate::error::{Error, Result};
 use crate::log::meta;
 use crate::opaque::Opaque;
-use crate::schema::texts;
+use crate::protocol::Protocol;
 use crate::statement_gate::alike::Alike;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::access::Catalog;
@@ -61,7 +61,7 @@ impl Remembered {
 /// The facts of the newest committed schema.
 pub(crate) struct CurrentFacts {
     current: RwLock<Arc<Facts>>,
-    duty: OnceLock<Option<String>>,
+    needed_protocol: AtomicU32,
     /// This changes after `current` has.
     pub(crate) replaced: watch::Sender<()>,
 }
@@ -202,23 +202,22 @@ impl CurrentFacts {
         };
         let facts = Self {
             current: RwLock::new(Arc::new(first)),
-            duty: OnceLock::new(),
+            needed_protocol: AtomicU32::new(Protocol::FLOOR.get()),
             replaced: watch::Sender::default(),
         };
-        facts.note_duty(connection);
+        facts.note_protocol(connection);
         Ok(facts)
     }
 
-    /// This is set once the database has had a duty of the MySQL listener, with its subject unless that was dropped.
-    pub(crate) fn duty(&self) -> Option<&Option<String>> {
-        self.duty.get()
+    /// Returns the protocol that the database needs.
+    pub(crate) fn needed_protocol(&self) -> Protocol {
+        Protocol::new(self.needed_protocol.load(Ordering::Acquire))
     }
 
-    fn note_duty(&self, connection: &mut Connection) {
-        if self.duty().is_none() && meta::has_mysql_duties(connection).unwrap_or(false) {
-            let objects = texts::objects(connection, None).unwrap_or_default();
-            let marker = objects.iter().find_map(|it| Marker::of_sql(&it.sql));
-            self.duty.set(marker.map(|it| it.subject())).ok();
+    fn note_protocol(&self, connection: &mut Connection) {
+        if let Ok(needed) = meta::needed_protocol(connection) {
+            self.needed_protocol
+                .fetch_max(needed.get(), Ordering::AcqRel);
         }
     }
 
@@ -247,7 +246,7 @@ impl CurrentFacts {
             false => nearest.read_again(connection)?,
         });
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
-        self.note_duty(connection);
+        self.note_protocol(connection);
         self.replaced.send_replace(());
         Ok(())
     }

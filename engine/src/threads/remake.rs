@@ -11,7 +11,6 @@ use crate::schema::{exact_indexes, parse_one};
 use crate::statement_gate::{ExactIndex, Limits, TableFacts};
 use crate::stored_text::carried;
 use crate::threads::facts::Facts;
-use crate::threads::members;
 
 /// A table that is to be made again.
 pub(crate) struct Remake<'f> {
@@ -38,8 +37,8 @@ impl Remake<'_> {
         };
         let (create, others) = texts.split_first().ok_or_else(missing)?;
         let create = edit(create)?;
-        let stored = parse_one(&self.facts.inspect(&create, self.limits)?.sql)?;
-        members::check_statement(connection, self.facts.of_gate(), &stored)?;
+        // The gate refuses the new definition before anything is changed.
+        self.facts.inspect(&create, self.limits)?;
         let sequences = finals::read_sequences(connection)?;
         let (table, copy) = (
             names::quote(&self.table.name),

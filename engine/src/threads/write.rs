@@ -30,7 +30,6 @@ use crate::threads::generated;
 use crate::threads::key_order;
 use crate::threads::keys;
 use crate::threads::legacy_rename;
-use crate::threads::members;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::view_tables;
 
@@ -283,11 +282,10 @@ fn run_schema_statement(
     statement: &Statement,
 ) -> Result<()> {
     let (parsed, schema) = (ddl::parse_one(statement.sql())?, gate.facts.of_gate());
-    members::check_statement(connection, schema, &parsed)?;
     let run_own =
         |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
     let version = connection.schema_version()?;
-    members::with_corrected_functions(connection, &parsed, |connection| {
+    crate::corrections::with_corrected_functions(connection, &parsed, |connection| {
         view_tables::around(connection, (schema, &parsed), run_own, |connection| {
             connection.supervise(Interval::Usual);
             if let Some(exact) =

@@ -1,7 +1,5 @@
 //! Tables that are cleared at once, and writes that outgrow the page cache.
 
-use tidegate_engine::log::meta::{self, Level};
-use tidegate_engine::log::slots::{self, Slot, SlotState};
 use tidegate_engine::log::view::{ReadView, read_head};
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::testing::{Replica, differences};
@@ -161,33 +159,6 @@ async fn clearing_shares_a_group_with_statements_that_fail() {
     let changes = Vec::from_iter(outcomes.into_iter().map(|it| Some(it.ok()?.changes)));
     assert_eq!(changes, [Some(1), Some(1001), None, Some(1)]);
     assert_follows(&mut replica, &node);
-}
-
-#[tokio::test]
-async fn clearing_waits_for_replicas_of_earlier_releases() {
-    let (node, mut session) = filled(PLAIN).await;
-    for level in [
-        Level::First,
-        Level::SchemaFeatures,
-        Level::CorrectedFunctions,
-    ] {
-        let slot = Slot {
-            node: "n2".into(),
-            from: Seq::ZERO,
-            seen_ms: 0,
-            state: SlotState::Active,
-        };
-        let noted = node.engine.with_permit(move |connection| {
-            slots::store(connection, &[slot])?;
-            meta::set_level(connection, "n2", level)
-        });
-        noted.unwrap();
-        assert_eq!(
-            clears(&node, &mut session, DELETE).await,
-            level == Level::CorrectedFunctions
-        );
-        ok(&mut session, FILL).await;
-    }
 }
 
 #[tokio::test]

@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use tidegate_engine::{Error as EngineError, Seq, snapshot};
-use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tokio_util::sync::CancellationToken;
 
@@ -106,7 +105,7 @@ impl Follower {
         cluster: Option<ClusterId>,
     ) -> Result<snapshot::Checked> {
         let request = pb::SnapshotRequest {
-            protocol_version: PROTOCOL_VERSION,
+            protocol_version: crate::previous_release::PROTOCOL_VERSION,
             cluster_id: cluster.map_or_else(String::new, |id| id.to_string()),
             node_id: self.config.node.to_string(),
         };

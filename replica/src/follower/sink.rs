@@ -33,17 +33,16 @@ use crate::follower::following::Following;
 use crate::follower::state::Phase;
 use crate::follower::trunk::Seat;
 use crate::follower::{Follower, Request};
-use crate::history::{History, SnapshotReason, Standing};
-use crate::ids::Epoch;
+use crate::history::{History, Refusal, SnapshotReason, Standing};
+use crate::ids::{Epoch, NodeId};
 use crate::intake::{PartHead, Verdict as Judged};
+use crate::previous_release;
 use crate::proof::Verdict;
 use crate::proof::comparing::{Compared, Comparison};
 use crate::wire::{self, Accepted, FromSource, Hello, Refused, SourceClock};
 
 /// Messages that wait for the network. A source that takes none of them is gone.
 const OUTBOUND_MAX: usize = 256;
-/// A source of release 0.4.0 has no quiet streams, and is asked for this interval of heartbeats instead.
-const SLOW_HEARTBEAT_MS: u32 = 4_000;
 
 /// Why a stream ended.
 #[derive(Debug)]
@@ -74,6 +73,8 @@ pub struct Sink<'a> {
     heard: Instant,
     /// The source is of a version that does not say how old its words are.
     is_undated: bool,
+    /// This is the name of a source that announces no protocol.
+    unannounced: Option<NodeId>,
     /// The source's, when the stream began.
     epoch: Epoch,
     messages: Streaming<pb::SourceMessage>,
@@ -128,7 +129,7 @@ pub async fn open<'a>(
             None => dial::dial(&url, &settings).await?,
         };
         let mut request = dial::request(ReceiverStream::new(outgoing));
-        dial::name_databases(request.metadata_mut());
+        previous_release::name_databases(request.metadata_mut());
         if let Some(bookmark) = bookmark {
             bookmark.put(request.metadata_mut());
         }
@@ -140,7 +141,6 @@ pub async fn open<'a>(
         if seat.is_some() {
             let metadata = request.metadata_mut();
             metadata.insert(dial::QUIET_METADATA, 1.into());
-            metadata.insert(dial::HEARTBEAT_METADATA, SLOW_HEARTBEAT_MS.into());
         }
         let response = client.follow(request).await?;
         let granted = response.metadata().clone();
@@ -157,6 +157,8 @@ pub async fn open<'a>(
         .map_err(|_| Ended::Lost(Error::network(format!("{url} did not answer in time"))))?
         .map_err(Ended::Lost)?;
     let accepted = greeting_of(first)?;
+    let unannounced = (dial::announced(&granted).is_none()).then(|| accepted.node.clone());
+    check_release(engine, unannounced.as_ref())?;
     if granted.contains_key(dial::DATABASES_METADATA) {
         // Before anything is applied: from here on the node is not ready without them.
         let engine = engine.clone();
@@ -173,6 +175,7 @@ pub async fn open<'a>(
         opened,
         heard: Instant::now(),
         is_undated: false,
+        unannounced,
         epoch: epoch.map_or(accepted.history.epoch(), Epoch::new),
         follower,
         engine,
@@ -184,10 +187,7 @@ pub async fn open<'a>(
         has_resumed: false,
         pending: None,
         busy: Some(Instant::now()),
-        interval: match seat.is_some() && !is_quiet {
-            true => interval.min(Duration::from_millis(SLOW_HEARTBEAT_MS.into())),
-            false => settings.heartbeat_interval,
-        },
+        interval: settings.heartbeat_interval,
         ticked: None,
         silence_max: (!is_quiet).then(|| interval * settings.silent_intervals_max),
         basis: basis_of(&accepted.history),
@@ -196,6 +196,18 @@ pub async fn open<'a>(
         unconfirmed: None,
     };
     Ok((sink, accepted))
+}
+
+/// Refuses a source that is too old. If it announces no protocol, only its description tells, which may arrive later.
+fn check_release(engine: &Engine, unannounced: Option<&NodeId>) -> Result<(), Ended> {
+    match unannounced.and_then(|source| engine.members().refusal(source.as_str())) {
+        Some(text) => Err(Ended::Refused(Refused {
+            code: Refusal::Protocol,
+            text,
+            epoch: Epoch::default(),
+        })),
+        None => Ok(()),
+    }
 }
 
 fn basis_of(history: &History) -> u64 {
@@ -303,6 +315,7 @@ impl Sink<'_> {
         let lost = |error: Error| Ended::Lost(error);
         let message = message.map_err(|status| lost(status.into()))?;
         let message = message.ok_or_else(|| lost(Error::network("the source ended the stream")))?;
+        check_release(self.engine, self.unannounced.as_ref())?;
         self.heard = Instant::now();
         if self.is_undated {
             self.follower.heard(self.heard);

@@ -3,7 +3,7 @@
 use tidegate_engine::{Cause, Session};
 use tidegate_proto::peer::v1::{SessionCause, SessionReplyExtension};
 
-use crate::earlier_releases;
+use crate::previous_release;
 use crate::wire::Answer;
 
 const ON_THE_WIRE: [(Cause, SessionCause); 3] = [
@@ -28,7 +28,7 @@ pub(super) fn attach(
         let known = ON_THE_WIRE.iter().find(|(own, _)| Some(*own) == cause);
         reply.set_cause(known.map_or(SessionCause::Unspecified, |(_, sent)| *sent));
     } else {
-        earlier_releases::spell_out(cause, &failure.code, &mut failure.message);
+        previous_release::spell_out(cause, &failure.code, &mut failure.message);
     }
 }
 
@@ -37,12 +37,12 @@ pub(super) fn read(answer: &Answer, reply: &SessionReplyExtension) -> Option<Cau
     let (Answer::Failed(failure) | Answer::Results(_, Some(failure))) = answer else {
         return None;
     };
-    let guess = || earlier_releases::result_not_held(&failure.code, &failure.message);
+    let guess = || previous_release::result_not_held(&failure.code, &failure.message);
     if reply.result_not_held.unwrap_or_else(guess) {
         return Some(Cause::ResultNotHeld);
     }
     if reply.cause.is_none() {
-        return earlier_releases::cause_of(&failure.code, &failure.message);
+        return previous_release::cause_of(&failure.code, &failure.message);
     }
     let known = ON_THE_WIRE.iter().find(|(_, sent)| *sent == reply.cause());
     known.map(|(own, _)| *own)

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use prost::Message;
 use tidegate_engine::memory::{Reservation, cost_of_rows};
+use tidegate_engine::protocol::{Members, Protocol};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Cause, Rights};
 use tidegate_proto::PART_BYTES_MAX;
@@ -20,9 +21,9 @@ use tonic::{Code, Streaming};
 
 use super::causes;
 use crate::dial;
-use crate::earlier_releases::NOT_TAKEN;
 use crate::error::{Error, Result};
 use crate::parts::{self, Joiner};
+use crate::previous_release::{self, UNANNOUNCED};
 use crate::settings::Settings;
 use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall};
 
@@ -38,6 +39,9 @@ pub struct RemoteSession {
     joiner: Joiner,
     settings: Settings,
     generation: u64,
+    /// This is the name of the other side.
+    node: String,
+    protocol: Protocol,
     takes_batches: bool,
     keeps_to_rights: bool,
     rights: Rights,
@@ -116,6 +120,8 @@ impl RemoteSession {
         let replies = opened.await.map_err(|s| OpenError::Unreached(s.into()))?;
         let mut session = Self {
             requests,
+            node: String::new(),
+            protocol: dial::announced(replies.metadata()).unwrap_or(UNANNOUNCED),
             replies: replies.into_inner(),
             joiner: Joiner::new(settings.session_reply_bytes_max),
             settings: *settings,
@@ -137,8 +143,11 @@ impl RemoteSession {
             .answer
         {
             Answer::Opened {
-                batches, rights, ..
+                node,
+                batches,
+                rights,
             } => {
+                session.node = node;
                 session.takes_batches = batches;
                 session.keeps_to_rights = rights;
                 session.opened_extension = std::mem::take(&mut session.reply_extension);
@@ -150,6 +159,18 @@ impl RemoteSession {
                 Err(OpenError::Unreached(error))
             }
         }
+    }
+
+    /// Returns why the other side is too old to run a call, if it is.
+    pub fn refusal(&self, members: &Members) -> Option<String> {
+        let shown = previous_release::of_primary(self.protocol, &self.opened_extension);
+        let described = || members.refusal(&self.node).filter(|_| shown == UNANNOUNCED);
+        shown.refusal(&self.node).or_else(described)
+    }
+
+    /// Returns the protocol of the other side.
+    pub fn protocol(&self) -> Protocol {
+        self.protocol
     }
 
     /// The other side knows [`Call::Batch`]. Version 0.1.0 does not.
@@ -257,8 +278,7 @@ impl RemoteSession {
         self.memory = Reservation::default();
         loop {
             let message = self.replies.message().await.inspect_err(|status| {
-                self.was_dismissed =
-                    status.code() == Code::Aborted && status.message() == NOT_TAKEN;
+                self.was_dismissed = status.code() == Code::Aborted;
             })?;
             let message = message.ok_or_else(|| Error::network("the primary ended the session"))?;
             if let Some((whole, extension)) = self.joiner.push_extended(message)? {

@@ -12,6 +12,8 @@ use std::time::Duration;
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use tidegate_engine::protocol::{Members, Protocol};
+use tidegate_proto::PROTOCOL_METADATA;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::runtime::{Handle, Id};
@@ -61,6 +63,7 @@ pub(super) async fn serve<C>(
     incoming: impl Stream<Item = io::Result<C>>,
     routes: Routes,
     settings: Settings,
+    members: Members,
     place: Place,
     stop: CancellationToken,
 ) where
@@ -76,6 +79,7 @@ pub(super) async fn serve<C>(
         let calls = Calls {
             routes: routes.clone(),
             caller: link.connect_info(),
+            members: members.clone(),
             place: place.clone(),
             placed: placed.clone(),
         };
@@ -124,6 +128,7 @@ where
 struct Calls<I> {
     routes: Routes,
     caller: I,
+    members: Members,
     place: Place,
     placed: Placed,
 }
@@ -138,9 +143,15 @@ impl<I: Clone + Send + Sync + 'static> hyper::service::Service<hyper::Request<In
     fn call(&self, mut request: hyper::Request<Incoming>) -> Self::Future {
         *self.placed.lock() = (self.place)(request.uri().path());
         request.extensions_mut().insert(self.caller.clone());
+        request.extensions_mut().insert(self.members.clone());
         let (mut routes, request) = (self.routes.clone(), request.map(Body::new));
-        // A router is always ready.
-        Box::pin(async move { Service::call(&mut routes, request).await })
+        Box::pin(async move {
+            // A router is always ready.
+            let mut response = Service::call(&mut routes, request).await?;
+            let own = Protocol::CURRENT.get().into();
+            response.headers_mut().insert(PROTOCOL_METADATA, own);
+            Ok(response)
+        })
     }
 }
 

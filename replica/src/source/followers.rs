@@ -14,6 +14,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use tidegate_engine::Seq;
+use tidegate_engine::protocol::Protocol;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -48,6 +49,8 @@ const COMMANDS_MAX: usize = 4;
 pub struct FollowerStatus {
     /// Its number in a managed cluster, as it said with its newest stream; zero in a static one.
     pub member: u64,
+    /// Its newest stream has announced this protocol.
+    pub protocol: Protocol,
     /// A stream is open.
     pub connected: bool,
     /// Streams it has opened since this process started.
@@ -128,8 +131,6 @@ pub struct Followers {
     pub(crate) sessions: TaskTracker,
     /// Those take no more calls.
     pub(crate) dismissed: CancellationToken,
-    /// Shared with each stream of a release that cannot hold named databases.
-    pub(crate) earlier_streams: std::sync::Arc<()>,
 }
 
 struct Stream {
@@ -201,7 +202,6 @@ impl Followers {
             stalls: Mutex::default(),
             sessions: TaskTracker::new(),
             dismissed: CancellationToken::new(),
-            earlier_streams: Default::default(),
         }
     }
 
@@ -212,11 +212,6 @@ impl Followers {
 
     pub(crate) fn base_backup(&self) -> Option<String> {
         self.base_backup.borrow().clone()
-    }
-
-    /// Every follower that is connected can hold named databases.
-    pub fn support_databases(&self) -> bool {
-        std::sync::Arc::strong_count(&self.earlier_streams) == 1
     }
 
     /// All followers, by name.
@@ -264,9 +259,10 @@ impl Followers {
     pub fn attach_member(
         &self,
         hello: &Hello,
+        protocol: Protocol,
         stop: &CancellationToken,
     ) -> Result<Attached<'_>, NoSlot> {
-        let who = (hello.boot, hello.member, hello.differs);
+        let who = (hello.boot, protocol, hello.member, hello.differs);
         self.attach_as(&hello.node, who, hello.standing.seq, stop)
     }
 
@@ -279,13 +275,13 @@ impl Followers {
         applied: Seq,
         stop: &CancellationToken,
     ) -> Result<Attached<'_>, NoSlot> {
-        self.attach_as(node, (boot, 0, false), applied, stop)
+        self.attach_as(node, (boot, Protocol::CURRENT, 0, false), applied, stop)
     }
 
     fn attach_as(
         &self,
         node: &NodeId,
-        (boot, member, differs): (BootId, u64, bool),
+        (boot, protocol, member, differs): (BootId, Protocol, u64, bool),
         applied: Seq,
         stop: &CancellationToken,
     ) -> Result<Attached<'_>, NoSlot> {
@@ -300,6 +296,7 @@ impl Followers {
         self.update(node, applied, |status| {
             status.connected = true;
             status.member = member;
+            status.protocol = protocol;
             // What is known here already holds until a pass has shown that it was repaired.
             status.differs |= differs;
             is_doubted = status.differs && !differs;
@@ -393,6 +390,7 @@ impl FollowerStatus {
         let now = Instant::now();
         Self {
             member: 0,
+            protocol: Protocol::FLOOR,
             connected: false,
             connects: 0,
             ended: String::new(),

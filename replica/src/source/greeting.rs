@@ -9,10 +9,9 @@ use std::sync::{Arc, OnceLock};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::exits::Purpose;
-use tidegate_engine::meta::Level;
 use tidegate_engine::pool::Running;
+use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error as EngineError, STACK_BYTES, Seq};
-use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -24,6 +23,7 @@ use crate::condition::against_stream;
 use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, SourceFacts, Standing, admit};
 use crate::ids::ClusterId;
+use crate::previous_release;
 use crate::source::account::Account;
 use crate::source::backlogs::Bookmark;
 use crate::source::beating::Beating;
@@ -56,6 +56,13 @@ pub(super) struct Wishes {
     pub bookmark: Option<Bookmark>,
     /// Neither side sends heartbeats.
     pub is_quiet: bool,
+}
+
+/// What a follower says of the program that it runs.
+struct Build {
+    protocol: Protocol,
+    /// This is the fingerprint of its collation data.
+    fingerprint: Option<String>,
 }
 
 /// A stream that was just opened.
@@ -112,12 +119,12 @@ impl Incoming {
     }
 
     /// With what the follower's release supports.
-    async fn hello(&mut self) -> Result<(Hello, slots::Build)> {
+    async fn hello(&mut self) -> Result<(Hello, Build)> {
         let deadline = self.peer.settings.dial_deadline;
         let first = tokio::time::timeout(deadline, self.messages.message()).await;
         let first = first.map_err(|_| Error::network("no Hello in time"))??;
-        let build = slots::Build {
-            level: first.as_ref().map_or(Level::First, Hello::level_of),
+        let build = Build {
+            protocol: previous_release::of_follower(self.caller.protocol(), first.as_ref()),
             fingerprint: first.as_ref().and_then(Hello::fingerprint_of),
         };
         match first.map(FromFollower::decode).transpose()? {
@@ -146,7 +153,7 @@ impl Incoming {
     fn spawn(
         &self,
         hello: Hello,
-        build: slots::Build,
+        build: Build,
         wishes: Wishes,
         inbound: Inbound,
         hearing: Arc<Hearing>,
@@ -209,7 +216,7 @@ struct Serving {
     stop: CancellationToken,
     hearing: Arc<Hearing>,
     /// What the follower's release supports.
-    build: slots::Build,
+    build: Build,
     wishes: Wishes,
     runtime: Handle,
 }
@@ -250,14 +257,14 @@ impl Serving {
             (inbound, self.outbound.clone()),
             applied,
         );
+        let protocol = self.build.protocol;
+        source.older = (protocol < Protocol::CURRENT).then(|| (hello.node.clone(), protocol));
         source.bookmark = self.wishes.bookmark;
         if self.wishes.takes_offers && self.engine.overlaps_syncs() {
             source.offering = Some(Offering::new(self.engine.offers(), beating));
         }
         source.account.lock().feeding.is_quiet = self.wishes.is_quiet;
-        if self.build.level > Level::First {
-            source.account.lock().feeding.pipeline();
-        }
+        source.account.lock().feeding.pipeline();
         self.hearing.account.set(source.account.clone()).ok();
         source.serve(&mut connection).await
     }
@@ -265,9 +272,7 @@ impl Serving {
     /// Says the first word. A follower that is accepted has a durable slot before it hears so.
     fn greet(&self, connection: &mut Connection, hello: &Hello) -> Result<Option<Attached<'_>>> {
         let (ours, facts) = standing::read(&self.engine, connection)?;
-        let lacks_duties = self.build.level < Level::MysqlDuties
-            && tidegate_engine::meta::has_mysql_duties(connection)?;
-        let verdict = if hello.protocol_version != PROTOCOL_VERSION {
+        let verdict = if self.build.protocol < Protocol::FLOOR {
             Admission::Refused(Refusal::Protocol)
         } else if hello.boot == self.peer.boot || hello.node == self.peer.node {
             Admission::Refused(Refusal::Itself)
@@ -288,10 +293,7 @@ impl Serving {
         } else {
             match admit(&ours, facts, &hello.standing) {
                 refused @ Admission::Refused(_) => refused,
-                _ if lacks_duties => Admission::Refused(Refusal::Protocol),
-                _ if self.build.level == Level::First
-                    && self.engine.new_schema_feature().is_some() =>
-                {
+                _ if self.build.protocol < self.engine.needed_protocol() => {
                     Admission::Refused(Refusal::Protocol)
                 }
                 admission => admission,
@@ -335,9 +337,10 @@ impl Serving {
     /// From here on the log is held for the follower, also after a restart of this process.
     fn attach(&self, hello: &Hello) -> Result<Result<Attached<'_>, NoSlot>> {
         let followers = &self.peer.followers;
-        match followers.attach_member(hello, &self.stop) {
+        match followers.attach_member(hello, self.build.protocol, &self.stop) {
             Ok(attached) => {
-                let recorded = slots::note_version(&self.engine, &hello.node, &self.build)
+                let fingerprint = self.build.fingerprint.clone();
+                let recorded = slots::note_fingerprint(&self.engine, &hello.node, fingerprint)
                     .and_then(|()| slots::save(&self.engine, followers, &hello.node));
                 match recorded {
                     Err(_) if self.engine.damage().is_some() => self.end_when_cured(),
@@ -411,15 +414,8 @@ impl Serving {
             Refusal::Itself => {
                 "a node cannot replicate from itself, or from a node of the same name".to_owned()
             }
-            Refusal::Protocol if hello.protocol_version == PROTOCOL_VERSION => {
-                let feature = self
-                    .engine
-                    .new_schema_feature()
-                    .filter(|_| self.build.level == Level::First)
-                    .unwrap_or("stored programs or other new forms of MySQL");
-                format!("the database uses {feature}, which your version does not support; upgrade")
-            }
-            Refusal::Protocol => format!("this node uses protocol version {PROTOCOL_VERSION}"),
+            Refusal::Protocol => (self.build.protocol.refusal(hello.node.as_str()))
+                .unwrap_or_else(|| super::needs_later(self.engine.needed_protocol())),
             Refusal::Invalid => "the handshake is not valid".to_owned(),
             Refusal::NotReady => "this node has no data to replicate yet".to_owned(),
         };

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
+use tidegate_engine::protocol::Members;
 use tokio::sync::watch;
 
 use crate::history::Standing;
@@ -61,6 +62,8 @@ pub struct Peer {
     pub facts: watch::Receiver<NodeFacts>,
     /// Who follows.
     pub followers: Arc<Followers>,
+    /// These are the other members of the cluster.
+    pub members: Members,
     /// The last one whose history contradicts this node's; the task that decides about roles reads it.
     pub met: watch::Sender<Option<Met>>,
     /// Bounds.

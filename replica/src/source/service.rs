@@ -12,10 +12,11 @@ use std::time::Duration;
 
 use tidegate_engine::exits::{Purpose, Ruling};
 use tidegate_engine::log::meta;
+use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, clock};
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::replication_server::{Replication, ReplicationServer};
-use tidegate_proto::{FILE_DESCRIPTOR_SET, MESSAGE_BYTES_MAX, PROTOCOL_METADATA, PROTOCOL_VERSION};
+use tidegate_proto::{FILE_DESCRIPTOR_SET, MESSAGE_BYTES_MAX};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -102,7 +103,7 @@ pub async fn serve_placed<C>(
 where
     C: AsyncRead + AsyncWrite + Connected + Unpin + Send + 'static,
 {
-    let settings = peer.settings;
+    let (settings, members) = (peer.settings, peer.members.clone());
     let (health, health_service) = tonic_health::server::health_reporter();
     let telling = tell_health(health, peer.facts.clone());
     let reflection = || {
@@ -121,7 +122,7 @@ where
         .add_service(service)
         .prepare();
     tokio::select! {
-        () = connections::serve(incoming, routes, settings, place, stop.clone()) => Ok(()),
+        () = connections::serve(incoming, routes, settings, members, place, stop.clone()) => Ok(()),
         never = telling => match never {},
         () = overdue(&stop) => {
             tracing::info!("a peer that had stopped reading was disconnected at shutdown");
@@ -206,19 +207,11 @@ impl Replication for PeerService {
         &self,
         request: Request<Streaming<pb::FollowerMessage>>,
     ) -> Result<Response<Self::FollowStream>, Status> {
-        check_version(&request)?;
         let engine = self.engine()?;
         // While that engine is held, no later one opens.
         let granted = self.peer.followers.granted();
         let mut enabled = engine.has_databases();
         let has_databases = *enabled.borrow_and_update();
-        let is_earlier = !request.metadata().contains_key(dial::DATABASES_METADATA);
-        let earlier = is_earlier.then(|| self.peer.followers.earlier_streams.clone());
-        if has_databases && is_earlier {
-            return Err(Status::failed_precondition(
-                "this cluster has named databases, which your version does not support; upgrade",
-            ));
-        }
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let stop = self.stop.child_token();
         let wishes = greeting::Wishes {
@@ -227,25 +220,15 @@ impl Replication for PeerService {
             is_quiet: engine.tenant().is_some()
                 && request.metadata().contains_key(dial::QUIET_METADATA),
         };
-        let mut peer = self.peer.clone();
-        let asked = request.metadata().get(dial::HEARTBEAT_METADATA);
-        if engine.tenant().is_some()
-            && !wishes.is_quiet
-            && let Some(ms) = asked.and_then(|it| it.to_str().ok()?.parse::<u16>().ok())
-        {
-            let asked = Duration::from_millis(u64::from(ms));
-            peer.settings.heartbeat_interval = asked.max(peer.settings.heartbeat_interval);
-        }
         let stream = greeting::Incoming {
             caller: Caller::of(&request),
-            peer,
+            peer: self.peer.clone(),
             engine,
             messages: request.into_inner(),
             outbound: sender,
             stop: stop.clone(),
         };
         tokio::spawn(async move {
-            let _earlier = earlier;
             tokio::select! {
                 () = stream.run_for(wishes) => {}
                 // The follower learns of it with its next stream.
@@ -254,7 +237,8 @@ impl Replication for PeerService {
         });
         let mut response = Response::new(ReceiverStream::new(receiver));
         if has_databases {
-            dial::name_databases(response.metadata_mut());
+            let metadata = response.metadata_mut();
+            metadata.insert(dial::DATABASES_METADATA, 1.into());
         }
         if wishes.is_quiet {
             let metadata = response.metadata_mut();
@@ -272,7 +256,6 @@ impl Replication for PeerService {
         &self,
         request: Request<pb::SnapshotRequest>,
     ) -> Result<Response<Self::SnapshotStream>, Status> {
-        check_version(&request)?;
         Caller::of(&request).check(&request.get_ref().node_id)?;
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let ticket = Ticket::of(request.metadata());
@@ -299,7 +282,6 @@ impl Replication for PeerService {
         &self,
         request: Request<Streaming<pb::RejoinRequest>>,
     ) -> Result<Response<Self::RejoinStream>, Status> {
-        check_version(&request)?;
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
         let outgoing = rejoining::Outgoing {
             caller: Caller::of(&request),
@@ -317,7 +299,6 @@ impl Replication for PeerService {
         &self,
         request: Request<Streaming<pb::SessionRequest>>,
     ) -> Result<Response<Self::SessionStream>, Status> {
-        check_version(&request)?;
         if let Ok(engine) = self.engine()
             && let Some(condition) = engine.store().condition(Purpose::Client, Ruling::No)
         {
@@ -345,11 +326,11 @@ impl Replication for PeerService {
         &self,
         request: Request<pb::DescribeRequest>,
     ) -> Result<Response<pb::DescribeReply>, Status> {
-        check_version(&request)?;
         let caller = Caller::of(&request);
         let speaker = &request.get_ref().node_id;
         if !speaker.is_empty() {
-            caller.check(speaker)?;
+            // A node of any release is answered, because a primary learns in this way that it was replaced.
+            caller.check_name(speaker)?;
         }
         if request.metadata().contains_key(dial::FEED_METADATA) {
             self.peer.followers.note_feed_used();
@@ -427,25 +408,13 @@ impl PeerService {
     }
 }
 
-/// Absent means this version; another one is refused before anything is read.
-fn check_version<T>(request: &Request<T>) -> Result<(), Status> {
-    let Some(version) = request.metadata().get(PROTOCOL_METADATA) else {
-        return Ok(());
-    };
-    if version.as_bytes() == PROTOCOL_VERSION.to_string().as_bytes() {
-        return Ok(());
-    }
-    Err(Status::failed_precondition(format!(
-        "{PROTOCOL_METADATA} is {version:?}; this node uses protocol version {PROTOCOL_VERSION}"
-    )))
-}
-
 /// This node as it describes itself. Reads the database: call it where blocking is allowed.
 pub fn describe(peer: &Peer) -> Result<Description> {
     let facts = peer.facts.borrow().clone();
     let engine = peer.engine.borrow().clone();
     let mut description = Description {
         version: facts.version,
+        protocol: Protocol::CURRENT,
         cluster: None,
         node: peer.node.clone(),
         boot: Some(peer.boot),

@@ -375,34 +375,27 @@ pub fn save(engine: &Engine, followers: &Arc<Followers>, node: &NodeId) -> Resul
     Ok(saved?)
 }
 
-/// What a follower says of the program that it runs.
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Build {
-    pub level: meta::Level,
-    pub fingerprint: Option<String>,
-}
-
-/// Records what a node's release supports, if that has changed. Blocks.
-pub(crate) fn note_version(engine: &Engine, node: &NodeId, build: &Build) -> Result<()> {
+/// Records the fingerprint of a node's collation data, if that has changed. Blocks.
+pub(crate) fn note_fingerprint(
+    engine: &Engine,
+    node: &NodeId,
+    fingerprint: Option<String>,
+) -> Result<()> {
     let before = {
         let _pass = engine.store().gate().enter();
         let reader = &mut *engine.store().kept_reader_for(Purpose::Local)?;
-        Build {
-            level: meta::level(reader, node.as_str())?,
-            fingerprint: meta::fingerprint(reader, node.as_str())?,
-        }
+        meta::fingerprint(reader, node.as_str())?
     };
-    if before == *build {
+    if before == fingerprint {
         return Ok(());
     }
-    let (name, Build { level, fingerprint }) = (node.to_string(), build.clone());
+    let name = node.to_string();
     let note = move |connection: &mut Connection| {
-        meta::set_level(connection, &name, level)?;
         meta::set_fingerprint(connection, &name, fingerprint.as_deref())
     };
     match engine.with_permit(move |connection| connection.in_transaction(note)) {
-        // A full disk must not stop replication. Without the record, those features are refused.
-        Err(EngineError::NoSpace(_)) if level >= before.level => Ok(()),
+        // A full disk must not stop replication.
+        Err(EngineError::NoSpace(_)) => Ok(()),
         noted => Ok(noted?),
     }
 }

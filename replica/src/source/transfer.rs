@@ -18,9 +18,9 @@ use tidegate_engine::exits::{Condition, Purpose, Ruling};
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_engine::snapshot::{Checked, Content, Growing, Installer, Snapshot};
 use tidegate_engine::{Engine, Role};
+use tidegate_proto::PART_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::snapshot_chunk::Kind;
-use tidegate_proto::{PART_BYTES_MAX, PROTOCOL_VERSION};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
@@ -204,11 +204,6 @@ fn take(
         return Err(Status::unavailable("this node has no data yet"));
     };
     let cluster = cluster.to_string();
-    if request.protocol_version != PROTOCOL_VERSION {
-        return Err(Status::failed_precondition(format!(
-            "this node uses protocol version {PROTOCOL_VERSION}"
-        )));
-    }
     if !request.cluster_id.is_empty() && request.cluster_id != cluster {
         return Err(Status::permission_denied(
             "this node belongs to another cluster",

@@ -1,6 +1,7 @@
 //! What a node says of itself.
 
 use tidegate_engine::Seq;
+use tidegate_engine::protocol::Protocol;
 use tidegate_proto::peer::v1 as pb;
 
 use super::compare::put_verdict;
@@ -8,6 +9,7 @@ use super::{cluster, history, put_cluster, put_history, put_text, seq};
 use crate::error::Result;
 use crate::history::History;
 use crate::ids::{BootId, ClusterId, NodeId};
+use crate::previous_release;
 use crate::proof::Verdict;
 
 /// Followers that a description names.
@@ -18,6 +20,8 @@ const FOLLOWERS_MAX: usize = 256;
 pub struct Description {
     /// Version of the daemon.
     pub version: String,
+    /// This is the protocol of its release.
+    pub protocol: Protocol,
     /// The cluster; `None` without data.
     pub cluster: Option<ClusterId>,
     /// Its name.
@@ -95,6 +99,7 @@ impl Description {
     pub fn decode(reply: pb::DescribeReply) -> Result<Self> {
         let followers = reply.followers.into_iter().take(FOLLOWERS_MAX);
         Ok(Self {
+            protocol: previous_release::described(reply.protocol_version, &reply.version),
             version: reply.version,
             cluster: cluster(&reply.cluster_id)?,
             node: NodeId::new(reply.node_id)?,
@@ -123,7 +128,7 @@ impl Description {
     pub fn encode(&self) -> pb::DescribeReply {
         let followers = self.followers.iter().take(FOLLOWERS_MAX);
         pb::DescribeReply {
-            protocol_version: tidegate_proto::PROTOCOL_VERSION,
+            protocol_version: self.protocol.get(),
             version: put_text(&self.version),
             cluster_id: put_cluster(self.cluster),
             node_id: self.node.to_string(),

@@ -1,29 +1,21 @@
 //! The handshake: who follows, and what the source says to it.
 
 use tidegate_engine::Seq;
-use tidegate_engine::meta::Level;
 use tidegate_proto::peer::v1 as pb;
 
 use super::{cluster, history, parse_cluster, put_cluster, put_history, put_text, seq, sixteen};
 use crate::error::{Error, Result};
 use crate::history::{History, Refusal, SnapshotReason, Standing};
 use crate::ids::{BootId, ClusterId, Epoch, NodeId};
+use crate::previous_release;
 
-/// The capability of a follower that can apply and serve the schema features of version 0.2.0.
-const SCHEMA_FEATURES: &str = "schema-2";
-/// That of one whose indexes can use the corrected functions of version 0.3.0.
-const CORRECTED_FUNCTIONS: &str = "functions-2";
-/// That of one which fires MySQL's triggers, and refuses the writes that would skip them.
-const MYSQL_DUTIES: &str = "mysql-duties";
-/// With the fingerprint of its collation data behind it.
+/// A follower lists this capability, with the fingerprint of its collation data behind it.
 const KEYS: &str = "keys-";
 const FINGERPRINT_BYTES_MAX: usize = 64;
 
 /// A follower introduces itself.
 #[derive(Debug, Clone)]
 pub struct Hello {
-    /// Version of the protocol it speaks.
-    pub protocol_version: u32,
     /// Its name.
     pub node: NodeId,
     /// Tells its runs apart.
@@ -80,20 +72,6 @@ pub struct Refused {
 }
 
 impl Hello {
-    /// What the release of a follower supports, by its first message.
-    pub(crate) fn level_of(message: &pb::FollowerMessage) -> Level {
-        let has = |capability| {
-            matches!(&message.kind, Some(pb::follower_message::Kind::Hello(hello))
-                if hello.capabilities.iter().any(|name| name == capability))
-        };
-        match (has(SCHEMA_FEATURES), has(CORRECTED_FUNCTIONS)) {
-            (true, true) if has(MYSQL_DUTIES) => Level::MysqlDuties,
-            (true, true) => Level::CorrectedFunctions,
-            (true, false) => Level::SchemaFeatures,
-            (false, _) => Level::First,
-        }
-    }
-
     /// What it computes stored keys with, if it says so.
     pub(crate) fn fingerprint_of(message: &pb::FollowerMessage) -> Option<String> {
         let Some(pb::follower_message::Kind::Hello(hello)) = &message.kind else {
@@ -116,7 +94,6 @@ impl Hello {
             ));
         }
         Ok(Self {
-            protocol_version: hello.protocol_version,
             node: NodeId::new(hello.node_id)?,
             boot: BootId::new(sixteen("boot_id", &hello.boot_id)?),
             standing: Standing {
@@ -138,18 +115,14 @@ impl Hello {
     }
 
     pub(super) fn put(&self) -> pb::Hello {
+        let keys = format!("{KEYS}{}", tidegate_engine::keys_fingerprint());
         pb::Hello {
-            protocol_version: self.protocol_version,
+            protocol_version: previous_release::PROTOCOL_VERSION,
             cluster_id: put_cluster(self.standing.cluster),
             node_id: self.node.to_string(),
             history: put_history(&self.standing.history),
             applied_seq: self.standing.seq.get(),
-            capabilities: vec![
-                SCHEMA_FEATURES.to_owned(),
-                CORRECTED_FUNCTIONS.to_owned(),
-                MYSQL_DUTIES.to_owned(),
-                format!("{KEYS}{}", tidegate_engine::keys_fingerprint()),
-            ],
+            capabilities: previous_release::capabilities().chain([keys]).collect(),
             boot_id: self.boot.bytes().to_vec(),
             promised_epoch: self.promised.get(),
             member_id: self.member,

@@ -24,7 +24,6 @@ fn longest_history() -> History {
 
 fn hello(history: History) -> Hello {
     Hello {
-        protocol_version: 1,
         node: NodeId::new("n2").unwrap(),
         boot: BootId::new([9; 16]),
         standing: Standing {

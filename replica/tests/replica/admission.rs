@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::Seq;
+use tidegate_engine::protocol::Protocol;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
 use tidegate_proto::peer::v1::replication_server::{Replication, ReplicationServer};
@@ -147,7 +148,7 @@ async fn a_snapshot_on_its_way_keeps_nobody_from_closing_the_database() {
     primary.run(&["CREATE TABLE t (v)", rows]).await;
     let mut client = dial::dial(&primary.url(), &settings()).await.unwrap();
     let request = dial::request(pb::SnapshotRequest {
-        protocol_version: tidegate_proto::PROTOCOL_VERSION,
+        protocol_version: tidegate_replica::previous_release::PROTOCOL_VERSION,
         cluster_id: String::new(),
         node_id: "n2".into(),
     });
@@ -278,58 +279,72 @@ async fn a_node_that_hears_of_changes_of_its_own_is_proven_no_longer() {
     primary.stop().await;
 }
 
+/// Opens a stream as the previous release does, which announces no protocol. Its first message comes with it.
+async fn follow_unannounced(
+    primary: &Primary,
+    hello: pb::FollowerMessage,
+) -> (String, Streaming<pb::SourceMessage>, impl Sized) {
+    let mut client = dial::dial(&primary.url(), &settings()).await.unwrap();
+    let (out, outgoing) = mpsc::channel(8);
+    out.send(hello).await.unwrap();
+    let stream = client.follow(ReceiverStream::new(outgoing)).await.unwrap();
+    let mut stream = stream.into_inner();
+    let first = stream.message().await.unwrap();
+    (format!("{first:?}"), stream, out)
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn new_schema_features_and_a_follower_without_them_exclude_each_other() {
+async fn a_follower_without_the_capabilities_of_the_previous_release_is_told_both_ways_to_upgrade()
+{
     let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
-    let url = &primary.url();
-    let greeted = |is_old: bool| async move {
-        let mut message = hello("n2").encode();
-        if let Some(pb::follower_message::Kind::Hello(hello)) = &mut message.kind {
-            hello.capabilities.retain(|_| !is_old);
-        }
-        let mut client = dial::dial(url, &settings()).await.unwrap();
-        let (out, outgoing) = mpsc::channel(8);
-        out.send(message).await.unwrap();
-        let stream = client.follow(ReceiverStream::new(outgoing)).await.unwrap();
-        let first = stream.into_inner().message().await.unwrap();
-        format!("{first:?}")
-    };
-    let create = "CREATE TABLE t (a, b AS (a + 1))";
-    for is_old in [false, true] {
-        assert!(greeted(is_old).await.contains("Accepted"));
+    let mut message = hello("n2").encode();
+    if let Some(pb::follower_message::Kind::Hello(hello)) = &mut message.kind {
+        hello.capabilities.retain(|it| it != "mysql-duties");
     }
-    let mut session = primary.engine.session();
-    let refused = session.execute_script(create).await.unwrap_err();
-    assert!(
-        refused.to_string().starts_with("generated columns on n2: "),
-        "{refused}"
-    );
-    let view = "CREATE TABLE u (a UNIQUE, e F32_BLOB(2)); CREATE VIEW v AS SELECT a FROM u";
-    session.execute_script(view).await.unwrap();
-    for sql in [
-        "CREATE TABLE t (a PRIMARY KEY) WITHOUT ROWID",
-        "CREATE TABLE t (a UNIQUE ON CONFLICT REPLACE)",
-        "CREATE TRIGGER r AFTER INSERT ON u BEGIN UPDATE OR REPLACE u SET a = 1; END",
-        "CREATE TRIGGER r INSTEAD OF INSERT ON v BEGIN SELECT 1; END",
-        "CREATE VIRTUAL TABLE t USING fts5(a)",
-        "CREATE INDEX i ON u (libsql_vector_idx(e))",
-    ] {
-        let refused = session.execute_script(sql).await.unwrap_err();
-        assert!(refused.to_string().contains(" on n2: "), "{sql}: {refused}");
+    let (greeting, ..) = follow_unannounced(&primary, message).await;
+    for words in ["Refused", "every node to 0.5.0 first", "stop all nodes"] {
+        assert!(greeting.contains(words), "{greeting}");
     }
-    drop(session);
+    primary.stop().await;
+}
 
-    assert!(greeted(false).await.contains("Accepted"));
-    primary.run(&[create]).await;
-    let greeting = greeted(true).await;
-    assert!(greeting.contains("generated columns"), "{greeting}");
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_stored_form_and_a_follower_of_the_previous_release_exclude_each_other() {
+    let dir = tidegate_testing::scratch().unwrap();
+    let primary = Primary::start(&dir.path().join("n1")).await;
+    let (greeting, stream, _out) = follow_unannounced(&primary, hello("n2").encode()).await;
+    assert!(greeting.contains("Accepted"), "{greeting}");
+    let known = primary.until("attached", |it| it.connected).await;
+    assert_eq!(known.protocol, Protocol::FLOOR);
+
+    let engine = &primary.engine;
+    let begin = || tokio::task::block_in_place(|| engine.begin_storing(Protocol::CURRENT, "it"));
+    engine.members().set([("n2".into(), known.protocol)].into());
+    let refused = begin().unwrap_err().to_string();
+    assert!(refused.starts_with("it on n2: "), "{refused}");
+    assert_eq!(engine.needed_protocol(), Protocol::FLOOR);
+
+    // A follower that the primary does not count loses its stream, and gets no other.
+    engine.members().set([].into());
+    begin().unwrap();
+    assert_eq!(engine.needed_protocol(), Protocol::CURRENT);
+    let ended = last_word(stream).await;
+    assert!(ended.message().contains("would misread"), "{ended:?}");
+    let (greeting, ..) = follow_unannounced(&primary, hello("n2").encode()).await;
+    assert!(greeting.contains("would misread"), "{greeting}");
+
+    let replica = Replica::start_as(&dir.path().join("n3"), &primary.url(), "n3", settings());
+    replica.until_level(&primary).await;
+    let copy = replica.mount.current().borrow().clone().unwrap();
+    assert_eq!(copy.needed_protocol(), Protocol::CURRENT);
+    drop(copy);
+    replica.stop().await;
     primary.stop().await;
 }
 
 pub fn hello(name: &str) -> Hello {
     Hello {
-        protocol_version: 1,
         node: node_id(name),
         boot: boot_id(),
         standing: Standing {

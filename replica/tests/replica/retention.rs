@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use tidegate_engine::log::slots::slots;
 use tidegate_engine::{Engine, Seq, Slot, SlotState};
-use tidegate_proto::PROTOCOL_VERSION;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_replica::dial;
+use tidegate_replica::previous_release::PROTOCOL_VERSION;
 use tidegate_replica::source::retention::{Limits, TAIL_ROWS};
 use tidegate_replica::source::slots::{Forgotten, forget};
 use tidegate_replica::source::trimmer::Trimmer;

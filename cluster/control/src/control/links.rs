@@ -16,12 +16,14 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tidegate_node::seen::Sightings;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::control_client::ControlClient;
 use tidegate_replica::channels::{Cached, Channels};
 use tidegate_replica::settings::Settings;
 use tidegate_replica::{Error, dial};
+use tokio::sync::watch;
 use tonic::transport::Channel;
 
 use super::wire::{Consensus, Looked, Question, Word};
@@ -36,6 +38,8 @@ pub struct Links {
     channels: Channels,
     /// Who asks.
     node: String,
+    /// These tell which peers are too old to be asked.
+    sightings: watch::Receiver<Sightings>,
     round_trips: Mutex<BTreeMap<String, Duration>>,
 }
 
@@ -49,20 +53,13 @@ pub trait Body: Serialize {
 }
 
 impl Links {
-    /// None yet.
-    pub fn new(settings: Settings) -> Self {
+    /// Returns the links of this node, without any connection yet.
+    pub fn new(settings: Settings, node: &str, sightings: watch::Receiver<Sightings>) -> Self {
         Self {
             channels: Channels::new(settings),
-            node: String::new(),
-            round_trips: Mutex::default(),
-        }
-    }
-
-    /// Says with each question that this node asks.
-    pub fn speaking_as(self, node: &str) -> Self {
-        Self {
             node: node.to_owned(),
-            ..self
+            sightings,
+            round_trips: Mutex::default(),
         }
     }
 
@@ -121,6 +118,9 @@ impl Links {
         body: &B,
         deadline: Duration,
     ) -> Result<A, Error> {
+        if let Some(why) = (self.sightings.borrow().peer(url)).and_then(|it| it.refusal()) {
+            return Err(Error::network(why));
+        }
         let message = pb::ControlMessage {
             body: serde_json::to_vec(body).map_err(Error::network)?,
             node: self.node.clone(),

@@ -14,17 +14,15 @@ use tokio_util::sync::CancellationToken;
 const PERIOD: Duration = Duration::from_millis(500);
 /// A failed rebuild has held the write lock. The pause before the next is so many times as long.
 const PAUSE_FACTOR: u32 = 100;
-/// Versions without the corrected functions. The first release reports none.
-const UNCORRECTED: [&str; 3] = ["", "0.1.0", "0.2.0"];
 
 type Work<T> = fn(&Engine) -> Result<T, Error>;
 
-/// A rebuild of indexes that waits until every member can follow it.
+/// A rebuild of indexes that the primary replicates.
 struct Step {
     /// What it is due for.
     due: Work<Vec<String>>,
-    /// The replicas that it waits for.
-    awaited: Work<Vec<String>>,
+    /// It waits until every member has this node's collation data.
+    awaits_members: bool,
     take: Work<Corrected>,
     /// What the log says before and behind the names that it is due for, and once it is taken.
     words: [&'static str; 3],
@@ -34,7 +32,7 @@ struct Step {
 const STEPS: [Step; 2] = [
     Step {
         due: Engine::held_functions,
-        awaited: Engine::uncorrected_members,
+        awaits_members: false,
         take: Engine::correct_functions,
         words: [
             "the functions",
@@ -44,7 +42,7 @@ const STEPS: [Step; 2] = [
     },
     Step {
         due: Engine::outdated_keys,
-        awaited: Engine::members_with_other_keys,
+        awaits_members: true,
         take: Engine::renew_keys,
         words: [
             "the indexes",
@@ -162,8 +160,11 @@ impl Renewal {
         }
         let [before, behind, taken] = step.words;
         let stays = |why| format!("{before} {due} {behind}: {why}");
-        let mut older = self.blocking(step.awaited).await?;
-        older.extend(self.uncorrected_peers());
+        let mut older = Vec::new();
+        if step.awaits_members {
+            older = self.blocking(Engine::members_with_other_keys).await?;
+            older.extend(self.unseen_peers());
+        }
         older.sort();
         older.dedup();
         if !older.is_empty() {
@@ -187,25 +188,23 @@ impl Renewal {
     }
 
     /// A new primary has no replication slots yet for the members that have not connected.
-    fn uncorrected_peers(&self) -> Vec<String> {
+    fn unseen_peers(&self) -> Vec<String> {
         let (own, control) = {
             let status = self.status.borrow();
             (status.node.to_string(), status.control.clone())
         };
-        let (mut expected, mut corrected) = (Vec::new(), vec![own]);
+        let (mut expected, mut seen) = (Vec::new(), vec![own]);
         for peer in self.sightings.borrow().peers.values() {
             match &peer.described {
-                Some(it) if UNCORRECTED.contains(&it.version.as_str()) => {
-                    expected.push(it.node.to_string())
-                }
-                Some(it) => corrected.push(it.node.to_string()),
+                Some(it) if peer.refusal().is_some() => expected.push(it.node.to_string()),
+                Some(it) => seen.push(it.node.to_string()),
                 None => expected.push(peer.name.as_ref().unwrap_or(&peer.url).clone()),
             }
         }
         if let Some(control) = control {
             expected = control.members.into_iter().map(|it| it.node).collect();
         }
-        expected.retain(|node| !corrected.contains(node));
+        expected.retain(|node| !seen.contains(node));
         expected
     }
 

@@ -75,6 +75,7 @@ impl RoleKeeper {
                     also_leads: findings.rivals.contains(&sighting.url),
                     problem: problem
                         .map(|(_, text)| text.clone())
+                        .or_else(|| sighting.refusal())
                         .or_else(|| sighting.error.clone()),
                 }
             })

@@ -291,10 +291,9 @@ impl Databases {
         self.reports.summary()
     }
 
-    /// Returns what the named databases need of a release, and one that needs it.
-    #[doc(hidden)]
-    pub fn need(&self) -> Option<(tidegate_engine::oldest_release::Need, Id)> {
-        self.reports.need()
+    /// Returns the highest protocol that a named database needs, and one that needs it.
+    pub fn needed_protocol(&self) -> Option<(tidegate_engine::protocol::Protocol, Id)> {
+        self.reports.needed_protocol()
     }
 
     /// Returns this node's faulty copies of live databases, each with the word for its fault.

@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::{meta, openings};
+use tidegate_engine::protocol::Protocol;
 use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
 use tidegate_engine::store::high_water::HighWater;
 use tidegate_engine::{ReadView, Result, Seq, Store, clock, damage, oldest_release};
@@ -62,15 +63,15 @@ pub(crate) struct Found {
     pub fault: Option<Fault>,
     /// Its file is as this node left it.
     pub is_untouched: bool,
-    pub has_duties: Option<bool>,
+    pub needs: Option<Protocol>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Note {
     mark: Mark,
     file: Option<Stamp>,
-    /// It has had a duty of the MySQL listener. Releases up to 0.4.0 do not note that.
-    has_duties: Option<bool>,
+    /// This is the number of the protocol that it needs. Releases up to 0.5.0 do not note it.
+    needs: Option<u32>,
 }
 
 #[derive(PartialEq, Serialize, Deserialize)]
@@ -183,7 +184,7 @@ impl Files {
                 ..Found::default()
             };
         }
-        let noted = note.as_ref().and_then(|it| it.has_duties);
+        let noted = note.as_ref().and_then(|it| it.needs).map(Protocol::new);
         let is_untouched = note.is_some_and(|it| {
             Some(it.mark) == known && it.file.is_some() && it.file == self.stamp(id)
         });
@@ -193,13 +194,13 @@ impl Files {
                 .inspect(id, known)
                 .unwrap_or_else(|error| (None, Some(Fault::Stalled(error.to_string())))),
         };
-        let has_duties = match (mark, &fault) {
+        let needs = match (mark, &fault) {
             _ if is_untouched && noted.is_some() => noted,
             (Some(mark), None) => self.note(id, mark),
-            _ => oldest_release::has_duties(&self.dir(id)),
+            _ => oldest_release::needed_protocol(&self.dir(id)),
         };
         Found {
-            has_duties,
+            needs,
             mark,
             bytes: self.bytes(id),
             fault,
@@ -264,11 +265,11 @@ impl Files {
     }
 
     /// Of a database that was just closed. Not synced: without a matching mark it is only opened at the next start.
-    /// Returns whether it has had a duty of the MySQL listener.
-    pub(crate) fn note(&self, id: Id, mark: Mark) -> Option<bool> {
-        let has_duties = oldest_release::has_duties(&self.dir(id));
-        self.write_note(id, mark, self.stamp(id), has_duties);
-        has_duties
+    /// Returns the protocol that it needs.
+    pub(crate) fn note(&self, id: Id, mark: Mark) -> Option<Protocol> {
+        let needs = oldest_release::needed_protocol(&self.dir(id));
+        self.write_note(id, mark, self.stamp(id), needs);
+        needs
     }
 
     /// Makes the next survey open the database, although its file looks untouched.
@@ -276,11 +277,11 @@ impl Files {
         self.write_note(id, mark, None, None);
     }
 
-    fn write_note(&self, id: Id, mark: Mark, file: Option<Stamp>, has_duties: Option<bool>) {
+    fn write_note(&self, id: Id, mark: Mark, file: Option<Stamp>, needs: Option<Protocol>) {
         let note = serde_json::json!(Note {
             mark,
             file,
-            has_duties
+            needs: needs.map(Protocol::get)
         });
         if let Err(error) = std::fs::write(self.note_path(id), note.to_string()) {
             tracing::debug!(%id, %error, "cannot write the mark of a closed database");

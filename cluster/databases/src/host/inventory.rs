@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use tidegate_engine::damage;
+use tidegate_engine::protocol::Protocol;
 
 use super::Host;
 use super::files::Found;
@@ -42,18 +43,19 @@ impl Host {
         lock(&self.edited)
     }
 
-    /// Enters whether a copy has had a duty of the MySQL listener, if that is known.
-    pub(crate) fn enter_duties(&self, id: Id, has_duties: Option<bool>) {
-        match has_duties {
-            Some(true) => _ = lock(&self.with_duties).insert(id),
-            Some(false) => _ = lock(&self.with_duties).remove(&id),
+    /// Enters the protocol that a copy needs, if that is known.
+    pub(crate) fn enter_need(&self, id: Id, needs: Option<Protocol>) {
+        match needs {
+            Some(needs) if needs > Protocol::FLOOR => _ = lock(&self.needs).insert(id, needs),
+            Some(_) => _ = lock(&self.needs).remove(&id),
             None => {}
         }
     }
 
-    /// Returns one such copy.
-    pub(crate) fn copy_with_duties(&self) -> Option<Id> {
-        lock(&self.with_duties).first().copied()
+    /// Returns the highest protocol above the floor that a copy needs, and one such copy.
+    pub(crate) fn highest_need(&self) -> Option<(Protocol, Id)> {
+        let needs = lock(&self.needs);
+        needs.iter().map(|(id, needs)| (*needs, *id)).max()
     }
 
     pub(crate) fn update(&self, id: Id, change: impl FnOnce(&mut Entry)) {
@@ -110,7 +112,7 @@ impl Host {
     }
 
     fn enter_found(&self, id: Id, found: Found, keeps_fault: bool) {
-        self.enter_duties(id, found.has_duties);
+        self.enter_need(id, found.needs);
         let add_findings = self.findings(id);
         if !found.is_untouched {
             let mut ledger = self.ledger();
@@ -213,7 +215,7 @@ impl Host {
     /// Removes the entry, the checks and the note of a copy whose files are gone.
     pub(crate) fn forget_copy(&self, id: Id) {
         self.update(id, |entry| *entry = Entry::default());
-        self.enter_duties(id, Some(false));
+        self.enter_need(id, Some(Protocol::FLOOR));
         self.ledger().checks.forget(id);
         self.ledger().replicas.untouched.remove(&id);
         self.drop_note(id);

@@ -17,10 +17,11 @@ mod signal;
 pub mod tally;
 mod usage_file;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use tidegate_engine::protocol::Protocol;
 use tidegate_replica::follower::trunk::Trunk;
 use tokio::sync::{Notify, watch};
 
@@ -47,8 +48,8 @@ pub(crate) struct Host {
     /// Held while the file of a note is written or deleted.
     noting: Mutex<()>,
     edited: Mutex<BTreeMap<Id, i64>>,
-    /// The copies that had a duty of the MySQL listener when they were last closed.
-    with_duties: Mutex<BTreeSet<Id>>,
+    /// These copies need a protocol above the floor.
+    needs: Mutex<BTreeMap<Id, Protocol>>,
     news: Signal,
     progress: Signal,
     stir: Signal,
@@ -75,7 +76,7 @@ impl Host {
             ledger: Mutex::default(),
             noting: Mutex::default(),
             edited: Mutex::default(),
-            with_duties: Mutex::default(),
+            needs: Mutex::default(),
             news: Signal::default(),
             progress: Signal::default(),
             stir: Signal::default(),

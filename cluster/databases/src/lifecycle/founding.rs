@@ -58,7 +58,7 @@ impl Lifecycle {
         Ok(())
     }
 
-    /// Every node must be able to hold named databases, and none may have a catalog that a new one would contradict.
+    /// Every node must answer, and none may have a catalog that a new one would contradict.
     async fn check_peers(&self) -> Result<()> {
         if self.host.has_named_copies() {
             return Err(refused(
@@ -80,11 +80,6 @@ impl Lifecycle {
                 )));
             }
         }
-        match self.host.parts().followers.support_databases() {
-            true => Ok(()),
-            false => Err(refused(
-                "a replica runs a version without named databases: upgrade every node first",
-            )),
-        }
+        Ok(())
     }
 }

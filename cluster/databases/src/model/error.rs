@@ -7,7 +7,7 @@ use std::fmt::Display;
 
 use tidegate_front::error::WireError;
 use tidegate_node::mounted::Unavailable;
-use tidegate_replica::earlier_releases::BEING_CREATED;
+use tidegate_replica::previous_release::BEING_CREATED;
 
 use super::name::{Id, Name};
 

@@ -20,7 +20,7 @@ use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::databases_client::DatabasesClient;
 use tidegate_replica::channels::Channels;
 use tidegate_replica::settings::Settings;
-use tidegate_replica::{dial, earlier_releases};
+use tidegate_replica::{dial, previous_release};
 
 use self::messages::{ANSWER_MAX, Envelope, Question, Reply};
 use crate::model::error::{NOT_READY, Result, not_ready, refused};
@@ -92,7 +92,7 @@ impl Peers {
                     .map_err(|error| format!("unexpected response from {url}: {error}"))?;
                 return Ok(reply.map_err(|(code, message, retryable)| WireError {
                     message: match code.as_str() {
-                        NOT_READY => earlier_releases::without_advice(&message).to_owned(),
+                        NOT_READY => previous_release::without_advice(&message).to_owned(),
                         _ => message,
                     },
                     code: code.into(),

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_front::error::WireError;
 use tidegate_front::retry::{Repeat, Retry, Setback};
-use tidegate_replica::earlier_releases::is_being_created;
+use tidegate_replica::previous_release::is_being_created;
 
 use crate::model::error::{NOT_LEADING, NOT_READY, Result, not_ready};
 

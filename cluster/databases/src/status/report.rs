@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use serde::Serialize;
 use tidegate_engine::damage::before_edit;
-use tidegate_engine::oldest_release::Need;
+use tidegate_engine::protocol::Protocol;
 use tidegate_node::status::replication_status::LagBounds;
 
 use super::Reports;
@@ -93,17 +93,13 @@ impl Reports {
             .collect()
     }
 
-    /// Returns what the named databases need beyond the release that introduced them, and one that needs it.
-    pub(crate) fn need(&self) -> Option<(Need, Id)> {
+    /// Returns the highest protocol that a named database needs, and one that needs it.
+    pub(crate) fn needed_protocol(&self) -> Option<(Protocol, Id)> {
         let resident = self.local.resident();
-        let of_open = resident.iter().find_map(|it| {
-            let need = it.frontend.engine.get()?.need();
-            matches!(need, Need::Duty(_)).then_some((need, it.id))
-        });
-        let has_accounts = self.host.view().has_new_entries();
-        of_open
-            .or_else(|| Some((Need::Duty(None), self.host.copy_with_duties()?)))
-            .or(has_accounts.then_some((Need::Accounts, Id::CATALOG)))
+        let of_open = resident
+            .iter()
+            .filter_map(|it| Some((it.frontend.engine.get()?.needed_protocol(), it.id)));
+        of_open.chain(self.host.highest_need()).max()
     }
 
     /// Says what ends the fault of a copy.

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use tidegate_engine::protocol::Members;
 use tidegate_engine::{Freshness, Params, Role, Seq};
 use tidegate_node::config::{ClusterConfig, Mode, Transactions};
 use tidegate_node::mounted::EngineSlot;
@@ -210,7 +211,7 @@ impl Forwarder {
             let idle = self.idle().pop();
             let Some((of, mut idle)) = idle else { break };
             if of == url && idle.is_current() && idle.is_alive().await {
-                return Ok((of, idle));
+                return self.check_release(&idle).map(|()| (of, idle));
             }
         }
         let opened = tokio::select! {
@@ -235,6 +236,14 @@ impl Forwarder {
             .is_some_and(|(of, since)| of == url && since.elapsed() < CLOSING_MAX)
     }
 
+    /// Refuses a primary whose release is too old.
+    fn check_release(&self, session: &RemoteSession) -> Result<(), WireError> {
+        let engine = self.engine.get();
+        let members = engine.map_or_else(Members::unknown, |it| it.members().clone());
+        let refusal = session.refusal(&members);
+        refusal.map_or(Ok(()), |why| Err(WireError::new("TIDEGATE_REFUSED", why)))
+    }
+
     async fn open_new(&self, url: &str) -> Result<RemoteSession, WireError> {
         let cluster = self.status.borrow().cluster_id.clone();
         // A new replica knows its primary before its cluster, and would be refused for good as a node of another one.
@@ -249,7 +258,7 @@ impl Forwarder {
             RemoteSession::open_with(&mut client, &cluster, &self.node, &self.settings, asked)
                 .await;
         match opened {
-            Ok(session) => Ok(session),
+            Ok(session) => self.check_release(&session).map(|()| session),
             Err(OpenError::Refused(failure)) => Err(wire(failure)),
             Err(OpenError::Unreached(error)) => {
                 // The next one resolves the name anew.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::{Cause, Engine};
-use tidegate_replica::earlier_releases;
+use tidegate_replica::previous_release;
 
 use super::local::Local;
 use super::membership::is_removed;
@@ -213,7 +213,7 @@ impl Session {
 /// Guesses the cause from the message, for programs written against 0.3.0. Use [`Session::awaits_takeover`].
 #[doc(hidden)]
 pub fn ends_with_takeover(error: &WireError) -> bool {
-    let cause = earlier_releases::cause_of(&error.code, &error.message);
+    let cause = previous_release::cause_of(&error.code, &error.message);
     is_of_takeover(&error.code, cause)
 }
 

@@ -154,11 +154,10 @@ impl Scene {
     }
 
     async fn ask_as_peer(&self, url: &str, exit: &str) -> Result<()> {
-        let (settings, protocol_version) = (Settings::default(), tidegate_proto::PROTOCOL_VERSION);
+        let settings = Settings::default();
         let cluster_id = self.before.cluster.context("an id")?.to_string();
         let mut peer = dial::dial(url, &settings).await?;
         let hello = Hello {
-            protocol_version,
             node: NodeId::new("probe")?,
             boot: BootId::new([7; 16]),
             standing: self.before.clone(),
@@ -193,7 +192,7 @@ impl Scene {
             }
             "snapshot" => {
                 let request = SnapshotRequest {
-                    protocol_version,
+                    protocol_version: tidegate_replica::previous_release::PROTOCOL_VERSION,
                     cluster_id,
                     node_id: "probe".to_owned(),
                 };

@@ -235,7 +235,7 @@ impl<'c> Apply<'c> {
                     .connection
                     .without_journal(|c| rows::run(c, &ddl.sql, std::iter::empty()))?;
                 change.note(self.connection)?;
-                crate::log::meta::note_mysql_duty(self.connection, &ddl.sql)?;
+                crate::log::meta::note_marker(self.connection, &ddl.sql)?;
                 if ddl.sql.starts_with(CLEARED) {
                     cleared += rows.unsigned_abs();
                 }

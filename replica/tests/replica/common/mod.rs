@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::protocol::Members;
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, NextEpoch, Options, Params, Seq, testing};
 use tidegate_replica::follower::mount::Mount;
@@ -137,6 +138,7 @@ impl Primary {
             engine: current.subscribe(),
             facts: facts.subscribe(),
             followers: followers.clone(),
+            members: Members::none(),
             met: watch::Sender::new(None),
             settings: settings(),
         };
@@ -230,6 +232,7 @@ impl Served {
             engine: replica.mount.current(),
             facts: facts.subscribe(),
             followers: followers.clone(),
+            members: Members::none(),
             met: watch::Sender::new(None),
             settings: settings(),
         };

@@ -46,6 +46,7 @@ pub fn own(node: &str, openings: &Openings<'_>, seq: u64) -> Own {
 
 pub fn peer(node: &str, role: &str, state: &str, at: Standing) -> Description {
     Description {
+        protocol: tidegate_engine::protocol::Protocol::CURRENT,
         version: String::new(),
         cluster: at.cluster,
         node: NodeId::new(node).unwrap(),

@@ -162,19 +162,10 @@ fn pack(store: &Store, print: Print, stop: &dyn Fn() -> bool) -> Result<(Parcel,
 /// Makes later openings retain the log for the replica, as they do after a stream.
 fn keep_slot(store: &Store, node: &NodeId, head: Seq) -> Result<()> {
     let mut connection = store.internal()?;
-    // Without these notes the slot would stand for an early release, and newer SQL features would be refused.
-    let (name, level, keys) = (
-        node.as_str(),
-        meta::Level::MysqlDuties,
-        Some(keys_fingerprint()),
-    );
-    if meta::level(&mut connection, name)? != level
-        || meta::fingerprint(&mut connection, name)? != keys
-    {
-        connection.in_transaction(|connection| {
-            meta::set_level(connection, name, level)?;
-            meta::set_fingerprint(connection, name, keys.as_deref())
-        })?;
+    // Without this note, a new FULLTEXT key would get no index.
+    let (name, keys) = (node.as_str(), Some(keys_fingerprint()));
+    if meta::fingerprint(&mut connection, name)? != keys {
+        connection.in_transaction(|it| meta::set_fingerprint(it, name, keys.as_deref()))?;
     }
     let all = slots::slots(&mut connection)?;
     match all.iter().find(|it| it.node == node.as_str()) {

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_control::roles::renewal::Renewal;
-use tidegate_engine::oldest_release::Need;
 use tidegate_engine::{Engine, Error, NextEpoch, Options, Seq};
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
@@ -74,6 +73,7 @@ impl Database {
             engine: self.mount.current(),
             facts: watch::channel(facts).1,
             followers: self.followers.clone(),
+            members: self.mount.options().members.clone(),
             met,
             settings: parts.settings,
         };
@@ -497,8 +497,8 @@ impl Database {
         *lock(&self.server) = None;
         tasks.stop();
         // A session that outlasts the closing keeps the file from being read for this.
-        let has_duties = matches!(engine.need(), Need::Duty(_));
-        self.host.enter_duties(self.id, Some(has_duties));
+        self.host
+            .enter_need(self.id, Some(engine.needed_protocol()));
         let (head, mount) = (engine.head(), self.mount.clone());
         let is_awaited = self.demand.lock().has(Purpose::Client);
         if let Err(error) = self

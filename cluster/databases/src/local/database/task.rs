@@ -196,7 +196,7 @@ impl Database {
             // The earlier mark is what shows a rollback after a restart.
             let is_missing = matches!(host.ledger().faults.get(&id), Some(Fault::Missing(_)));
             if let Some(mark) = mark.filter(|_| !is_missing) {
-                host.enter_duties(id, host.files().note(id, mark));
+                host.enter_need(id, host.files().note(id, mark));
             }
             Ok(())
         };
