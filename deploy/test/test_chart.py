@@ -30,7 +30,7 @@ EVERYTHING = (
     "backup.keySecret=b,image.pullSecrets={a},serviceAccountName=a,nodeSelector.a=b,tolerations[0].operator=Exists,"
     "podAnnotations.a=b,security.hosts={db.example},security.tokens.reports.role=read"
 )
-RELEASES = ("9c83ae1", "8d0c20c")
+RELEASES = ("9c83ae1", "8d0c20c", "5aa5f91")
 
 
 def run(*command, given=None):

@@ -20,6 +20,17 @@ SQLITE = [
     (3, "INSERT INTO spot VALUES (1, vector32('[1,0]')), (2, vector32('[0,1]'))"),
     (4, "CREATE TABLE cleared AS SELECT id FROM note"),
     (4, "DELETE FROM cleared"),
+    # Release 0.5.0 is the last one that takes a string in double quotes by default.
+    (6, 'CREATE TABLE quoted (state TEXT DEFAULT "new" CHECK (state IN ("new", "done")))'),
+    (6, "CREATE TABLE quoted_log (what TEXT)"),
+    (6, 'CREATE VIEW quoted_open AS SELECT count(*) AS n FROM quoted WHERE state = "new"'),
+    (
+        6,
+        """CREATE TRIGGER quoted_added AFTER INSERT ON quoted WHEN new.state = "new"
+        BEGIN INSERT INTO quoted_log VALUES ("opened"); END""",
+    ),
+    (6, "INSERT INTO quoted DEFAULT VALUES"),
+    (6, "INSERT INTO quoted VALUES ('done')"),
 ]
 
 MYSQL = [
@@ -55,6 +66,7 @@ MYSQL = [
     (5, "CREATE TRIGGER stocked AFTER INSERT ON stock FOR EACH ROW INSERT INTO stock_log VALUES (doubled(NEW.n))"),
     (5, "CREATE PROCEDURE restock(amount INT) INSERT INTO stock (id, n) VALUES (amount, amount)"),
     (5, "CALL restock(4)"),
+    (6, "ALTER DATABASE SET time_zone = '+02:00'"),
 ]
 
 # These run in order, and those of MySQL on one connection.
@@ -72,6 +84,13 @@ QUERIES = [
     (5, "mysql", "SELECT n FROM stock_log ORDER BY n"),
     (5, "mysql", "SELECT code FROM stock WHERE id = 5"),
     (5, "mysql", "ROLLBACK"),
+    (6, "hrana", "SELECT n FROM quoted_open"),
+    (6, "mysql", "SELECT @@time_zone"),
+    (6, "mysql", "BEGIN"),
+    (6, "mysql", "INSERT INTO quoted () VALUES ()"),
+    (6, "mysql", "SELECT state FROM quoted ORDER BY state"),
+    (6, "mysql", "SELECT what FROM quoted_log"),
+    (6, "mysql", "ROLLBACK"),
 ]
 
 # Release 0.2.0 computes these indexes wrongly: it drops the appended NULL, and its arrow gives NULL.

@@ -23,7 +23,7 @@ from harness.shards import shards
 from harness.waiting import wait_for
 from rows import MYSQL, QUERIES, SQLITE, WRONG_INDEXES
 
-RELEASES = ["19a7c31", "fcfe799", "7e62d81", "9c83ae1", "8d0c20c"]
+RELEASES = ["19a7c31", "fcfe799", "7e62d81", "9c83ae1", "8d0c20c", "5aa5f91"]
 TABLE = "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)"
 
 
@@ -125,6 +125,8 @@ def write_trio(stack: ExitStack, release: int) -> None:
     start(stack, release, nodes)
     for sql in TABLE, "INSERT INTO t (v) VALUES ('one'), ('two')":
         answer(nodes[0], "hrana", sql)
+    if release >= 6:
+        wait_for("the voters' floor", lambda: all((node.data / "control/floor").exists() for node in nodes))
     for node in nodes:
         node.stop()
     keep("trio-stopped", nodes)
@@ -191,6 +193,10 @@ def write_customers(stack: ExitStack, release: int) -> None:
     for name in "active", "frozen", "revoked":
         tokens[name] = node.call("/admin/v1/databases/signup", {"name": name}, token=admin).body["token"]
         db("migrate", "migrations", f"--database={name}")
+    if release >= 6:
+        db("set", "active", "--strict-quotes=off")
+        db("set", "active", "--size-limit=1GiB")
+        db("set", "frozen", "--strict-quotes=on")
     # An orderly stop saves the usage. The orders after it are in the files of a killed node.
     node.stop()
     node.start()

@@ -1,7 +1,7 @@
-//! The released versions: their binaries, and data that those binaries wrote.
+//! The daemon of the previous release, and data that each release wrote.
 //!
-//! `TIDEGATE_TEST_RELEASED`, else `../shared/released` from the project, has a directory for each commit with
-//! `tidegate.xz`, and perhaps a larger `data.tar.xz` than the project's own in `e2e/released`.
+//! `TIDEGATE_TEST_RELEASED`, else `../shared/released` from the project, has a directory for each commit, perhaps with a
+//! larger `data.tar.xz` than the project's own in `e2e/released`. That of the previous release also has `tidegate.xz`.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -23,61 +23,43 @@ pub const THIRD: &str = "7e62d81";
 pub const FOURTH: &str = "9c83ae1";
 /// Release 0.4.0: stored programs, checksums of pages, and the tokens, usage and migrations of customers.
 pub const FIFTH: &str = "8d0c20c";
+/// Release 0.5.0: the voters' floor, settings of a database, and strings in double quotes by default.
+pub const SIXTH: &str = "5aa5f91";
 /// Every release, the oldest first.
-pub const ALL: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
+pub const ALL: [&str; 6] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH];
+/// Only this release works beside today's daemon.
+pub const PREVIOUS: &str = SIXTH;
 
 const VARIABLE: &str = "TIDEGATE_TEST_RELEASED";
 
-/// One released version.
+/// The previous release.
 pub struct Release {
-    /// One of [`ALL`].
-    pub commit: &'static str,
     /// Its daemon, for [`crate::NodeOptions::program`].
     pub program: PathBuf,
 }
 
 impl Release {
-    /// The release of this commit. Without its files the test is listed as skipped.
-    pub fn find(commit: &'static str) -> Result<Option<Self>> {
-        let Some(folder) = beside_project(VARIABLE, "released", commit) else {
+    /// Its nodes report this version.
+    pub const VERSION: &str = "0.5.0";
+
+    /// Finds its daemon. Without that the test is listed as skipped.
+    pub fn previous() -> Result<Option<Self>> {
+        let Some(folder) = beside_project(VARIABLE, "released", PREVIOUS) else {
             return Ok(None);
         };
         let program =
-            std::env::current_exe()?.with_file_name(format!("tidegate-released-{commit}"));
+            std::env::current_exe()?.with_file_name(format!("tidegate-released-{PREVIOUS}"));
         if !program.exists() {
             unpack_program(&folder.join("tidegate.xz"), &program)?;
         }
-        Ok(Some(Self { commit, program }))
+        Ok(Some(Self { program }))
     }
+}
 
-    /// All of them, oldest first.
-    pub fn all() -> Result<Vec<Self>> {
-        Self::of(&ALL)
-    }
-
-    /// Those of these commits. A missing one is left out, and the test listed as skipped.
-    pub fn of(commits: &[&'static str]) -> Result<Vec<Self>> {
-        let found = commits.iter().map(|commit| Self::find(commit));
-        found.filter_map(Result::transpose).collect()
-    }
-
-    /// The version that its nodes report.
-    pub fn version(&self) -> &'static str {
-        match self.commit {
-            FIRST | SECOND => "0.1.0",
-            THIRD => "0.2.0",
-            FOURTH => "0.3.0",
-            _ => "0.4.0",
-        }
-    }
-
-    /// Unpacks the largest archive of files that it wrote.
-    pub fn unpack_data(&self, dir: &Path) -> Result<()> {
-        let largest = Stored::of(&[self.commit]).pop();
-        largest
-            .context("each release has an archive")?
-            .unpack_into(dir)
-    }
+/// Unpacks one case of `e2e/released/cases`. The directory has its data directory `n1`, and its other files.
+pub fn unpack_case(name: &str) -> Result<TempDir> {
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/cases/data.tar.xz");
+    extract(&archive, &["--strip-components=1", name])
 }
 
 /// An archive of data directories, backups and other files that a release wrote.
@@ -97,7 +79,7 @@ impl Stored {
         Self { commit, archive }
     }
 
-    /// The project's own archives of these releases, and those that lie beside their binaries.
+    /// The project's own archives of these releases, and the larger ones outside it.
     pub fn of(commits: &[&'static str]) -> Vec<Self> {
         let mut all = Vec::new();
         for &commit in commits {
@@ -112,20 +94,19 @@ impl Stored {
 
     /// Unpacks the archive into a directory of its own.
     pub fn unpack(&self) -> Result<TempDir> {
-        let dir = crate::scratch()?;
-        self.unpack_into(dir.path())?;
-        Ok(dir)
+        extract(&self.archive, &[])
     }
+}
 
-    fn unpack_into(&self, dir: &Path) -> Result<()> {
-        println!("unpacking {}", self.archive.display());
-        let mut tar = Command::new("tar");
-        tar.args(["--extract", "--no-same-owner", "--file"]);
-        tar.arg(&self.archive).arg("--directory").arg(dir);
-        let status = tar.status().context("running tar")?;
-        ensure!(status.success(), "tar: {status}");
-        Ok(())
-    }
+fn extract(archive: &Path, more: &[&str]) -> Result<TempDir> {
+    println!("unpacking {}", archive.display());
+    let dir = crate::scratch()?;
+    let mut tar = Command::new("tar");
+    tar.args(["--extract", "--no-same-owner", "--file"]);
+    tar.arg(archive).arg("--directory").arg(dir.path());
+    let status = tar.args(more).status().context("running tar")?;
+    ensure!(status.success(), "tar: {status}");
+    Ok(dir)
 }
 
 /// Several tests may do this at once, so the file appears whole or not at all.

@@ -65,7 +65,12 @@ impl DerefMut for Wire {
 
 impl Server {
     async fn start(more: &[&str]) -> Result<Self> {
-        let (dir, port) = (tidegate_e2e::scratch()?, free_port()?);
+        Self::start_in(tidegate_e2e::scratch()?, more).await
+    }
+
+    /// Its data directory is `n1` in this one.
+    async fn start_in(dir: TempDir, more: &[&str]) -> Result<Self> {
+        let port = free_port()?;
         let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
         let address = format!("127.0.0.1:{port}");
         let words = ["--mysql-addr", &address]

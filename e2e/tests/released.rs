@@ -1,7 +1,7 @@
 //! Data directories and nodes of the released versions.
 //!
 //! What lies under `engine/tests/released` was made by the first, and how is said there.
-//! `tidegate_e2e::released` finds the binaries of all, and the files that `stored` opens.
+//! `tidegate_e2e::released` finds the daemon of the previous release, and the files that `stored` opens.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,9 +9,10 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::client::as_integer;
 use tidegate_e2e::dump::compare;
+use tidegate_e2e::listed::status;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIFTH, FIRST, FOURTH, Release, SECOND, THIRD};
+use tidegate_e2e::released::Release;
 use tidegate_e2e::{Node, NodeOptions};
 
 #[path = "released/feed_keys.rs"]
@@ -26,6 +27,8 @@ mod shards;
 mod stored;
 #[path = "released/texts.rs"]
 mod texts;
+#[path = "released/too_old.rs"]
+mod too_old;
 
 /// Schema statements of many kinds. Both versions must print what they made of them alike.
 const SCHEMA: &str = include_str!("released/schema.sql");
@@ -75,8 +78,7 @@ async fn directories_of_the_released_version_serve_and_feed_a_replica() -> Resul
     Ok(())
 }
 
-/// An imported file with capitals, in a pair of the previous version. Without triggers: with them no
-/// replica could join there.
+/// An imported file with capitals, in a pair of the previous version.
 async fn pair_of(previous: &Path, dir: &Path) -> Result<[Node; 2]> {
     let file = dir.join("mine.db");
     rusqlite::Connection::open(&file)?.execute_batch(
@@ -110,8 +112,8 @@ async fn update(node: &mut Node) -> Result<()> {
 }
 
 /// `status` of an upgraded replica, at both of its listeners, while the primary runs a release.
-async fn shows_both_versions(replica: &mut Node, release: &Release) -> Result<()> {
-    let (old, new) = (release.version(), env!("CARGO_PKG_VERSION"));
+async fn shows_both_versions(replica: &mut Node) -> Result<()> {
+    let (old, new) = (Release::VERSION, env!("CARGO_PKG_VERSION"));
     let expected = format!("versions: n1 {old}, n2 {new}");
     for url in [replica.client().url(), replica.client().health_url()] {
         let shows = async || {
@@ -149,33 +151,16 @@ async fn is_equal(primary: &Node, round: u32) -> Result<()> {
     Ok(())
 }
 
-#[tokio::test]
-async fn a_pair_is_upgraded_from_the_first_release_in_either_order() -> Result<()> {
-    is_upgraded_in_either_order(FIRST).await
+/// Waits until a node knows that this is the lowest protocol among the members.
+async fn knows_lowest(node: &mut Node, lowest: u32) -> Result<()> {
+    let (client, expected) = (node.client(), format!("\"lowest\":{lowest}"));
+    let knows = async || status(&client, "protocol").await.contains(&expected);
+    node.wait_for(&expected, READY_LIMIT, knows).await
 }
 
 #[tokio::test]
-async fn a_pair_is_upgraded_from_the_second_release_in_either_order() -> Result<()> {
-    is_upgraded_in_either_order(SECOND).await
-}
-
-#[tokio::test]
-async fn a_pair_is_upgraded_from_the_third_release_in_either_order() -> Result<()> {
-    is_upgraded_in_either_order(THIRD).await
-}
-
-#[tokio::test]
-async fn a_pair_is_upgraded_from_the_fourth_release_in_either_order() -> Result<()> {
-    is_upgraded_in_either_order(FOURTH).await
-}
-
-#[tokio::test]
-async fn a_pair_is_upgraded_from_the_fifth_release_in_either_order() -> Result<()> {
-    is_upgraded_in_either_order(FIFTH).await
-}
-
-async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
-    let Some(release) = Release::find(commit)? else {
+async fn a_pair_is_upgraded_from_the_previous_release_in_either_order() -> Result<()> {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
     for replica_first in [true, false] {
@@ -184,18 +169,18 @@ async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
         is_equal(&primary, 0).await?;
         if replica_first {
             update(&mut replica).await?;
-            shows_both_versions(&mut replica, &release).await?;
-            if matches!(commit, FIRST | SECOND) {
-                let (code, said) =
-                    tidegate(&["compact", &primary.client().url()], READY_LIMIT).await?;
-                ensure!(code == 1 && said.contains("older version"), "{said}");
-            }
+            shows_both_versions(&mut replica).await?;
             is_equal_after_many_schema_statements(&primary).await?;
+            knows_lowest(&mut replica, 5).await?;
             update(&mut primary).await?;
         } else {
             update(&mut primary).await?;
             is_equal_after_many_schema_statements(&primary).await?;
+            knows_lowest(&mut primary, 5).await?;
             update(&mut replica).await?;
+        }
+        for node in [&mut primary, &mut replica] {
+            knows_lowest(node, 6).await?;
         }
         is_equal(&primary, 1).await?;
         let copies = replica.log().matches("snapshot").count();

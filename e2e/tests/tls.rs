@@ -15,9 +15,9 @@ use tidegate_e2e::listed::{count, run, run_soon, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIFTH, FIRST, Release, SECOND};
+use tidegate_e2e::released::Release;
 use tidegate_e2e::waiting::{DEADLINE, Wait};
-use tidegate_e2e::{Node, NodeOptions, Outcome};
+use tidegate_e2e::{Node, NodeOptions};
 use tidegate_replica::dial;
 use tokio::sync::RwLock;
 
@@ -143,15 +143,8 @@ async fn new_certificates_are_taken_while_the_nodes_run() -> Result<()> {
 /// The node that a balancer sends nothing to, because it is restarted. Requests under way are waited for.
 type TakenOut = Arc<RwLock<Option<usize>>>;
 
-/// Writes one row after the other through the nodes in turn, and gives their number. None is sent twice, except
-/// `doubts` writes that were answered as indeterminate: a primary of the first release leaves one so when it hands
-/// over.
-async fn write_on(
-    clients: Vec<Client>,
-    out: TakenOut,
-    stop: Arc<AtomicBool>,
-    mut doubts: usize,
-) -> Result<i64> {
+/// Writes one row after the other through the nodes in turn, and gives their number. None is sent twice.
+async fn write_on(clients: Vec<Client>, out: TakenOut, stop: Arc<AtomicBool>) -> Result<i64> {
     let (mut id, mut failed) = (0, Vec::new());
     let turns = clients.iter().enumerate().cycle();
     for (node, client) in turns {
@@ -162,12 +155,7 @@ async fn write_on(
         if *out != Some(node) {
             id += 1;
             let insert = format!("INSERT INTO t VALUES ({id})");
-            let mut outcome = client.execute(&insert, &[]).await;
-            if doubts > 0 && matches!(outcome, Outcome::Indeterminate(_)) {
-                doubts -= 1;
-                let again = format!("{insert} ON CONFLICT DO NOTHING");
-                outcome = client.execute(&again, &[]).await;
-            }
+            let outcome = client.execute(&insert, &[]).await;
             if !outcome.is_acknowledged() {
                 failed.push(format!("row {id} at node {node}: {outcome:?}"));
             }
@@ -253,22 +241,8 @@ async fn restart_with(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_under_load_goes_to_tls_and_tokens_and_back_without_a_failed_write() -> Result<()>
 {
-    goes_to_tls_and_back(SECOND).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_of_the_first_release_is_upgraded_to_tls_and_tokens_under_load() -> Result<()> {
-    goes_to_tls_and_back(FIRST).await
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_of_the_fifth_release_is_upgraded_to_tls_and_tokens_under_load() -> Result<()> {
-    goes_to_tls_and_back(FIFTH).await
-}
-
-/// The first restart of each node upgrades it from this release.
-async fn goes_to_tls_and_back(commit: &'static str) -> Result<()> {
-    let Some(release) = Release::find(commit)? else {
+    // The first restart of each node upgrades it from this release.
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
     let dir = tidegate_e2e::scratch()?;
@@ -306,12 +280,7 @@ async fn goes_to_tls_and_back(commit: &'static str) -> Result<()> {
         .map(|node| node.client().with_token(&token));
     let clients: Vec<Client> = clients.collect();
     let out = TakenOut::default();
-    let writing = tokio::spawn(write_on(
-        clients,
-        out.clone(),
-        stop.clone(),
-        usize::from(commit == FIRST),
-    ));
+    let writing = tokio::spawn(write_on(clients, out.clone(), stop.clone()));
     let secured = |mode| {
         let certs = &certs;
         move |node: &str| all_flags(certs, node, mode)
@@ -407,12 +376,7 @@ async fn an_authority_is_exchanged_under_load_and_a_thief_is_cut_off_without_a_r
 
     let stop = Arc::new(AtomicBool::new(false));
     let clients: Vec<Client> = cluster.nodes.iter().map(Node::client).collect();
-    let writing = tokio::spawn(write_on(
-        clients.clone(),
-        TakenOut::default(),
-        stop.clone(),
-        0,
-    ));
+    let writing = tokio::spawn(write_on(clients.clone(), TakenOut::default(), stop.clone()));
     let watching = tokio::spawn(watch_ready(clients, stop.clone()));
     // An attacker has stolen a key, and holds connections made with it.
     let thief = settings(Some(stranger(&used.join("n2"), &used)?));

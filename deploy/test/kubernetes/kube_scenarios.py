@@ -22,8 +22,8 @@ from kube_writes import Client, Outcome, Writes
 
 STORE = "10.200.0.1:9000"
 MISSING_FILE = "config.auth.jwt_key_file=/missing"
-# These releases have a chart. The scenario `chart-upgrade` begins with the one that TIDEGATE_TEST_RELEASED_BIN is.
-RELEASES = {"0.3.0": "9c83ae1", "0.4.0": "8d0c20c"}
+# The scenario `chart-upgrade` begins with the chart of this commit, whose daemon is TIDEGATE_TEST_RELEASED_BIN.
+PREVIOUS_RELEASE = "5aa5f91"
 
 
 def evict(space: Namespace, pod: str) -> str:
@@ -303,7 +303,7 @@ def chart_upgrade(space: Namespace, writes: Writes) -> None:
         return {space.tidegate("--version", pod).split()[1] for pod in space.pods()}
 
     old = space.run(f"'{os.environ['TIDEGATE_TEST_RELEASED_BIN']}' --version").split()[1]
-    space.run(f"git -C '{REPOSITORY}' archive {RELEASES[old]} deploy/helm | tar --extract")
+    space.run(f"git -C '{REPOSITORY}' archive {PREVIOUS_RELEASE} deploy/helm | tar --extract")
     limits = {"cpu": "250m", "memory": "256Mi"}
     values = (f"resources.limits.{key}={value}" for key, value in limits.items())
     chart = Chart(space, "config.cluster.lease=10s", *values, path=space.directory / "deploy/helm/tidegate")

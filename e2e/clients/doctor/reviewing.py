@@ -59,12 +59,10 @@ def wait_scrubbed(node: Node) -> None:
 
 
 @contextmanager
-def listed_pair(replica_program: str | None = None) -> Iterator[tuple[Node, Node]]:
+def listed_pair() -> Iterator[tuple[Node, Node]]:
     """Starts a primary and a replica that have default settings and list each other as peers."""
     primary = Node("n1")
-    replica = Node(
-        "n2", "--role=replica", f"--peer=n1={primary.peer_url}", program=replica_program
-    )
+    replica = Node("n2", "--role=replica", f"--peer=n1={primary.peer_url}")
     primary.command.append(f"--peer=n2={replica.peer_url}")
     with primary, replica:
         wait_scrubbed(primary)

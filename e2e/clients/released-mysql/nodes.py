@@ -1,7 +1,8 @@
-"""Nodes of either release, with a client of each protocol. TIDEGATE_BIN is the daemon under test."""
+"""Nodes on the data of a release, with a client of each protocol. TIDEGATE_BIN is the daemon under test."""
 
 import json
 import os
+import shutil
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
@@ -9,9 +10,22 @@ from typing import Any
 
 import pymysql
 from harness import servers
+from harness.evidence import scratch_directory
 
 DAEMON = os.environ["TIDEGATE_BIN"]
 LOGIN: dict[str, Any] = {"host": "127.0.0.1", "user": "app", "database": "tidegate", "autocommit": True}
+
+
+def unpack_case(stack: ExitStack, name: str) -> Path:
+    """Returns the folder of a case of e2e/released/cases, which has its data directory `n1`."""
+    scratch = Path(stack.enter_context(scratch_directory()))
+    shutil.unpack_archive(Path(__file__).resolve().parents[2] / "released/cases/data.tar.xz", scratch)
+    return scratch / name
+
+
+def recorded(case: Path) -> Any:
+    """Returns the answers that the release gave."""
+    return json.loads((case / "recorded.json").read_text())
 
 
 def versions(released: list[str]) -> list[tuple[str, str]]:
@@ -31,14 +45,9 @@ def succeeds(*words: str, stdin: str | None = None) -> str:
 
 
 class Node(servers.Node):
-    def __init__(self, stack: ExitStack, data: Path, program: str = DAEMON, primary: "Node | None" = None) -> None:
-        super().__init__(data.name, *([f"--primary={primary.peer_url}"] if primary else []), program=program, data=data)
+    def __init__(self, stack: ExitStack, data: Path, *flags: str, primary: "Node | None" = None) -> None:
+        super().__init__(data.name, *flags, *([f"--primary={primary.peer_url}"] if primary else []), data=data)
         stack.enter_context(self).wait_ready()
-
-    def start_as(self, program: str) -> None:
-        self.command[0] = program
-        self.start()
-        self.wait_ready()
 
     def mysql(self, *statements: str) -> tuple[Any, ...] | list[Any]:
         """The rows of the last statement, or the number and the message of the first error."""

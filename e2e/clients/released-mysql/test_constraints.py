@@ -1,17 +1,10 @@
-"""Constraints beside release 7e62d81, other clients and C SQLite: test_constraints.py SCRATCH RELEASED_DAEMON"""
+"""Constraints that release 0.2.0 stored, with other clients and C SQLite."""
 
 import sqlite3
-import sys
 from contextlib import ExitStack, closing
-from pathlib import Path
 
 import pymysql
-from nodes import DAEMON, LOGIN, Node, succeeds, tidegate
-
-SCRATCH, RELEASED = Path(sys.argv[1]), sys.argv[2]
-TABLE = """(id INT PRIMARY KEY, s VARCHAR(9), u INT UNSIGNED DEFAULT 9, twice INT AS (id * 2), UNIQUE KEY k (s(3)),
-    CONSTRAINT letter CHECK (s <> 'é'), CONSTRAINT rest CHECK (u - 5 < 100))"""
-BROKEN = "(id, s, u) VALUES (1, 'abc1', 9), (2, 'abc2', 9), (3, 'É', 9), (4, 'x', 1)"
+from nodes import LOGIN, Node, recorded, succeeds, tidegate, unpack_case
 
 
 def failure(node, statement):
@@ -73,16 +66,7 @@ def spaces_count_until_converted(primary, replica):
     assert replica.mysql("INSERT INTO spaced VALUES ('b c')")[0] == 1062
 
 
-def new_columns_wait_for_all_members(primary, replica):
-    create = "CREATE TABLE waiting (s VARCHAR(9), t VARCHAR(9) COLLATE utf8mb4_turkish_ci UNIQUE) COLLATE utf8mb4_bin"
-    assert "FORCE" in primary.mysql(create, "SHOW WARNINGS")[0][2]
-    rows = "INSERT INTO waiting VALUES ('a', 'x', 'a'), ('a ', 'i', 'a ')"
-    assert primary.mysql("ALTER TABLE waiting FORCE", "ALTER TABLE waiting ADD added TEXT", rows) == []
-    delete = "DELETE FROM waiting WHERE s = BINARY 'a' OR added = BINARY 'a'"
-    assert replica.mysql(delete, "SELECT s FROM waiting") == [("a ",)]
-
-
-def an_old_dump_loads(node, dumped):
+def an_old_dump_loads(node, dumped, broken):
     def load(table, *rows, before="SET autocommit = 1", verb="INSERT"):
         head = "SET unique_checks = 0, foreign_key_checks = 0, sql_mode = 'NO_AUTO_VALUE_ON_ZERO'"
         create = dumped[table].replace(f"`{table}`", "`copy`")
@@ -91,13 +75,13 @@ def an_old_dump_loads(node, dumped):
         answer = node.mysql(*statements, "SELECT count(*) FROM copy")
         return answer[0], "loose" in node.mysql("SHOW CREATE TABLE copy")[0][1]
 
-    assert load("old", BROKEN) == ((4,), True)
+    assert load("old", broken) == ((4,), True)
     assert load("spaced", "VALUES ('a')", "VALUES ('b'), ('a ')", before="SET autocommit = 0") == ((3,), True)
     assert load("spaced", "VALUES ('a'), ('b')") == ((2,), False)
     assert load("spaced", "VALUES ('a'), ('a')") == (1062, False)
     assert load("spaced", "VALUES ('a'), ('a ')", before="SET unique_checks = 1") == (1062, False)
     for verb in ["INSERT IGNORE", "REPLACE"]:
-        assert load("old", BROKEN, verb=verb) == ((4,), True)
+        assert load("old", broken, verb=verb) == ((4,), True)
         assert load("spaced", "VALUES ('a')", "VALUES ('a ')", verb=verb) == ((2,), True)
         assert load("spaced", "VALUES ('a'), ('a')", "VALUES ('a ')", verb=verb) == ((1,), False)
         assert load("spaced", "SELECT 'a' UNION ALL SELECT 'a '", verb=verb) == ((1,), False)
@@ -119,18 +103,6 @@ def only_a_dump_loosens(node, dumped):
     ]:
         assert node.mysql(*create) == []
         assert node.mysql(*statements, second, "COMMIT", "SELECT count(*) FROM copy")[0] == expected, statements
-
-
-def an_older_listener_computes_in_its_way(primary, replica):
-    assert primary.mysql("CREATE TABLE computed (at TIMESTAMP, hour INT AS (HOUR(at)))") == []
-    primary.converge()
-    insert = "INSERT INTO computed (at) VALUES ('2024-03-08 10:00')"
-    writes = [insert, "BEGIN", insert, "UPDATE computed SET at = at + INTERVAL 1 HOUR", "COMMIT"]
-    for mode in ["serial", "concurrent"]:
-        answer = replica.mysql(f"SET time_zone = '+02:00', tidegate_transactions = '{mode}'", *writes)
-        assert answer == [], answer
-    assert "hour" in failure(replica, "UPDATE computed SET hour = NULL")
-    assert primary.mysql("DROP TABLE computed") == []
 
 
 def a_write_seeks_the_next_text(node):
@@ -196,9 +168,9 @@ def tables_of_other_clients(node):
     assert node.mysql("INSERT INTO copy VALUES (-1)")[0] == 1062
 
 
-def exports_keep_rows_and_rules(stack, node):
+def exports_keep_rows_and_rules(stack, node, scratch):
     assert node.mysql("ALTER TABLE old ALTER u SET DEFAULT 11") == []
-    backups, file = str(SCRATCH / "backups"), str(SCRATCH / "restored.db")
+    backups, file = str(scratch / "backups"), str(scratch / "restored.db")
     succeeds("backup", node.url, "--to", backups)
     succeeds("restore", backups, "--file", file)
     dump = succeeds("sql", "--url", node.url, "-c", ".dump")
@@ -207,8 +179,8 @@ def exports_keep_rows_and_rules(stack, node):
             plain.executescript(script)
             assert plain.execute("INSERT INTO old (id, twice) VALUES (9, 18) RETURNING u").fetchall() == [(11,)]
             assert plain.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
-    succeeds("import", file, "--data-dir", str(SCRATCH / "imported"))
-    imported, loaded = (Node(stack, SCRATCH / name) for name in ["imported", "loaded"])
+    succeeds("import", file, "--data-dir", str(scratch / "imported"))
+    imported, loaded = (Node(stack, scratch / name) for name in ["imported", "loaded"])
     succeeds("sql", "--url", loaded.url, stdin=dump)
     for copy in [imported, loaded]:
         holds(copy, "old")
@@ -218,37 +190,23 @@ def exports_keep_rows_and_rules(stack, node):
 
 def main():
     with ExitStack() as stack:
-        primary = Node(stack, SCRATCH / "n1", RELEASED)
-        replica = Node(stack, SCRATCH / "n2", DAEMON, primary)
-        for node, table in [(primary, "old"), (replica, "mixed")]:
-            assert node.mysql(f"CREATE TABLE {table} {TABLE}", f"INSERT INTO {table} {BROKEN}") == []
-        primary.sqlite("INSERT INTO old VALUES (5, 'z', 9, 0)")
-        assert primary.mysql("CREATE TABLE spaced (s VARCHAR(9) UNIQUE) COLLATE utf8mb4_bin") == []
-        assert primary.mysql("INSERT INTO spaced VALUES ('b'), ('b ')") == []
-        dumped = {table: primary.mysql(f"SHOW CREATE TABLE {table}")[0][1] for table in ["old", "spaced"]}
-        replica.stop()
-        primary.stop()
-        primary.command.append("--transactions=concurrent")
-        primary.start_as(DAEMON)
-        replica.start_as(RELEASED)
+        case = unpack_case(stack, "loose-constraints")
+        dumped, broken = (recorded(case)[key] for key in ("dumped", "broken"))
+        primary = Node(stack, case / "n1", "--transactions=concurrent")
+        replica = Node(stack, case / "n2", primary=primary)
         old_rows_stay_and_are_named(primary)
         primary.converge()
         holds(replica, "old")
-        new_columns_wait_for_all_members(primary, replica)
-        an_older_listener_computes_in_its_way(primary, replica)
-        replica.stop()
-        replica.start_as(DAEMON)
-        primary.converge()
         assert replica.mysql("ALTER TABLE waiting FORCE", "INSERT INTO waiting (t) VALUES ('I')") == []
         assert replica.mysql("SELECT count(*) FROM waiting WHERE s = 'a' AND added = 'a'") == [(1,)]
         spaces_count_until_converted(primary, replica)
-        an_old_dump_loads(replica, dumped)
+        an_old_dump_loads(replica, dumped, broken)
         only_a_dump_loosens(primary, dumped)
         a_write_seeks_the_next_text(primary)
         a_prefix_is_locked(primary)
         other_clients_compute_in_utc(primary)
         tables_of_other_clients(primary)
-        exports_keep_rows_and_rules(stack, primary)
+        exports_keep_rows_and_rules(stack, primary, case)
         primary.converge()
     print("constraints: old rows named, new ones held, exported")
 

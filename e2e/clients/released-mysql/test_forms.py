@@ -1,4 +1,4 @@
-"""Stored forms beside release fcfe799, other clients and C SQLite: test_forms.py SCRATCH [RELEASED_DAEMON]
+"""Stored forms of release fcfe799, with other clients and C SQLite: test_forms.py SCRATCH
 
 SCRATCH holds that release's `pair-stopped`. TIDEGATE_BIN is the daemon under test.
 """
@@ -8,22 +8,11 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-from nodes import DAEMON, Node, succeeds, tidegate
+from nodes import Node, succeeds, tidegate, unpack_case
 
 SCRATCH = Path(sys.argv[1])
 NEW_TABLE = """(id INT PRIMARY KEY, name VARCHAR(20), big BIGINT UNSIGNED, amount DECIMAL(30,10), code VARBINARY(8),
     at TIMESTAMP NULL, UNIQUE KEY name (name), KEY big (big), KEY amount (amount), KEY code (code), KEY at (at))"""
-
-
-def forms_wait_for(node, table):
-    """A new table has the forms of version 1, and none can be converted."""
-    assert node.mysql(f"CREATE TABLE {table} {NEW_TABLE}") == []
-    assert node.mysql(f"ALTER TABLE {table} FORCE")[0] == 1235
-    assert node.mysql(f"ALTER TABLE {table} ADD twice INT AS (big * 2)")[0] == 1235
-    assert node.mysql(f"ALTER TABLE {table} ALTER big SET DEFAULT 7") == []
-    assert node.sqlite("SELECT name FROM sqlite_schema WHERE name LIKE '%.default'") == []
-    assert node.mysql(f"INSERT INTO {table} (id, name) VALUES (1, 'é'), (2, 'e')") == []
-    assert node.mysql(f"INSERT INTO {table} (id, big) VALUES (3, '18446744073709551615')")[0] == 1264
 
 
 def names_both(text):
@@ -46,11 +35,13 @@ def conversion_names_collisions(primary, replica):
     assert replica.mysql("SELECT id FROM item WHERE name = 'МОСКВА' AND code = 'ab'") == [(1,)]
     assert primary.sqlite("SELECT DISTINCT typeof(code) FROM item") == [("blob",)]
 
-    # The values of a TIMESTAMP are taken to be in the zone of the session that converts them.
+
+def conversion_takes_timestamps_in_the_zone_of_its_session(node):
+    assert node.mysql("INSERT INTO early (id, name) VALUES (2, 'e')", "DELETE FROM early WHERE id = 2") == []
+    assert node.mysql("INSERT INTO early (id, big) VALUES (3, '18446744073709551615')")[0] == 1264
     zone = "SET time_zone = 'Asia/Tokyo'"
-    primary.mysql("DELETE FROM early WHERE id = 2", "UPDATE early SET at = '2024-06-01 12:00:00'")
-    assert primary.mysql(zone, "ALTER TABLE early FORCE", "SELECT CONCAT(at) FROM early") == [("2024-06-01 12:00:00",)]
-    assert primary.sqlite("SELECT at FROM early") == [("2024-06-01 03:00:00",)]
+    assert node.mysql(zone, "ALTER TABLE early FORCE", "SELECT CONCAT(at) FROM early") == [("2024-06-01 12:00:00",)]
+    assert node.sqlite("SELECT at FROM early") == [("2024-06-01 03:00:00",)]
 
 
 def indexes_serve(node):
@@ -118,36 +109,16 @@ def other_clients_and_exports(stack, primary, replica):
     holds_one_of_equal_names(empty)
 
 
-def upgraded_in_turns(stack, released):
-    primary = Node(stack, SCRATCH / "pair-stopped/n1", released)
-    replica = Node(stack, SCRATCH / "pair-stopped/n2", DAEMON, primary)
-    forms_wait_for(replica, "earliest")
-    replica.stop()
-    primary.stop()
-    primary.start_as(DAEMON)
-    replica.start_as(released)
-    forms_wait_for(primary, "early")
-    primary.converge()
-    replica.stop()
-    replica.start_as(DAEMON)
-    return primary, replica
-
-
-def upgraded_while_stopped(stack):
-    """Until its replica returns, the primary must assume that the replica runs the release."""
-    primary = Node(stack, SCRATCH / "pair-stopped/n1")
-    forms_wait_for(primary, "early")
-    return primary, Node(stack, SCRATCH / "pair-stopped/n2", DAEMON, primary)
-
-
 def main():
     with ExitStack() as stack:
-        primary, replica = upgraded_in_turns(stack, sys.argv[2]) if sys.argv[2:] else upgraded_while_stopped(stack)
+        primary = Node(stack, SCRATCH / "pair-stopped/n1")
+        replica = Node(stack, SCRATCH / "pair-stopped/n2", primary=primary)
+        conversion_takes_timestamps_in_the_zone_of_its_session(Node(stack, unpack_case(stack, "first-forms") / "n1"))
         conversion_names_collisions(primary, replica)
         other_clients_and_exports(stack, primary, replica)
         an_index_of_an_expression_orders_rows(primary)
         primary.converge()
-    print("stored forms: held back, converted, exported")
+    print("stored forms: converted, exported")
 
 
 main()

@@ -1,37 +1,22 @@
-"""Follows the manual's way out for indexes that 0.4.0 admitted. The argument is that release's daemon."""
+"""Follows the manual's way out for indexes that 0.4.0 admitted."""
 
-import os
 import sys
+from contextlib import ExitStack
 
-from harness.copies import checked_pair, run_command
+from harness.copies import Copies, run_command
 from harness.hrana import Hrana
+from harness.servers import Node
 from harness.sessions import SqlError
 from harness.waiting import wait_for
+from nodes import unpack_case
 
-with checked_pair("--ack=0", program=sys.argv[1]) as copies:
-    primary, replica = copies
-    with Hrana(primary.client_port) as session:
-        session.script(
-            # A replica cannot change a UNIQUE column in place, so it deletes the row and needs the index.
-            "CREATE TABLE t (a, b UNIQUE)",
-            "INSERT INTO t VALUES (1, 1), (2, 2)",
-            "CREATE TABLE u (a, b)",
-            "CREATE INDEX by_day ON u (julianday(a))",
-            "INSERT INTO u VALUES ('now', 1)",
-            "CREATE TABLE v (a)",
-            "CREATE INDEX quoted ON v (json_quote(a))",
-            "INSERT INTO v VALUES (json_array(1))",
-            "CREATE INDEX by_id ON t (a) WHERE rowid > 1",
-            "UPDATE t SET b = b + 4",
-        )
-    wait_for("the replica to stall", lambda: replica.status()["stalled"])
-    for node in copies:
-        node.stop()
-        node.command[0] = os.environ["TIDEGATE_BIN"]
-        node.start()
-        wait_for(f"{node.name} to start", lambda node=node: node.status().get("started"))
+with ExitStack() as stack:
+    case = unpack_case(stack, "stalling-indexes")
+    archive = f"--backup-to={case / 'archive'}"
+    primary = stack.enter_context(Node("n1", archive, data=case / "n1"))
+    replica = stack.enter_context(Node("n2", archive, f"--primary={primary.peer_url}", data=case / "n2"))
     primary.wait_ready()
-    wait_for("the replica to stall again", lambda: replica.status()["stalled"])
+    wait_for("the replica to stall again", lambda: replica.status().get("stalled"))
 
     with Hrana(primary.client_port) as session:
         for table, words in ("t", "replicas could not apply"), ("u", "non-deterministic"):
@@ -53,4 +38,5 @@ with checked_pair("--ack=0", program=sys.argv[1]) as copies:
         )
         assert session.run("SELECT sum(b) FROM t") == [(31,)]
     run_command(primary, "backup", "base", primary.url)
+    Copies(primary, replica).check()
 print("the indexes of 0.4.0 are gone, and all copies are sound")

@@ -1,16 +1,15 @@
-"""Indexes that another build has computed, and the sizes of many tables: test_keys.py PROGRAM_OF_0_2_0"""
+"""Indexes that another build has computed, and the sizes of many tables."""
 
-import os
 import shutil
 import sqlite3
-import sys
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 from harness.hrana import Client
 from harness.mysql import MySql
 from harness.servers import Node, pair, single_node
 from harness.sessions import Rows, SqlError
 from harness.waiting import wait_for
+from nodes import unpack_case
 
 RENEWED = "indexes now use this version's collation data"
 WORDS = "CREATE TABLE t (id INT PRIMARY KEY, a TEXT, FULLTEXT (a))"
@@ -38,9 +37,8 @@ def is_duplicate(node: Node, sql: str) -> bool:
     return False
 
 
-def restart(node: Node, program: str) -> None:
+def restart(node: Node) -> None:
     node.stop()
-    node.command[0] = program
     node.start()
     node.wait_ready()
 
@@ -102,7 +100,7 @@ def test_other_weights_are_replaced_and_colliding_rows_stay() -> None:
             "DROP INDEX again ON t",
         )
         assert is_duplicate(primary, "UPDATE t SET a = 'e' WHERE id = 2")
-        restart(primary, primary.command[0])
+        restart(primary)
         assert primary.log().count("other collation data") == 1
 
 
@@ -123,40 +121,27 @@ def test_words_of_another_fingerprint_are_indexed_again() -> None:
         assert found(node, "cafe") == [1]
 
 
-def test_words_are_folded_once_every_member_can(old: str, first: int) -> None:
-    new = os.environ["TIDEGATE_BIN"]
-    with (
-        single_node(program=old) as primary,
-        Node(
-            "replica", "--role=replica", f"--primary={primary.peer_url}", program=old
-        ) as replica,
-    ):
-        nodes = (primary, replica)
-        replica.wait_ready()
-        run(primary, WORDS, "INSERT INTO t VALUES (1, 'Café'), (2, 'Café noir')")
-        restart(nodes[first], new)
-        check_copies(primary, replica)
-        run(
-            replica,
-            "UPDATE t SET id = 3 WHERE MATCH (a) AGAINST ('+café +noir' IN BOOLEAN MODE)",
-        )
-        primary.converge()
-        assert [found(node, "CAFÉ") for node in nodes] == [[1, 3]] * 2
-        assert RENEWED not in primary.log()
-        restart(nodes[1 - first], new)
+def stored_pair(stack: ExitStack, case: str) -> tuple[Node, Node]:
+    primary = stack.enter_context(Node("n1", data=unpack_case(stack, case) / "n1"))
+    replica = stack.enter_context(Node("n2", "--role=replica", f"--primary={primary.peer_url}"))
+    for node in (primary, replica):
+        node.wait_ready()
+    return primary, replica
+
+
+def test_the_words_of_release_0_2_0_are_folded() -> None:
+    with ExitStack() as stack:
+        primary, replica = nodes = stored_pair(stack, "unfolded-words")
         wait_for("the step", lambda: RENEWED in primary.log())
+        run(replica, "UPDATE t SET id = 3 WHERE MATCH (a) AGAINST ('+café +noir' IN BOOLEAN MODE)")
         check_copies(primary, replica)
         assert [found(node, "cafe") for node in nodes] == [[1, 3]] * 2
 
-        restart(primary, old)
-        run(
-            primary,
-            "INSERT INTO t VALUES (4, 'café crème brûlée')",
-            "DELETE FROM t WHERE id = 1",
-        )
-        assert found(primary, "CAFÉ") == [3, 4]
-        restart(primary, new)
-        assert found(primary, "CAFÉ") == [3, 4]
+
+def test_words_that_it_wrote_after_a_rollback_are_found_and_deleted() -> None:
+    with ExitStack() as stack:
+        primary, replica = stored_pair(stack, "downgraded-words")
+        assert found(primary, "CAFÉ") == [2, 4]
         run(primary, "DELETE FROM t")
         check_copies(primary, replica)
 
@@ -182,7 +167,6 @@ def test_the_last_of_many_tables_has_its_size() -> None:
 if __name__ == "__main__":
     test_other_weights_are_replaced_and_colliding_rows_stay()
     test_words_of_another_fingerprint_are_indexed_again()
-    for released in sys.argv[1:]:
-        test_words_are_folded_once_every_member_can(released, 0)
-        test_words_are_folded_once_every_member_can(released, 1)
+    test_the_words_of_release_0_2_0_are_folded()
+    test_words_that_it_wrote_after_a_rollback_are_found_and_deleted()
     test_the_last_of_many_tables_has_its_size()

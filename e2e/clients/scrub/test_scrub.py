@@ -16,6 +16,7 @@ DAEMON = os.environ["TIDEGATE_BIN"]
 E2E = Path(__file__).resolve().parents[2]
 RELEASED = Path(os.environ.get("TIDEGATE_TEST_RELEASED", E2E / "../../shared/released"))
 COMMITS = sorted(archive.name.split(".")[0] for archive in E2E.glob("released/*.tar.xz"))
+PREVIOUS = "5aa5f91"
 WITHOUT_SUMS = {"19a7c31", "fcfe799", "7e62d81", "9c83ae1"}
 ROWS = (
     "CREATE TABLE account (id INTEGER PRIMARY KEY, iban TEXT, memo); "
@@ -23,6 +24,18 @@ ROWS = (
 )
 # A file of this size is not read whole when it is opened.
 BALLAST = "CREATE TABLE ballast (v); INSERT INTO ballast SELECT randomblob(100000) FROM generate_series(1, 100)"
+
+
+def previous_daemon(directory):
+    """Unpacks the daemon of the previous release, or lists the tests that need it as skipped."""
+    if not (packed := RELEASED / PREVIOUS / "tidegate.xz").exists():
+        with Path(os.environ.get("TIDEGATE_TEST_SKIPS", "/dev/stderr")).open("a") as skips:
+            print(f"client suite scrub: {PREVIOUS} is absent; set TIDEGATE_TEST_RELEASED", file=skips)
+        return None
+    program = Path(directory, PREVIOUS)
+    program.write_bytes(lzma.decompress(packed.read_bytes()))
+    program.chmod(0o700)
+    return str(program)
 
 
 def tidegate(*arguments, code=0):
@@ -108,20 +121,13 @@ class Scrub(unittest.TestCase):
                     self.assertEqual(scrub(node)["new_checksums"], 0)
                     self.assertEqual(node.status()["alarms"], {})
 
-    def test_a_daemon_without_sums_in_between_raises_no_alarm(self):
+    def test_another_daemon_or_one_without_sums_in_between_raises_no_alarm(self):
         with single_node() as node:
             tidegate("sql", node.url, "-c", f"{ROWS}; {BALLAST}")
             own = node.command
             others = [[*own, "--scrub-checksums=false"]]
-            for commit in COMMITS:
-                if not (packed := RELEASED / commit / "tidegate.xz").exists():
-                    with Path(os.environ.get("TIDEGATE_TEST_SKIPS", "/dev/stderr")).open("a") as skips:
-                        print(f"client suite scrub: {commit} is absent; set TIDEGATE_TEST_RELEASED", file=skips)
-                    continue
-                program = node.directory / commit
-                program.write_bytes(lzma.decompress(packed.read_bytes()))
-                program.chmod(0o700)
-                others.append([str(program), *(it for it in own[1:] if "mysql" not in it)])
+            if program := previous_daemon(node.directory):
+                others.append([program, *own[1:]])
             for other in others:
                 for command in (other, own):
                     node.stop()

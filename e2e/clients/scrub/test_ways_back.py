@@ -1,7 +1,5 @@
 """What a node says about the way back, to an earlier state or an earlier release, is true."""
 
-import lzma
-import os
 import re
 import shutil
 import sqlite3
@@ -15,9 +13,8 @@ from harness.hrana import Hrana
 from harness.mysql import MySql
 from harness.servers import Node, single_node
 from harness.waiting import wait_for
-from test_scrub import DAEMON, RELEASED, ROWS, flip, scrub, tidegate
+from test_scrub import DAEMON, ROWS, flip, previous_daemon, scrub, tidegate
 
-RELEASES = {"0.1.0": "fcfe799", "0.2.0": "7e62d81", "0.3.0": "9c83ae1", "0.4.0": "8d0c20c"}
 IBAN = "SELECT iban FROM account WHERE id = 700"
 
 
@@ -103,59 +100,47 @@ class EarlierStates(unittest.TestCase):
 class EarlierReleases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.programs = Path(cls.enterClassContext(scratch_directory()))
-        for version, commit in RELEASES.items():
-            if (packed := RELEASED / commit / "tidegate.xz").exists():
-                (cls.programs / version).write_bytes(lzma.decompress(packed.read_bytes()))
-                (cls.programs / version).chmod(0o700)
-            else:
-                with Path(os.environ.get("TIDEGATE_TEST_SKIPS", "/dev/stderr")).open("a") as skips:
-                    print(f"client suite scrub: {commit} is absent; set TIDEGATE_TEST_RELEASED", file=skips)
+        cls.previous = previous_daemon(cls.enterClassContext(scratch_directory()))
 
-    def check(self, node, version, reason, *use):
-        """The node names this release, which can run `use` on a copy of the data, while the one before it cannot."""
+    def check(self, node, version, database):
+        """The node names this release, and the previous one can write to a copy of the database only if that is it."""
         self.assertIn(f"open the data: {version}", tidegate("status", node.url))
-        if reason:
-            wait_for("the log", lambda: re.search(f"is {version}, because of .*{reason}", node.log()))
         node.stop()
-        for release in [it for it in RELEASES if it <= version][-2:]:
-            if (self.programs / release).exists():
-                self.assertEqual(self.serves(release, node.data, use), release == version, release)
+        if self.previous:
+            self.assertEqual(self.previous_serves(node.data, database), version == "0.5.0")
         start(node)
         self.assertEqual(node.status()["oldest_release"]["version"], version)
 
-    def serves(self, release, data, use):
-        old = Node("primary", "--role=primary", program=str(self.programs / release))
+    def previous_serves(self, data, database):
+        old = Node("primary", "--role=primary", program=self.previous)
         shutil.copytree(data, old.data, ignore=shutil.ignore_patterns("*.sock", "*.reserve"))
         with old:
             wait_for("its start", lambda: old.process.poll() is not None or old.status().get("started"))
-            return subprocess.run([DAEMON, "sql", old.url, *use], capture_output=True, check=False).returncode == 0
+            words = [DAEMON, "sql", old.url, f"--database={database}", "-c", "INSERT INTO marked VALUES (1)"]
+            return subprocess.run(words, capture_output=True, check=False).returncode == 0
 
-    def test_each_step_raises_the_oldest_release(self):
+    def test_the_previous_release_serves_what_this_one_has_stored(self):
         with single_node() as node:
-            tidegate("sql", node.url, "-c", "CREATE TABLE t (a)")
-            self.check(node, "0.1.0", None, "-c", "INSERT INTO t VALUES (1)")
-            tidegate("sql", node.url, "-c", "CREATE VIRTUAL TABLE f USING fts5(a)")
-            self.check(node, "0.2.0", "FTS5", "-c", "SELECT * FROM f WHERE f MATCH 'a'")
+            tidegate("sql", node.url, "-c", "CREATE TABLE marked (a); CREATE VIRTUAL TABLE f USING fts5(a)")
+            with closing(MySql(node.mysql_port)) as session:
+                session.run("CREATE TABLE a (id INT PRIMARY KEY, u CHAR(36) DEFAULT (UUID()))")
             add_shop(node)
-            use = "--database=shop", "-c", "INSERT INTO t VALUES (1)"
-            self.check(node, "0.3.0", "named databases", *use)
             for order in "suspend", "resume":
                 tidegate("db", order, "shop", "--url", node.url)
-            self.check(node, "0.4.0", "suspension", *use)
+            for name in "default", "shop":
+                self.check(node, "0.5.0", name)
 
-    def test_a_dropped_default_counts_in_any_database(self):
+    def test_a_needed_protocol_raises_the_oldest_release_in_any_database(self):
         for name in "default", "shop":
             with self.subTest(name), single_node() as node:
                 add_shop(node)
-                with closing(MySql(node.mysql_port, database=name.replace("default", "tidegate"))) as session:
-                    session.run("CREATE TABLE a (id INT PRIMARY KEY, u CHAR(36) DEFAULT (UUID()))")
-                    session.run("DROP TABLE a")
-                self.check(node, "0.4.0", "computed default", f"--database={name}", "-c", "CREATE TABLE b (a)")
+                tidegate("sql", node.url, f"--database={name}", "-c", "CREATE TABLE marked (a)")
                 node.stop()
-                # Release 0.4.0 writes the marks of closed databases without this field.
-                for mark in node.data.glob("databases/*.mark"):
-                    mark.write_text(re.sub(r',"has_duties":\w+', "", mark.read_text()))
+                (path,) = (it for it in node.data.rglob("tidegate.db") if b"TABLE marked" in it.read_bytes())
+                # No statement stores a form of protocol 6 yet. The first one would leave this format.
+                with_sqlite(path, "UPDATE _tidegate_meta SET value = value + 600 WHERE key = 'format'")
+                shutil.rmtree(path.with_name("incoming-sums"), ignore_errors=True)
                 start(node)
-                oldest = node.status()["oldest_release"]
-                self.assertEqual((oldest["version"], oldest["database"] or "default"), ("0.4.0", name))
+                wait_for("the log", lambda: "the oldest release that can open the data is 0.6.0" in node.log())
+                self.check(node, "0.6.0", name)
+                self.assertEqual(node.status()["oldest_release"]["database"] or "default", name)

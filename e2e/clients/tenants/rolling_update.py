@@ -1,4 +1,4 @@
-"""Accounts and erasures wait until no member runs release 0.3.0: rolling_update.py RELEASED_DAEMON."""
+"""Accounts, erasures and changes of the members work during an update from the previous release: rolling_update.py RELEASED_DAEMON."""
 
 import sys
 from contextlib import ExitStack
@@ -38,34 +38,26 @@ with scratch_directory() as scratch, ExitStack() as stack:
     c.enable(nodes)
     c.create("shop")
     c.sql("shop", "CREATE TABLE t (v)")
-    gone = c.admin("databases/create", {"name": "gone"})["database"]["id"]
-    c.admin("databases/drop", {"name": "gone"})
-    orders = {
-        "signup": {"name": "blog", "token": {"secret": "s" * 32}},
-        "tokens/create": {"name": "shop"},
-        "tokens/revoke": {"name": "shop", "jwts": True},
-        "access": {"name": "shop", "access": "read_only"},
-        "erase": {"name": "gone", "confirm": [gone]},
-    }
 
     old = c.primary()
     new, other = (node for node in nodes if node is not old)
     update(new)
     update(other)
-    for primary in (old, new):
+    for number, (primary, entry) in enumerate([(old, new), (new, old)]):
         make_primary(c, primary)
-        for route, body in orders.items():
-            reply = c.call(f"/admin/v1/databases/{route}", body, new)
-            assert reply.body.get("code") == "TIDEGATE_REFUSED", (route, reply.body)
-            assert ("upgrade" if primary is old else "0.3.0") in reply.body["message"], (route, reply.body)
-        c.sql("shop", INSERT, old)
-        assert "blog" not in [it["name"] for it in c.admin("databases", at=old)["databases"]]
+        name = f"blog{number}"
+        token = c.admin("databases/signup", {"name": name}, entry)["token"]
+        assert c.sql(name, "SELECT 1", entry, token) == [("1",)]
+        c.sql("shop", INSERT, entry)
+        gone = c.admin("databases/create", {"name": f"gone{number}"}, entry)["database"]["id"]
+        c.admin("databases/drop", {"name": f"gone{number}"}, entry)
+        erasure = {"name": f"gone{number}", "confirm": [gone]}
+        wait_for("the erasure", lambda erasure=erasure, entry=entry: c.admin("databases/erase", erasure, entry)["complete"])
+        for action in "pause", "resume":
+            c.admin("members", {"action": action}, entry)
+        assert new.status()["protocol"] == {"own": 6, "lowest": 5}
 
     update(old)
-    wait_for("a sign-up", lambda: c.call("/admin/v1/databases/signup", orders["signup"]).status == 200)
-    answers = {route: c.admin(f"databases/{route}", body, old) for route, body in orders.items()}
-    assert c.sql("blog", "SELECT 1", token=answers["signup"]["token"]) == [("1",)]
-    assert "TIDEGATE_FORBIDDEN" in str(c.execute("shop", INSERT, old).body)
-    assert c.sql("shop", "SELECT count(*) FROM t", old, answers["tokens/create"]["token"]) == [("2",)]
-    wait_for("the erasure", lambda: c.admin("databases/erase", orders["erase"])["complete"])
-print("the operations for tenants wait for the rolling update")
+    wait_for("the end of the update", lambda: all(node.status()["protocol"]["lowest"] == 6 for node in nodes))
+    assert c.sql("shop", "SELECT count(*) FROM t", old) == [("2",)]
+print("the operations for tenants work during the rolling update")

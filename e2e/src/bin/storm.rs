@@ -81,7 +81,7 @@ struct DrillArguments {
     /// The same on two shards, between which the databases move.
     #[arg(long)]
     shards: bool,
-    /// Begins with an earlier release, given as its daemon or its commit, and updates the nodes one by one.
+    /// Begins with the previous release, given as its daemon or its commit, and updates the nodes one by one.
     #[arg(long, value_name = "DAEMON")]
     from: Option<PathBuf>,
     /// Damages so many files of three members, one after another under a light load.
@@ -216,13 +216,13 @@ impl Progress {
 }
 
 fn drill(mut arguments: DrillArguments) -> Result<ExitCode> {
-    let is_named = |it: &&str| arguments.from.as_deref() == Some(Path::new(it));
-    if let Some(commit) = released::ALL.into_iter().find(is_named) {
+    let commit = released::PREVIOUS;
+    if arguments.from.as_deref() == Some(Path::new(commit)) {
         if !drill::has_release(commit) {
             println!("the daemon of {commit} is not in TIDEGATE_TEST_RELEASED");
             return Ok(ExitCode::from(UNABLE));
         }
-        arguments.from = Some(Release::find(commit)?.context("the release")?.program);
+        arguments.from = Some(Release::previous()?.context("the release")?.program);
     }
     let (plan, began) = (arguments.plan(), Instant::now());
     if let Some(file) = &arguments.tally {

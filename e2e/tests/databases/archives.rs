@@ -6,11 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tidegate_e2e::client::Client;
-use tidegate_e2e::released::{FOURTH, Release};
 
 use crate::backup::{Place, command, fails, insert, past_second, wait_alarm};
 use crate::shards::Shards;
-use crate::upgrade::restart;
 use crate::{LIMIT, create, eventually, lone, pair, run, trio, wait_closed, wait_rows};
 
 /// These are more changes than the log keeps in any case.
@@ -270,25 +268,5 @@ async fn base_backups_and_verdicts_on_a_table_reach_other_shards() -> Result<()>
     );
     let said = command(&format!("converge {} --database b --table t", root.url())).await?;
     ensure!(said.contains("s2"), "{said}");
-    Ok(())
-}
-
-#[tokio::test]
-async fn an_earlier_release_is_not_taken_to_have_made_base_backups_of_named_databases() -> Result<()>
-{
-    let (Some(release), place) = (Release::find(FOURTH)?, Place::new()?) else {
-        return Ok(());
-    };
-    let mut pair = pair(&place.flags("--backup-every 1s")).await?;
-    restart(&mut pair.primary, Some(release.program))?;
-    pair.primary.wait_ready(LIMIT).await?;
-    create(&pair.primary.client(), "a").await?;
-    wait_rows(&pair.replica.client().in_database("a"), 0).await?;
-    for root in [pair.primary.client(), pair.replica.client()] {
-        eventually(async || base(&root, "").await).await?;
-        for flags in ["--database a", "--all"] {
-            fails(base(&root, flags).await, "upgrade it")?;
-        }
-    }
     Ok(())
 }

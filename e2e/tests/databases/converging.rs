@@ -2,9 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tidegate_e2e::released::{FOURTH, Release};
 
-use crate::upgrade::restart;
 use crate::watch::{closed_pair, converges, tamper};
 use crate::{LIMIT, dir_of, eventually, run, wait_closed};
 
@@ -55,28 +53,4 @@ async fn the_verdict_on_one_table_of_a_named_database_comes_from_a_new_pass() ->
     }
     tamper(&dir, "INSERT INTO other VALUES (1)").await?;
     converges(&pair.primary, &other, 1, &[]).await
-}
-
-#[tokio::test]
-async fn a_table_is_not_called_equal_if_an_earlier_release_names_no_tables() -> Result<()> {
-    let Some(release) = Release::find(FOURTH)? else {
-        return Ok(());
-    };
-    for is_primary_old in [false, true] {
-        let mut pair = closed_pair(&[]).await?;
-        let old = if is_primary_old {
-            &mut pair.primary
-        } else {
-            &mut pair.replica
-        };
-        restart(old, Some(release.program.clone()))?;
-        old.wait_ready(LIMIT).await?;
-        let flags = ["--database=shop", "--table=t"];
-        eventually(async || converges(&pair.primary, &flags, 0, &[]).await).await?;
-        wait_closed(&pair.primary.client(), "shop").await?;
-        tamper(&dir_of(&pair.replica, "shop").await?, "UPDATE t SET v = 2").await?;
-        converges(&pair.primary, &flags, 2, &["upgrade"]).await?;
-        converges(&pair.primary, &flags[..1], 1, &["t row 4711"]).await?;
-    }
-    Ok(())
 }

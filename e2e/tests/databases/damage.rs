@@ -8,12 +8,11 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use tidegate_e2e::node::tidegate;
-use tidegate_e2e::released::{FOURTH, Release};
+use tidegate_e2e::released::Release;
 use tidegate_engine::damage;
 use tidegate_engine::disk::DATABASE_FILE;
 
 use super::*;
-use crate::upgrade::restart;
 use crate::watch::{closed_pair, converges, shows, tamper};
 
 const IDLE: &str = "--databases-idle=300ms";
@@ -258,21 +257,26 @@ async fn the_scrub_heals_a_database_that_nobody_reads() -> Result<()> {
 }
 
 #[tokio::test]
-async fn no_copy_abstains_beside_an_earlier_release() -> Result<()> {
-    let Some(release) = Release::find(FOURTH)? else {
+async fn a_copy_abstains_beside_the_previous_release_in_either_role() -> Result<()> {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
-    let mut pair = closed_pair(&[]).await?;
-    restart(&mut pair.primary, Some(release.program))?;
-    eventually(async || converges(&pair.primary, &[], 0, &[]).await).await?;
-    // A damaged copy is fetched from that release all the same.
-    zero_pages(&dir_of(&pair.replica, "blog").await?, "SQLite format 3").await?;
-    wait_rows(&pair.replica.client().in_database("blog"), 1).await?;
-    let dir = falsify(&pair.replica, "UPDATE t SET v = 2").await?;
-    converges(&pair.primary, &[], 1, &["t row 4711"]).await?;
-    shows(&pair.replica.client(), "/readyz", 503, "[-]databases").await?;
-    assert!(!dir.with_extension("abstains").exists());
-    restart(&mut pair.primary, None)?;
-    wait_abstaining(&dir).await?;
-    pair.replica.wait_ready(LIMIT).await
+    for is_primary_old in [true, false] {
+        let mut pair = closed_pair(&[]).await?;
+        let old = match is_primary_old {
+            true => &mut pair.primary,
+            false => &mut pair.replica,
+        };
+        old.stop_in_order()?;
+        old.options_mut().program = Some(release.program.clone());
+        old.spawn()?;
+        eventually(async || converges(&pair.primary, &[], 0, &[]).await).await?;
+        zero_pages(&dir_of(&pair.replica, "blog").await?, "SQLite format 3").await?;
+        wait_rows(&pair.replica.client().in_database("blog"), 1).await?;
+        let dir = falsify(&pair.replica, "UPDATE t SET v = 2").await?;
+        converges(&pair.primary, &[], 1, &["t row 4711"]).await?;
+        wait_abstaining(&dir).await?;
+        pair.replica.wait_ready(LIMIT).await?;
+    }
+    Ok(())
 }

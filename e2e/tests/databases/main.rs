@@ -24,7 +24,6 @@ mod sync;
 mod sync_damage;
 mod sync_routes;
 mod threads;
-mod upgrade;
 mod watch;
 
 use std::path::PathBuf;

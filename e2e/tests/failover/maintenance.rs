@@ -399,8 +399,8 @@ async fn a_switchover_waits_for_a_target_that_is_far_away() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_primary_hands_over_to_each_release() -> Result<()> {
-    for release in Release::all()? {
+async fn a_primary_hands_over_to_the_previous_release() -> Result<()> {
+    if let Some(release) = Release::previous()? {
         let dir = tidegate_e2e::scratch()?;
         let all = NAMES
             .iter()

@@ -19,7 +19,7 @@ use tidegate_e2e::client::{Client, as_integer, integer};
 use tidegate_e2e::lab::Tracer;
 use tidegate_e2e::listed::{LIMIT, order, run, run_soon, stop_and_compare};
 use tidegate_e2e::managed::Managed;
-use tidegate_e2e::released::{FIFTH, FOURTH, Release};
+use tidegate_e2e::released::Release;
 use tidegate_e2e::sizes::{number, sized};
 use tidegate_e2e::skipped::skip;
 use tidegate_e2e::waiting::{Wait, in_time};
@@ -238,16 +238,7 @@ async fn failovers_over_far_links_lose_nothing() -> Result<()> {
 
 #[tokio::test]
 async fn distant_members_replace_a_primary_of_the_last_release() -> Result<()> {
-    distant_members_replace(FIFTH).await
-}
-
-#[tokio::test]
-async fn distant_members_replace_a_primary_of_the_fourth_release() -> Result<()> {
-    distant_members_replace(FOURTH).await
-}
-
-async fn distant_members_replace(commit: &'static str) -> Result<()> {
-    let Some(release) = Release::find(commit)? else {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
     let mut trio = Trio::start(|it| {

@@ -14,7 +14,7 @@ use tidegate_e2e::client::{Client, Outcome, as_integer};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{free_port, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::released::Release;
 use tidegate_e2e::waiting::{Wait, in_time};
 use tidegate_e2e::{Node, NodeOptions, tokens};
 use tokio::task::JoinHandle;
@@ -383,34 +383,22 @@ async fn forwarded_work_is_listed_and_killed_on_either_node() -> Result<()> {
 }
 
 #[tokio::test]
-async fn beside_the_last_release_a_kill_works_on_a_new_primary_and_is_refused_by_an_old_one()
--> Result<()> {
-    let Some(Release { program, .. }) = Release::find(SECOND)? else {
+async fn beside_the_previous_release_a_forwarded_statement_is_killed_at_the_replica() -> Result<()>
+{
+    let Some(Release { program }) = Release::previous()? else {
         return Ok(());
     };
-    let (primary, replica) = pair_of([None, Some(program.clone())]).await?;
-    let running = start(&replica.node.client(), ENDLESS_WRITE);
-    let session = listed(&primary.client(), "running", ENDLESS_WRITE).await?;
-    ensure!(
-        session["via"] == "n2" && session["protocol"] == "unknown",
-        "{session}"
-    );
-    kill(&primary.client(), &session, "statement").await?;
-    failed(running.await?, "SQLITE_INTERRUPT", "killed")?;
-    run(&replica.node, "UPDATE n SET v = 2 WHERE id = 1").await?;
-    ensure!(sum(&primary).await? == 2);
-
-    let (_primary, replica) = pair_of([Some(program), None]).await?;
-    let client = replica.node.client();
-    let _running = start(&client, ENDLESS_WRITE);
-    let session = listed(&client, "forwarded", ENDLESS_WRITE).await?;
-    let (status, answer) = client
-        .post("/admin/v1/kill", &json!({"id": session["id"]}))
-        .await?;
-    ensure!(
-        status == 503 && answer.to_string().contains("upgrade"),
-        "{answer}"
-    );
+    for programs in [[None, Some(program.clone())], [Some(program), None]] {
+        let (primary, replica) = pair_of(programs).await?;
+        let client = replica.node.client();
+        let running = start(&client, ENDLESS_WRITE);
+        listed(&primary.client(), "running", ENDLESS_WRITE).await?;
+        let session = listed(&client, "forwarded", ENDLESS_WRITE).await?;
+        kill(&client, &session, "statement").await?;
+        failed(running.await?, "SQLITE_INTERRUPT", "killed")?;
+        run(&replica.node, "UPDATE n SET v = 2 WHERE id = 1").await?;
+        ensure!(sum(&primary).await? == 2);
+    }
     Ok(())
 }
 

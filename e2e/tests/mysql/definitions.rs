@@ -4,19 +4,10 @@ use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::listed::{count, run};
 use tidegate_e2e::node::tidegate;
-use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::released::unpack_case;
 use tidegate_e2e::waiting::DEADLINE;
 
 use super::{Server, error};
-
-/// Stops the node and starts it with this daemon, or with the one that is tested.
-async fn restart(server: &mut Server, release: Option<&Release>) -> Result<()> {
-    server.node.stop_in_order()?;
-    server.node.options_mut().program = release.map(|release| release.program.clone());
-    server.node.spawn()?;
-    server.node.wait_ready(READY_LIMIT).await
-}
 
 /// A backup of the node, restored as a plain file in `dir` and opened by C SQLite.
 async fn restored(server: &Server, dir: &TempDir) -> Result<rusqlite::Connection> {
@@ -94,21 +85,8 @@ async fn other_clients_and_restored_files_keep_to_new_defaults_and_generated_col
 
 #[tokio::test]
 async fn a_table_of_an_earlier_release_compares_as_its_index_until_it_is_converted() -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
-        return Ok(());
-    };
-    let (mut server, dir) = (Server::start(&[]).await?, tidegate_e2e::scratch()?);
-    restart(&mut server, Some(&release)).await?;
-    let mut client = server.login().await?;
-    for sql in [
-        r"CREATE TABLE t (a VARCHAR(5) COLLATE latin1_general_cs PRIMARY KEY, d DATETIME DEFAULT '2020-01-01',
-          b BINARY(2) DEFAULT '\0\0')",
-        "INSERT INTO t (a) VALUES ('a'), ('b'), ('c')",
-    ] {
-        client.run(sql).await?;
-    }
-    restart(&mut server, None).await?;
-    let mut client = server.login().await?;
+    let server = Server::start_in(unpack_case("first-collation")?, &[]).await?;
+    let (mut client, dir) = (server.login().await?, tidegate_e2e::scratch()?);
     // This copies the table, which also rewrites the default with NUL.
     client
         .run(r"ALTER TABLE t ALTER b SET DEFAULT '\0\0'")
@@ -131,29 +109,18 @@ async fn a_table_of_an_earlier_release_compares_as_its_index_until_it_is_convert
 
 #[tokio::test]
 async fn a_default_that_an_earlier_release_did_not_convert_compares_as_an_instant() -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
-        return Ok(());
-    };
-    let mut server = Server::start(&[]).await?;
-    restart(&mut server, Some(&release)).await?;
-    let mut client = server.login().await?;
+    let server = Server::start_in(unpack_case("first-defaults")?, &[]).await?;
+    // Each column was added to the row 1 with a default that equals this value.
     let columns = [
-        ("a", "DATETIME NOT NULL DEFAULT 0", "0"),
-        ("b", "TIMESTAMP DEFAULT 0", "'0000-00-00 00:00:00'"),
-        ("c", "DATETIME DEFAULT '0000-00-00'", "0"),
-        ("d", "DATETIME(3) DEFAULT '0000-00-00 00:00:00'", "0"),
-        ("e", "DATETIME(6) NOT NULL", "0"),
-        ("f", "DATETIME NOT NULL DEFAULT '2000-01-01'", "20000101"),
-        ("g", "DATE DEFAULT '2000-1-1'", "'2000-01-01'"),
-        ("h", "DATE NOT NULL DEFAULT ''", "''"),
+        ("a", "0"),
+        ("b", "'0000-00-00 00:00:00'"),
+        ("c", "0"),
+        ("d", "0"),
+        ("e", "0"),
+        ("f", "20000101"),
+        ("g", "'2000-01-01'"),
+        ("h", "''"),
     ];
-    client.run("CREATE TABLE t (id INT PRIMARY KEY)").await?;
-    client.run("INSERT INTO t VALUES (1)").await?;
-    for (name, kind, _) in columns {
-        let sql = format!("ALTER TABLE t ADD {name} {kind}");
-        client.run(&sql).await?;
-    }
-    restart(&mut server, None).await?;
     let mut client = server.login().await?;
     // MODIFY takes no zero date in the default mode.
     client.run("SET sql_mode = 'STRICT_TRANS_TABLES'").await?;
@@ -165,7 +132,7 @@ async fn a_default_that_an_earlier_release_did_not_convert_compares_as_an_instan
          MODIFY b DATETIME(2), MODIFY f DATETIME",
     ] {
         client.run(change).await?;
-        for (c, _, v) in columns {
+        for (c, v) in columns {
             let sql = format!(
                 "DELETE FROM t WHERE id = 1 AND ({c} <> {v} OR {c} < {v} OR {v} < {c} OR {c} NOT IN ({v})
                  OR NOT ({c} = {v} AND {c} >= {v} AND {v} >= {c}) OR {c} NOT BETWEEN {v} AND {v}
@@ -183,20 +150,7 @@ async fn a_default_that_an_earlier_release_did_not_convert_compares_as_an_instan
 #[tokio::test]
 async fn a_value_that_an_earlier_release_stored_without_its_fraction_compares_as_an_instant()
 -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
-        return Ok(());
-    };
-    let mut server = Server::start(&[]).await?;
-    restart(&mut server, Some(&release)).await?;
-    let mut client = server.login().await?;
-    for sql in [
-        "CREATE TABLE t (id INT PRIMARY KEY, s DATETIME, m DATETIME(3), u DATETIME(6), KEY (u))",
-        "INSERT INTO t VALUES (1, '2024-06-02', '2024-06-01', '2024-06-01')",
-        "UPDATE t SET m = m + INTERVAL 1 DAY, u = u + INTERVAL 1 DAY",
-    ] {
-        client.run(sql).await?;
-    }
-    restart(&mut server, None).await?;
+    let server = Server::start_in(unpack_case("first-fractions")?, &[]).await?;
     let mut client = server.login().await?;
     for test in [
         "@ IN (SELECT @ FROM t)",

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{converge, free_port};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::released::Release;
 use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::net::{TcpListener, TcpStream};
@@ -247,7 +247,7 @@ async fn a_write_that_waits_behind_an_alter_table_is_translated_again() -> Resul
 
 #[tokio::test]
 async fn a_primary_of_the_last_release_has_the_functions_of_ordinary_writes() -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
     let pair = Lagging::start(Some(release.program)).await?;
@@ -265,7 +265,6 @@ async fn a_primary_of_the_last_release_has_the_functions_of_ordinary_writes() ->
         "CONCAT(b, 'y') > 'x' AND LEFT(b, 1) = 'x'",
         "m = '2024-06-01 12:00:00.123' AND m > 20240601 AND d < m",
         "d >= DATE_SUB('2024-06-02 00:00:00', INTERVAL 1 DAY) AND d < NOW()",
-        // It lacks the functions for exact decimals.
         "(n + 0.5) / 0.5 > 1",
     ];
     for (done, condition) in (1..).zip(conditions) {
@@ -279,7 +278,7 @@ async fn a_primary_of_the_last_release_has_the_functions_of_ordinary_writes() ->
 
 #[tokio::test]
 async fn a_primary_of_the_last_release_takes_writes_that_name_their_schema() -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
     let pair = Lagging::start(Some(release.program)).await?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use tidegate_e2e::lab::{self, Family, Lab};
 use tidegate_e2e::listed::{self, LIMIT};
-use tidegate_e2e::released::{FIFTH, FIRST, FOURTH, Release, SECOND};
+use tidegate_e2e::released::Release;
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::scenario::{Setup, run};
 use tidegate_e2e::{Node, NodeOptions};
@@ -19,30 +19,12 @@ fn setup(name: &'static str) -> Setup {
 }
 
 #[test]
-fn three_updates_under_load_leave_one_node_ready_and_fail_no_read() -> Result<()> {
-    three_updates("three rolling updates, with fcfe799", SECOND)
-}
-
-#[test]
-fn three_updates_under_load_with_the_first_release_do_so_too() -> Result<()> {
-    three_updates("three rolling updates, with 19a7c31", FIRST)
-}
-
-#[test]
-fn three_updates_under_load_with_the_fourth_release_do_so_too() -> Result<()> {
-    three_updates("three rolling updates, with 9c83ae1", FOURTH)
-}
-
-#[test]
-fn three_updates_under_load_with_the_latest_release_do_so_too() -> Result<()> {
-    three_updates("three rolling updates, with 8d0c20c", FIFTH)
-}
-
-fn three_updates(name: &'static str, commit: &'static str) -> Result<()> {
-    let Some(release) = Release::find(commit)? else {
+fn three_updates_under_load_with_the_latest_release_leave_one_node_ready_and_fail_no_read()
+-> Result<()> {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
-    run(setup(name), async |scene| {
+    run(setup("three rolling updates"), async |scene| {
         scene.always_one_node_ready().await;
         scene.fault_begins();
         // Back, forth, and back: each version leads and follows the other.

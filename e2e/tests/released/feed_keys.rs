@@ -1,72 +1,23 @@
-//! The change feed's keys beside release 0.2.0, which records none.
+//! The change feed's keys after release 0.2.0, which records none, has been the primary.
 
-use std::path::PathBuf;
-
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tidegate_e2e::node::tidegate;
-use tidegate_e2e::released::{Release, THIRD};
+use tidegate_e2e::released::unpack_case;
 use tidegate_e2e::waiting::DEADLINE;
-use tidegate_e2e::{Node, Pair};
-
-const ON: &str = "PRAGMA change_feed_keys = ON";
+use tidegate_e2e::{Node, NodeOptions};
 
 #[tokio::test]
-async fn keys_wait_for_every_member_and_a_rolled_back_primary_leaves_no_cache_stale() -> Result<()>
-{
-    let Some(Release { program, .. }) = Release::find(THIRD)? else {
-        return Ok(());
-    };
-    let setup = [
-        "CREATE TABLE t (k TEXT PRIMARY KEY)",
-        "INSERT INTO t VALUES ('a'), ('b'), ('c')",
-    ];
-    let mut pair = Pair::start(&setup.map(String::from), &[]).await?;
-    restart(&mut pair.replica, Some(&program)).await?;
-    let refusal = run(&mut pair, ON).await.unwrap_err();
-    assert!(
-        format!("{refusal:#}").contains("change_feed_keys on"),
-        "{refusal:#}"
-    );
-    restart(&mut pair.replica, None).await?;
-    run(&mut pair, ON).await?;
-    let copy = changes(&pair.primary, "start").await?;
-    let last: Value = serde_json::from_str(copy.lines().last().context("an event")?)?;
-    let since = last["position"].as_str().context("a position")?;
-
-    // As a replica, that release stores the records.
-    restart(&mut pair.replica, Some(&program)).await?;
-    run(&mut pair, "DELETE FROM t WHERE k = 'a'").await?;
-    restart(&mut pair.replica, None).await?;
-    let said = changes(&pair.replica, since).await?;
-    assert!(said.contains(r#""key":["a"]"#), "{said}");
-
-    restart(&mut pair.primary, Some(&program)).await?;
-    run(&mut pair, "DELETE FROM t WHERE k = 'b'").await?;
-    let said = changes(&pair.replica, since).await?;
-    assert!(said.contains("upgrade it"), "{said}");
-
-    restart(&mut pair.primary, None).await?;
-    let said = changes(&pair.primary, since).await?;
-    assert!(said.contains(r#""reason":"keys""#), "{said}");
-    Ok(())
-}
-
-async fn run(pair: &mut Pair, sql: &str) -> Result<()> {
-    pair.execute(&[sql.to_owned()]).await?;
-    pair.wait_same("SELECT count(*) FROM t", DEADLINE).await?;
-    pair.replica.wait_ready(DEADLINE).await
-}
-
-async fn changes(node: &Node, since: &str) -> Result<String> {
+async fn a_rolled_back_primary_leaves_no_cache_stale() -> Result<()> {
+    let dir = unpack_case("downgraded-feed")?;
+    let recorded: Value =
+        serde_json::from_slice(&std::fs::read(dir.path().join("recorded.json"))?)?;
+    let since = recorded["position"].as_str().context("a position")?;
+    let mut node = Node::start(NodeOptions::primary("n1", &dir.path().join("n1"))?)?;
+    node.wait_ready(DEADLINE).await?;
     let url = node.client().url();
     let command = ["changes", &url, "--keys", "--once", "--since", since];
-    Ok(tidegate(&command, DEADLINE).await?.1)
-}
-
-async fn restart(node: &mut Node, program: Option<&PathBuf>) -> Result<()> {
-    node.stop_in_order()?;
-    node.options_mut().program = program.cloned();
-    node.spawn()?;
-    node.wait_ready(DEADLINE).await
+    let (_, said) = tidegate(&command, DEADLINE).await?;
+    ensure!(said.contains(r#""reason":"keys""#), "{said}");
+    Ok(())
 }

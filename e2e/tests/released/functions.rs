@@ -6,21 +6,12 @@ use anyhow::{Context, Result, ensure};
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, Stored, THIRD};
+use tidegate_e2e::released::{Stored, THIRD, unpack_case};
 use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Node, NodeOptions};
 
-use super::{pair_of, run, update};
+use super::{run, update};
 
-/// There, the appended NULL is dropped and the arrow gives NULL.
-const SCHEMA: [&str; 6] = [
-    "CREATE TABLE \"Doc\" (id INTEGER PRIMARY KEY, body, longer AS (json_insert(body, '$[#]', NULL)) UNIQUE)",
-    "CREATE UNIQUE INDEX \"Second\" ON doc (body ->> '[1]')",
-    "CREATE INDEX eights ON doc (id) WHERE body ->> '[1]' = 8",
-    "CREATE INDEX unchanged ON doc (json_extract(body, '$[0]'))",
-    "INSERT INTO doc VALUES (1, '[1,8]'), (2, '[2,8]'), (3, '[3,9]')",
-    "INSERT INTO doc VALUES (4, '[4,4]')",
-];
 const APPENDED: &str = "SELECT json_insert('[1]', '$[#]', NULL)";
 const EIGHTS: &str = "SELECT group_concat(id) FROM doc WHERE body ->> '[1]' = 8";
 
@@ -64,16 +55,22 @@ fn is_sound_for_sqlite([mut primary, mut replica]: [Node; 2]) -> Result<()> {
     Ok(())
 }
 
-async fn exports(node: &Node, dir: &Path, eights: &str) -> Result<()> {
-    let [copy, file] = ["copy", "db"].map(|it| dir.with_extension(it).display().to_string());
-    let url = node.client().url();
-    for words in [
-        ["backup", &url, "--to", &copy],
-        ["restore", &copy, "--file", &file],
-    ] {
-        let (code, said) = tidegate(&words, READY_LIMIT).await?;
-        ensure!(code == 0, "{words:?}: {said}");
+/// Starts the node of an unpacked case, with a new replica.
+async fn pair_in(dir: &Path) -> Result<[Node; 2]> {
+    let first = NodeOptions::primary("n1", &dir.join("n1"))?;
+    let second = NodeOptions::replica_of(&first, "n2", &dir.join("n2"))?;
+    let mut pair = [Node::start(first)?, Node::start(second)?];
+    for node in &mut pair {
+        node.wait_ready(READY_LIMIT).await?;
     }
+    Ok(pair)
+}
+
+/// The backup in `copy` is restored as a file whose indexes C SQLite finds right.
+async fn exports(copy: &Path, eights: &str) -> Result<()> {
+    let [copy, file] = [copy, &copy.with_extension("db")].map(|it| it.display().to_string());
+    let (code, said) = tidegate(&["restore", &copy, "--file", &file], READY_LIMIT).await?;
+    ensure!(code == 0, "{said}");
     let sqlite = rusqlite::Connection::open(file)?;
     for (sql, expected) in [("PRAGMA integrity_check", "ok"), (EIGHTS, eights)] {
         let found: String = sqlite.query_row(sql, [], |row| row.get(0))?;
@@ -87,10 +84,7 @@ async fn stored_indexes_of_wrong_functions_are_rebuilt_and_colliding_rows_stay()
     let dir = Stored::own(THIRD).unpack()?;
     let first = NodeOptions::primary("n1", &dir.path().join("wrong-indexes/n1"))?;
     let second = NodeOptions::replica_of(&first, "n2", &dir.path().join("wrong-indexes/n2"))?;
-    let mut primary = Node::start(first)?;
-    // For all that the primary knows, its replica still runs the release.
-    answers(&mut primary, APPENDED, "[1]").await?;
-    let mut pair = [primary, Node::start(second)?];
+    let mut pair = [Node::start(first)?, Node::start(second)?];
     logs(&pair[0], "unique index second: row ids 1 and 2").await?;
     for node in &mut pair {
         answers(node, APPENDED, "[1,null]").await?;
@@ -101,29 +95,11 @@ async fn stored_indexes_of_wrong_functions_are_rebuilt_and_colliding_rows_stay()
 }
 
 #[tokio::test]
-async fn indexes_of_wrong_functions_are_rebuilt_once_every_member_is_upgraded() -> Result<()> {
-    let Some(release) = Release::find(THIRD)? else {
-        return Ok(());
-    };
-    for (first, key) in [(0, "INTEGER"), (1, "TEXT")] {
-        let dir = tidegate_e2e::scratch()?;
-        let mut pair = pair_of(&release.program, dir.path()).await?;
-        run(&pair[0], &[&SCHEMA[0].replace("INTEGER", key)]).await?;
-        run(&pair[0], &SCHEMA[1..]).await?;
-        update(&mut pair[first]).await?;
-        let mixed = [
-            "UPDATE doc SET body = '[4,8]' WHERE id = 4",
-            "CREATE INDEX later ON doc (json_set(body, '$[#]', ''))",
-            "INSERT INTO doc VALUES (5, '[5,5]')",
-        ];
-        run(&pair[0], &mixed).await?;
-        is_sound(&mut pair).await?;
-        answers(&mut pair[first], APPENDED, "[1]").await?;
-        let not_indexed = "SELECT hex(jsonb_insert('[1]', '$[#]', 2))";
-        answers(&mut pair[first], not_indexed, "4B13311332").await?;
-        exports(&pair[first], &dir.path().join("before"), "1,2,4").await?;
-
-        update(&mut pair[1 - first]).await?;
+async fn indexes_of_wrong_functions_are_rebuilt_at_the_upgrade_and_in_exports() -> Result<()> {
+    for case in ["wrong-functions", "wrong-functions-text-key"] {
+        let dir = unpack_case(case)?;
+        exports(&dir.path().join("copy"), "1,2,4").await?;
+        let mut pair = pair_in(dir.path()).await?;
         logs(&pair[0], "unique index second: row ids 1 and 2, 1 and 4.").await?;
         logs(&pair[0], "eights, later, second, sqlite_autoindex_").await?;
         for node in &mut pair {
@@ -142,7 +118,11 @@ async fn indexes_of_wrong_functions_are_rebuilt_once_every_member_is_upgraded() 
         ];
         run(&pair[0], &after).await?;
         is_sound(&mut pair).await?;
-        exports(&pair[1], &dir.path().join("after"), "1,2").await?;
+        let (url, after) = (pair[1].client().url(), dir.path().join("after"));
+        let backup = ["backup", &url, "--to", &after.display().to_string()];
+        let (code, said) = tidegate(&backup, READY_LIMIT).await?;
+        ensure!(code == 0, "{said}");
+        exports(&after, "1,2").await?;
         is_sound_for_sqlite(pair)?;
     }
     Ok(())
@@ -150,15 +130,8 @@ async fn indexes_of_wrong_functions_are_rebuilt_once_every_member_is_upgraded() 
 
 #[tokio::test]
 async fn duplicates_under_a_table_constraint_are_named_and_delay_the_rebuild() -> Result<()> {
-    let Some(release) = Release::find(THIRD)? else {
-        return Ok(());
-    };
-    let dir = tidegate_e2e::scratch()?;
-    let mut pair = pair_of(&release.program, dir.path()).await?;
-    let table = "CREATE TABLE doc (id INTEGER PRIMARY KEY, body, tail AS ((json_insert(body, '$[#]', NULL) || '') ->> '$[#-2]') UNIQUE)";
-    run(&pair[0], &[table, SCHEMA[4]]).await?;
-    update(&mut pair[1]).await?;
-    update(&mut pair[0]).await?;
+    let dir = unpack_case("wrong-constraint")?;
+    let mut pair = pair_in(dir.path()).await?;
     logs(&pair[0], "row ids 1 and 2; change or delete").await?;
     is_sound(&mut pair).await?;
     run(&pair[0], &["UPDATE doc SET body = '[2,7]' WHERE id = 2"]).await?;
@@ -174,22 +147,9 @@ async fn duplicates_under_a_table_constraint_are_named_and_delay_the_rebuild() -
 
 #[tokio::test]
 async fn entries_that_a_downgraded_node_has_written_are_rebuilt_at_its_upgrade() -> Result<()> {
-    let Some(release) = Release::find(THIRD)? else {
-        return Ok(());
-    };
-    let dir = tidegate_e2e::scratch()?;
-    let mut pair = pair_of(&release.program, dir.path()).await?;
-    update(&mut pair[0]).await?;
-    update(&mut pair[1]).await?;
-    run(&pair[0], &SCHEMA[..4]).await?;
+    let dir = unpack_case("downgraded-functions")?;
+    let mut pair = pair_in(dir.path()).await?;
+    answers(&mut pair[0], EIGHTS, "1").await?;
     is_sound(&mut pair).await?;
-    update(&mut pair[1]).await?;
-    pair[1].stop_in_order()?;
-    pair[1].options_mut().program = Some(release.program.clone());
-    pair[1].spawn()?;
-    run(&pair[0], &["INSERT INTO doc VALUES (1, '[1,8]')"]).await?;
-    is_sound(&mut pair).await?;
-    update(&mut pair[1]).await?;
-    answers(&mut pair[1], EIGHTS, "1").await?;
     is_sound_for_sqlite(pair)
 }

@@ -1,4 +1,4 @@
-//! Foreign keys while one node runs a released version.
+//! Foreign keys while one node runs the previous release.
 
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::Node;
@@ -23,7 +23,7 @@ const BEFORE: &[&str] = &[
     "INSERT INTO p VALUES (1, 2)",
 ];
 
-/// The released versions refuse most of these.
+/// Run by this version.
 const AFTER: &[&str] = &[
     "ALTER TABLE \"Card\" DROP COLUMN team",
     "INSERT INTO \"Card\" DEFAULT VALUES",
@@ -43,8 +43,8 @@ async fn is_equal(primary: &Node) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_released_replica_follows_what_only_this_version_accepts() -> Result<()> {
-    for release in Release::all()? {
+async fn a_released_replica_follows_changes_of_tables_with_foreign_keys() -> Result<()> {
+    if let Some(release) = Release::previous()? {
         let dir = tidegate_e2e::scratch()?;
         let [mut primary, replica] = pair_of(&release.program, dir.path()).await?;
         run(&primary, BEFORE).await?;

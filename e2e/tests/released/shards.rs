@@ -10,10 +10,10 @@ use tidegate_e2e::client::text;
 use tidegate_e2e::listed::LIMIT;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{converge, tidegate};
-use tidegate_e2e::released::{ALL, FIFTH, FOURTH, Release, Stored};
+use tidegate_e2e::released::{ALL, PREVIOUS, Release, Stored};
 
 use super::stored::on_their_own_ports;
-use super::update;
+use super::{knows_lowest, update};
 
 const VALUES: &str = "SELECT v FROM t ORDER BY rowid";
 
@@ -121,26 +121,20 @@ fn killed_shards_of_a_release_serve_every_database_through_every_node() -> Resul
 }
 
 #[test]
-fn shards_of_the_fourth_release_are_upgraded_node_by_node() -> Result<()> {
-    are_upgraded_node_by_node(FOURTH)
-}
-
-#[test]
-fn shards_of_the_fifth_release_are_upgraded_node_by_node() -> Result<()> {
-    are_upgraded_node_by_node(FIFTH)
-}
-
-fn are_upgraded_node_by_node(commit: &'static str) -> Result<()> {
-    let Some(release) = Release::find(commit)? else {
+fn shards_of_the_previous_release_are_upgraded_node_by_node() -> Result<()> {
+    let Some(release) = Release::previous()? else {
         return Ok(());
     };
-    on_their_own_ports(&[Stored::own(commit)], async |stored| {
+    on_their_own_ports(&[Stored::own(PREVIOUS)], async |stored| {
         let dir = stored.unpack()?;
         let (mut shards, mut rows) = start(dir.path(), Some(&release.program)).await?;
         write(&mut shards, &mut rows).await?;
         for step in 0..6 {
             update(&mut shards[step % 2].nodes[step / 2]).await?;
             write(&mut shards, &mut rows).await?;
+        }
+        for node in shards.iter_mut().flat_map(|shard| &mut shard.nodes) {
+            knows_lowest(node, 6).await?;
         }
         are_equal(&shards).await
     })

@@ -81,7 +81,10 @@ async fn restart_as(node: &mut Node, program: Option<&Path>) -> Result<()> {
 }
 
 /// The node with the index `old` runs the release: the primary is 0.
-async fn mixed(release: &Release, old: usize) -> Result<()> {
+async fn mixed(old: usize) -> Result<()> {
+    let Some(release) = Release::previous()? else {
+        return Ok(());
+    };
     let (dir, sqlite) = (tidegate_e2e::scratch()?, Connection::open_in_memory()?);
     let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
@@ -89,12 +92,7 @@ async fn mixed(release: &Release, old: usize) -> Result<()> {
     options[old].program = Some(release.program.clone());
     let [first, second] = options;
     let mut nodes = [start(first).await?, start(second).await?];
-    // The first release takes no string in double quotes.
-    let schema = SCHEMA.map(|sql| match (old, release.commit) {
-        (0, tidegate_e2e::released::FIRST) => sql.replace('"', "'"),
-        _ => sql.to_owned(),
-    });
-    run(&nodes[0], &sqlite, &schema.each_ref().map(String::as_str)).await?;
+    run(&nodes[0], &sqlite, &SCHEMA).await?;
     run(&nodes[0], &sqlite, &ALTERS[..2]).await?;
     answers_as(
         &nodes[1 - old],
@@ -103,7 +101,7 @@ async fn mixed(release: &Release, old: usize) -> Result<()> {
     )
     .await?;
 
-    // The texts that the other node has recorded go stale while it runs the release.
+    // Each release uses the texts that the other has recorded.
     restart_as(&mut nodes[old], None).await?;
     restart_as(&mut nodes[1 - old], Some(&release.program)).await?;
     answers_as(&nodes[old], &sqlite, COLUMNS).await?;
@@ -123,18 +121,12 @@ async fn mixed(release: &Release, old: usize) -> Result<()> {
 
 #[tokio::test]
 async fn beside_a_released_primary_schema_statements_succeed_and_copies_stay_equal() -> Result<()> {
-    for release in Release::all()? {
-        mixed(&release, 0).await.context(release.commit)?;
-    }
-    Ok(())
+    mixed(0).await
 }
 
 #[tokio::test]
 async fn beside_a_released_replica_schema_statements_succeed_and_copies_stay_equal() -> Result<()> {
-    for release in Release::all()? {
-        mixed(&release, 1).await.context(release.commit)?;
-    }
-    Ok(())
+    mixed(1).await
 }
 
 async fn command(words: &[&str]) -> Result<String> {

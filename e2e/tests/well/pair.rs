@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use tidegate_e2e::listed::{LIMIT, count, order, promote, run, started, status, wait_count};
 use tidegate_e2e::node::{binary, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIRST, Release};
 use tidegate_e2e::waiting::Wait;
 use tidegate_e2e::{Client, Node, NodeOptions};
 
@@ -37,9 +36,8 @@ async fn a_promotion_right_after_a_switchover_is_refused_like_a_later_one() -> R
 }
 
 /// A primary that lists nobody, and a replica that was promoted when that one was dead.
-async fn replaced(dir: &Path, program: Option<std::path::PathBuf>) -> Result<[Node; 2]> {
-    let mut options = NodeOptions::primary("n1", &dir.join("n1"))?;
-    options.program = program;
+async fn replaced(dir: &Path) -> Result<[Node; 2]> {
+    let options = NodeOptions::primary("n1", &dir.join("n1"))?;
     let mut first = Node::start(options.clone())?;
     first.wait_ready(READY_LIMIT).await?;
     run(&first, "CREATE TABLE t (a)").await?;
@@ -64,7 +62,7 @@ async fn wait_role(node: &mut Node, role: &str) -> Result<()> {
 #[tokio::test]
 async fn a_primary_that_lists_nobody_hears_that_it_was_replaced_and_follows() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
-    let [mut first, mut second] = replaced(dir.path(), None).await?;
+    let [mut first, mut second] = replaced(dir.path()).await?;
     wait_role(&mut first, "replica").await?;
     first.wait_ready(READY_LIMIT).await?;
     wait_count(&mut first, 1).await?;
@@ -81,35 +79,6 @@ async fn a_primary_that_lists_nobody_hears_that_it_was_replaced_and_follows() ->
     first.wait_well(READY_LIMIT).await?;
     run(&first, "INSERT INTO t VALUES (3)").await?;
     ensure!(count(&second).await? == 3);
-    Ok(())
-}
-
-#[tokio::test]
-async fn a_second_primary_of_a_version_that_does_not_listen_is_named() -> Result<()> {
-    let Some(earlier) = Release::find(FIRST)? else {
-        return Ok(());
-    };
-    let dir = tidegate_e2e::scratch()?;
-    let [mut first, mut second] = replaced(dir.path(), Some(earlier.program)).await?;
-    first.wait_ready(READY_LIMIT).await?;
-    run(&first, "INSERT INTO t VALUES ('lost')").await?;
-    let health = second.client().health_url();
-    let client = second.client();
-    second
-        .wait_for("to see the other one", LIMIT, async || {
-            status(&client, "peers")
-                .await
-                .contains("also accepts writes")
-        })
-        .await?;
-    let (code, said) = tidegate(&["status", &health], LIMIT).await?;
-    let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
-    ensure!(code == 1, "{said}");
-    ensure!(
-        words.contains("also accepts writes, in epoch 1, although n2 is the primary"),
-        "{said}"
-    );
-    ensure!(second.client().is_ready().await, "the right one goes on");
     Ok(())
 }
 
