@@ -90,8 +90,6 @@ const KILLED: &str = "the statement was killed";
 const TIME_LIMIT: &str = "the statement was stopped at its time limit";
 /// A part of the status of a recovery that waits for the operator.
 const DECISION: &str = "--accept-loss";
-/// The end of many messages of `TIDEGATE_NOT_READY`.
-const ADVICE: &str = ". Nothing was run; try again";
 
 /// A part of the message for a name that another order is creating. Orders carry no cause in any release.
 #[doc(hidden)]
@@ -129,16 +127,6 @@ pub fn awaits_decision(joining: &str) -> bool {
 #[doc(hidden)]
 pub fn is_being_created(message: &str) -> bool {
     message.contains(BEING_CREATED)
-}
-
-/// A peer's message without the advice that is meant for a client.
-pub fn without_advice(message: &str) -> &str {
-    message.trim_end_matches(ADVICE)
-}
-
-/// True if a node has refused a question about named databases because its release does not know it.
-pub fn lacks_question(message: &str) -> bool {
-    message.contains("unknown variant")
 }
 
 /// The method and path that a node does not serve, from the message of its 404.

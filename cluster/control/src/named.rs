@@ -48,9 +48,6 @@ pub trait NamedDatabases: Send + Sync {
     /// A database that this node has lost, or holds wrongly, and that cannot abstain.
     fn unsound(&self) -> Option<String>;
 
-    /// Tells whether every member knows that a copy may abstain.
-    fn allow_abstention(&self, _is_allowed: bool) {}
-
     /// These were in the last set that acknowledged anything before this epoch.
     fn vouch_for(&self, _epoch: u64, _members: &BTreeSet<MemberId>) {}
 

@@ -5,11 +5,12 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_replica::previous_release::Level;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::founding::{self, Beginning, Introduction, Member};
-use super::membership::{LEVEL, Record, Records};
+use super::membership::{Record, Records};
 use super::recovery::Intention;
 use super::wire::{Answer, Greeting, NOT_COORDINATOR, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control};
@@ -72,7 +73,7 @@ impl Control {
             .as_ref()
             .filter(|_| !introduction.is_member);
         Greeting {
-            level: LEVEL,
+            level: Level,
             coordinator: coordinator.map(|record| self.url(&record.member)),
             members: records.into_keys().collect(),
             cluster: self.cluster(),
@@ -222,7 +223,6 @@ impl Control {
                 tracing::info!(members = names.join(", "), "bootstrapping the cluster");
                 let records = members.into_iter().map(|(id, member)| {
                     let record = Record {
-                        level: greetings.get(&member.name).map_or(LEVEL, |g| g.level),
                         member,
                         ..Record::default()
                     };

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use openraft::ChangeMembers;
 
-use super::membership::{self, CHANGES_LEVEL, Change, Cluster, Newcomer, Record, Step};
+use super::membership::{self, Change, Cluster, Newcomer, Record, Step};
 use super::quorum::MemberId;
 use super::wire::{Greeting, Looked, Progress, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control, Probed, Wish};
@@ -91,15 +91,12 @@ impl Control {
         if self.coordinates() {
             return self.probe_and_step(change.clone()).await;
         }
-        let Some((leader, looked)) = self.look_at_coordinator().await else {
+        let Some((leader, _)) = self.look_at_coordinator().await else {
             return match self.missing_quorum(&self.probe().await) {
                 Some(why) => Progress::NoQuorum(why),
                 None => Progress::Waiting("the cluster has no coordinator".to_owned()),
             };
         };
-        if looked.level < CHANGES_LEVEL {
-            return Progress::Refused(membership::too_old(&leader.name));
-        }
         let (url, question) = (self.url(&leader), Question::Change(change.clone()));
         let deadline = self.step_max() * 2 + ANSWER_MAX * 3;
         let answer = self.parts.links.ask(&url, &question, deadline).await;
@@ -276,23 +273,6 @@ impl Control {
         drop(tokio::time::timeout(self.step_max(), replaced).await);
         config.heartbeat(true);
         Progress::Waiting(format!("{} is still the coordinator", self.name))
-    }
-
-    /// Records the level that every member has reached, so that its rules also apply while one is down.
-    pub(super) async fn record_levels(&self, looked: &BTreeMap<MemberId, Looked>) {
-        let records = self.records();
-        let running = records.keys().map(|id| looked.get(id).map(|it| it.level));
-        let Some(level) = running.min().flatten() else {
-            return;
-        };
-        if records.values().all(|it| it.level >= level) {
-            return;
-        }
-        let raise = |(id, record)| (id, Record { level, ..record });
-        let records = ChangeMembers::SetNodes(records.into_iter().map(raise).collect());
-        // The next survey tries again.
-        let changed = self.raft.change_membership(records, true);
-        drop(tokio::time::timeout(self.step_max(), changed).await);
     }
 
     /// Longer than a Raft election.

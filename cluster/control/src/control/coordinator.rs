@@ -200,7 +200,6 @@ impl Coordinator {
         }
         let members = self.control.members().await.ok()?;
         let looked = self.look(&members, state.epoch, |_| false).await;
-        self.control.record_levels(&looked).await;
         let with_rows = members.all.iter().filter(|(_, member)| !member.is_witness);
         let mut promised =
             with_rows.filter_map(|(id, m)| Some((&m.name, looked.get(id)?.promised)));

@@ -18,17 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use tidegate_replica::previous_release::Level;
 
 use super::founding::Member;
 use super::quorum::{MemberId, Quorum};
 use super::state::State;
 
-/// The control plane's feature level in this version. Versions that know no [`Change`] have level 0.
-pub const LEVEL: u32 = 2;
-/// From this level on, a member knows [`Change`].
-pub(super) const CHANGES_LEVEL: u32 = 1;
-/// From this level on, a member knows that a copy of a named database may abstain.
-pub(super) const ABSTENTION_LEVEL: u32 = 2;
 /// Two voters have no quorum when one fails.
 const VOTERS_MIN: usize = 3;
 /// Each voter is asked for each lease.
@@ -36,7 +31,7 @@ const VOTERS_MAX: usize = 9;
 /// Each member probes each other one.
 const MEMBERS_MAX: usize = 32;
 
-/// A member as Raft stores it. Earlier versions read it as a [`Member`].
+/// A member as Raft stores it. Release 0.1.0 stored only the [`Member`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// Its name and address.
@@ -48,9 +43,9 @@ pub struct Record {
     /// Automatic failover is paused. Every record carries the same value.
     #[serde(default)]
     pub failover_paused: bool,
-    /// Its [`LEVEL`] when that was last recorded.
-    #[serde(default)]
-    pub level: u32,
+    /// Only release 0.5.0 reads this.
+    #[serde(skip_deserializing)]
+    pub level: Level,
 }
 
 /// All members.
@@ -114,8 +109,6 @@ impl Change {
 /// What a running member reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Running {
-    /// Its [`LEVEL`].
-    pub level: u32,
     /// Its `cluster.lease`.
     pub lease: Duration,
 }
@@ -212,16 +205,15 @@ impl Cluster {
             Change::Add { node, url } => self.add(node, url)?,
             Change::Promote { node } => self.promote(self.find(node)?)?,
             Change::Demote { node } => {
-                self.demote(self.find_with_data(node)?, true)?;
+                self.demote(self.find_with_data(node)?)?;
                 format!("{node} is a read replica. {}", self.tolerance())
             }
             Change::Remove { node } => {
                 let id = self.find(node)?;
-                self.demote(id, false)?;
+                self.demote(id)?;
                 return Ok(Step::Remove(id));
             }
             Change::NeverPrimary { node, off: false } => {
-                self.check_versions(true)?;
                 self.leave_in_sync_set(self.find_with_data(node)?)?;
                 format!("{node} will not become the primary, and writes do not wait for it")
             }
@@ -230,7 +222,6 @@ impl Cluster {
                 format!("{node} can become the primary once it is in sync")
             }
             Change::Pause {} => {
-                self.check_versions(true)?;
                 self.set_paused(true)?;
                 "automatic failover is paused until `tidegate members resume`".to_owned()
             }
@@ -252,7 +243,6 @@ impl Cluster {
         }
         if let Some(record) = self.records.get(&newcomer.id) {
             if record.member.url != url {
-                self.check_versions(true)?;
                 let mut moved = record.clone();
                 url.clone_into(&mut moved.member.url);
                 return Err(Step::Store([(newcomer.id, moved)].into()));
@@ -281,10 +271,6 @@ impl Cluster {
         if self.records.len() >= MEMBERS_MAX {
             return refuse(format!("a cluster has at most {MEMBERS_MAX} members"));
         }
-        if newcomer.record.level < CHANGES_LEVEL {
-            return refuse(too_old(node));
-        }
-        self.check_versions(true)?;
         let record = Record {
             never_primary: !newcomer.record.member.is_witness,
             failover_paused: is_paused(&self.records),
@@ -309,7 +295,6 @@ impl Cluster {
         if voters.len() > VOTERS_MAX {
             return refuse(format!("a cluster has at most {VOTERS_MAX} voters"));
         }
-        self.check_versions(true)?;
         self.check_voters(&voters)?;
         self.set_never_primary(id, false)?;
         if !self.records[&id].member.is_witness && !self.state.in_sync.contains(&id) {
@@ -321,9 +306,7 @@ impl Cluster {
     }
 
     /// Succeeds when neither a quorum nor an acknowledged write depends on the member.
-    fn demote(&self, id: MemberId, stays: bool) -> Plan {
-        // Members that are down must not prevent each other's removal, which any version can apply.
-        self.check_versions(stays)?;
+    fn demote(&self, id: MemberId) -> Plan {
         self.check_not_primary(id)?;
         let mut voters = self.voters();
         let votes = voters.remove(&id);
@@ -419,24 +402,6 @@ impl Cluster {
         Ok(())
     }
 
-    /// An earlier version would ignore the new fields of the records, and drop them as the coordinator.
-    fn check_versions(&self, also_down: bool) -> Plan {
-        for (id, record) in &self.records {
-            let name = &record.member.name;
-            match self.running.get(id) {
-                Some(running) if running.level < CHANGES_LEVEL => return refuse(too_old(name)),
-                None if also_down && record.level < CHANGES_LEVEL => {
-                    return refuse(format!(
-                        "{name} is down, and may run a version without membership changes: start it with this \
-                         version, or remove it"
-                    ));
-                }
-                _ => {}
-            }
-        }
-        Ok(())
-    }
-
     fn set_never_primary(&self, id: MemberId, never_primary: bool) -> Plan {
         let mut record = self.records[&id].clone();
         if record.never_primary == never_primary {
@@ -514,10 +479,6 @@ impl Cluster {
             false => names.join(", "),
         }
     }
-}
-
-pub(super) fn too_old(node: &str) -> String {
-    format!("{node} runs a version without membership changes: upgrade every node first")
 }
 
 fn refuse<T>(why: String) -> Plan<T> {

@@ -2,7 +2,6 @@ use super::*;
 use crate::control::state::Holders;
 
 const RUNNING: Running = Running {
-    level: LEVEL,
     lease: Duration::from_secs(2),
 };
 
@@ -13,7 +12,6 @@ fn record(id: MemberId) -> Record {
             url: format!("http://n{id}"),
             is_witness: false,
         },
-        level: LEVEL,
         ..Record::default()
     }
 }
@@ -140,30 +138,11 @@ fn only_new_nodes_and_former_members_are_added() {
 }
 
 #[test]
-fn changes_wait_for_the_upgrade_of_every_member() {
-    let mut cluster = cluster(5, 1);
-    cluster.running.get_mut(&4).unwrap().level = 0;
-    for change in [Change::Pause {}, remove("n5"), add(&mut cluster, 6, &[])] {
-        refused(&cluster, &change, "n4 runs a version without");
-    }
-    cluster.running.remove(&4);
-    assert!(matches!(next(&Change::Pause {}, &cluster), Step::Store(_)));
-    cluster.records.get_mut(&4).unwrap().level = 0;
-    refused(&cluster, &Change::Pause {}, "n4 is down, and may run");
-    assert!(matches!(next(&remove("n4"), &cluster), Step::Store(_)));
-}
-
-#[test]
-fn records_and_members_of_earlier_versions_read_each_other() {
+fn a_record_of_the_first_release_is_read_and_gets_the_level_that_0_5_0_expects() {
     let old = serde_json::to_string(&record(1).member).unwrap();
     let read: Record = serde_json::from_str(&old).unwrap();
-    assert_eq!(
-        read,
-        Record {
-            level: 0,
-            ..record(1)
-        }
-    );
-    let new = serde_json::to_string(&record(1)).unwrap();
-    assert_eq!(serde_json::from_str::<Member>(&new).unwrap(), read.member);
+    assert_eq!(read, record(1));
+    let new = serde_json::to_value(&read).unwrap();
+    assert_eq!(new["level"], 2);
+    assert_eq!(serde_json::from_value::<Record>(new).unwrap(), read);
 }

@@ -89,8 +89,7 @@ impl Control {
             return Err("this node has not reached a majority yet".to_owned());
         }
         for (id, record) in records {
-            // Version 0.1.0 sends no probes.
-            let probes = id != self.id && answers.get(&id).is_some_and(|it| it.level > 0);
+            let probes = id != self.id && answers.contains_key(&id);
             let name = record.member.name;
             if probes && quorum.contains(id) && !callers.names.contains(&name) {
                 return Err(format!("{name} has not reached this node since it started"));

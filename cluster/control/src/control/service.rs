@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::control_server::{Control as Served, ControlServer};
+use tidegate_replica::previous_release::Level;
 use tidegate_replica::source::caller::Caller;
 use tokio::sync::{mpsc, oneshot};
 use tonic::service::Routes;
@@ -22,7 +23,6 @@ use tonic::{Request, Response, Status};
 use super::assignment::Assignment;
 use super::ballot::Holding;
 use super::lease::Terms;
-use super::membership::LEVEL;
 use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::voter::Promised;
@@ -325,7 +325,7 @@ impl Control {
             candidacy: Some(candidacy),
             floor: Some(self.floor()),
             is_busy: tidegate_node::deadlines::workers_are_busy(),
-            level: LEVEL,
+            level: Level,
             pace: Some(self.pace()),
             lease: self.terms.lease,
             members: self.committed_list(),
@@ -378,7 +378,6 @@ impl Control {
                 .all(|it| it.members.iter().eq([&self.id]));
             // The first election needs every member, and compares each database itself.
             let is_compared = self.agreed().epoch == 0;
-            self.tell_named_of_members();
             if let Some(why) = self
                 .named()
                 .and_then(|it| it.unsound())

@@ -219,7 +219,6 @@ impl Control {
             let mut pause = DAMAGE_PAUSE_MIN;
             loop {
                 tokio::time::sleep(pause).await;
-                self.tell_named_of_members();
                 let heirs = self.heirs();
                 if heirs.is_empty() {
                     pause = DAMAGE_PAUSE_MIN;
@@ -234,13 +233,6 @@ impl Control {
         };
         stop.run_until_cancelled(watching).await;
         Ok(())
-    }
-
-    pub(super) fn tell_named_of_members(&self) {
-        if let Some(named) = self.named.get() {
-            let level = self.records().values().map(|it| it.level).min();
-            named.allow_abstention(level >= Some(membership::ABSTENTION_LEVEL));
-        }
     }
 
     /// Returns the members that hold what this node's faulty copies should. `default` comes before named databases.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest, VoteRequest};
 use serde::{Deserialize, Serialize};
+use tidegate_replica::previous_release::Level;
 
 use super::ballot::Holding;
 use super::floor::Floor;
@@ -103,9 +104,9 @@ pub struct Looked {
     /// What its disk can still take; `None` if it does not know.
     #[serde(default)]
     pub free_bytes: Option<u64>,
-    /// Its [`LEVEL`](super::membership::LEVEL).
-    #[serde(default)]
-    pub level: u32,
+    /// Only release 0.5.0 reads this.
+    #[serde(skip_deserializing)]
+    pub level: Level,
     /// Its `cluster.lease`.
     #[serde(default)]
     pub lease: Duration,
@@ -141,22 +142,19 @@ pub struct Looked {
 impl Looked {
     /// What a membership change depends on.
     pub fn running(&self) -> Running {
-        Running {
-            level: self.level,
-            lease: self.lease,
-        }
+        Running { lease: self.lease }
     }
 }
 
-/// The answer to `Meet`. Earlier versions send and read only the introduction.
+/// The answer to `Meet`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Greeting {
     /// Who it is.
     #[serde(flatten)]
     pub introduction: Introduction,
-    /// Its [`LEVEL`](super::membership::LEVEL).
-    #[serde(default)]
-    pub level: u32,
+    /// Only release 0.5.0 reads this.
+    #[serde(skip_deserializing)]
+    pub level: Level,
     /// The members that it knows.
     #[serde(default)]
     pub members: BTreeSet<MemberId>,
@@ -183,7 +181,6 @@ impl Greeting {
                 url,
                 is_witness: self.introduction.is_witness,
             },
-            level: self.level,
             ..Record::default()
         }
     }

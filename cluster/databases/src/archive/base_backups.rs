@@ -14,7 +14,6 @@ use tidegate_backup::renewal;
 use tidegate_front::error::WireError;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::underway;
-use tidegate_replica::previous_release;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -49,10 +48,6 @@ impl Archives {
         let (url, question) = (self.writer_url(config)?, Question::BaseBackup(id, least));
         match self.host.peers().call(&url, question, ANSWER_MAX).await {
             Ok(answer) => answer,
-            Err(why) if previous_release::lacks_question(&why) => Err(refused(format!(
-                "the node at {url} writes the archives, and runs a version that takes base backups on request only of \
-                 `default`: upgrade it"
-            ))),
             Err(why) => Err(failed(why)),
         }
     }

@@ -62,10 +62,6 @@ impl NamedDatabases for Databases {
         self.replication.unsound()
     }
 
-    fn allow_abstention(&self, is_allowed: bool) {
-        self.replication.allow_abstention(is_allowed)
-    }
-
     fn vouch_for(&self, epoch: u64, members: &BTreeSet<MemberId>) {
         self.replication.vouch_for(epoch, members)
     }

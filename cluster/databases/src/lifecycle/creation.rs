@@ -151,9 +151,6 @@ impl Lifecycle {
         origin: Option<Id>,
         build: impl FnOnce(PathBuf, Arc<Progress>) -> F,
     ) -> Result<Row> {
-        if account.is_some() {
-            self.replication.check_reads_entries().await?;
-        }
         let New {
             name,
             size_limit,

@@ -21,10 +21,6 @@ const POLL: Duration = Duration::from_millis(200);
 const VERSIONING_MAX: Duration = Duration::from_secs(3);
 
 impl Lifecycle {
-    pub(crate) async fn check_may_erase(&self) -> Result<()> {
-        self.replication.check_reads_entries().await
-    }
-
     /// Returns whether the bucket is known to keep old versions of these archives.
     pub(crate) async fn keeps_versions(&self, mut ids: Vec<Id>) -> bool {
         let Some(config) = &self.host.parts().config.backup else {
@@ -38,7 +34,6 @@ impl Lifecycle {
     }
 
     pub(crate) async fn record_erasure(&self, term: &Term, name: &Name, ids: &[Id]) -> Result<()> {
-        self.check_may_erase().await?;
         for part in ids.chunks(ROWS_MAX / 2) {
             let (name, part) = (name.clone(), part.to_vec());
             self.catalog

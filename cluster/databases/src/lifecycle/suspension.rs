@@ -40,7 +40,6 @@ impl Lifecycle {
         edit: impl Fn(&mut Account) + Send + Sync + 'static,
     ) -> Result<Value> {
         self.catalog.check_named(&name)?;
-        self.replication.check_reads_entries().await?;
         let key = name.clone();
         let change = move |view: &View| -> Result<Vec<Entry>> {
             check_home(view, &key)?;

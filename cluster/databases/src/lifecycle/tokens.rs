@@ -37,7 +37,6 @@ impl Lifecycle {
             TokenOrder::RevokeJwts => "refuses the JWTs that were issued until now".to_owned(),
             TokenOrder::Confirm => "has no disabled tokens now".to_owned(),
         };
-        self.replication.check_reads_entries().await?;
         let (changed, now) = (name.clone(), term.clone());
         let change = move |view: &View| -> Result<Vec<Entry>> {
             let before = account_of(view, &changed)?;

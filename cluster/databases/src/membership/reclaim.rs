@@ -103,9 +103,6 @@ impl Membership {
             false => "",
         };
         let archived = self.archived_accounts(&holder).await.remove(&name);
-        if archived.is_some() {
-            self.routing.check_reads_entries(&own).await?;
-        }
         self.forget_stay(id);
         let recorded = self
             .catalog

@@ -47,10 +47,6 @@ impl Membership {
             if changes(&self.host.view(), &found, &retired).is_empty() {
                 continue;
             }
-            if !self.host.view().has_new_entries() {
-                let own = self.host.view().map.name().clone();
-                self.routing.check_reads_entries(&own).await?;
-            }
             self.catalog
                 .enter(term, move |view| Ok(changes(view, &found, &retired)))
                 .await?;

@@ -52,7 +52,6 @@ impl Moves {
         let id = self.catalog.find(&name).await?.id;
         let stays = self.catalog.shard().as_ref() == Some(&to);
         if !stays {
-            self.check_takes_account(&name, &to).await?;
             self.host.check_may_pass_on(term)?;
             self.membership.greet(term, &FIRST).await?;
             let (free, bytes) = (
@@ -257,23 +256,11 @@ impl Moves {
         let end = timeout(WAIT_MAX, level)
             .await
             .map_err(|_| not_ready(format!("shard {to} did not catch up in time")))??;
-        if let Some(row) = self.catalog.row_of(id) {
-            self.check_takes_account(&row.name, to).await?;
-        }
         let (to, now) = (to.clone(), term.now());
         self.catalog
             .record(term, move |view| rules::hand_over(view, id, &to, end, now))
             .await
             .map(drop)
-    }
-
-    /// Fails if the name has an account that a member of the other shard could not read.
-    async fn check_takes_account(&self, name: &Name, to: &Name) -> Result<()> {
-        let has_account = self.host.view().accounts.contains_key(name);
-        match has_account {
-            true => self.routing.check_reads_entries(to).await,
-            false => Ok(()),
-        }
     }
 
     /// Tells the home of a name, then the directory.
@@ -313,7 +300,6 @@ impl Moves {
     pub(crate) async fn cede(&self, term: &Term, name: Name, to: Name) -> Result<()> {
         self.host.check_may_pass_on(term)?;
         self.membership.greet(term, &FIRST).await?;
-        self.check_takes_account(&name, &to).await?;
         let ceded = name.clone();
         self.catalog
             .record(term, move |view| rules::cede(view, &ceded, &to))

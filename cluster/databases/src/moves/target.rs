@@ -68,7 +68,6 @@ impl Moves {
         mut account: Option<Account>,
     ) -> Result<Sender> {
         if let Some(account) = &mut account {
-            self.replication.check_reads_entries().await?;
             let seal = Seal::new(term, deed.home.number);
             account.reseal(|token| token.seal.and(Some(seal)));
         }

@@ -94,9 +94,8 @@ impl Orders {
         ids: &[Id],
     ) -> Result<Vec<String>> {
         for shard in others {
-            self.routing.check_reads_entries(shard).await?;
+            self.routing.check_leads(shard).await?;
         }
-        self.lifecycle.check_may_erase().await?;
         for (shard, id) in keepers {
             self.ask_shard_about::<()>(shard, name, TenantOrder::RecordErasure(vec![*id]))
                 .await?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidegate_control::control::quorum::MemberId;
+use tidegate_replica::previous_release::Supported;
 
 use super::shard_messages::{Call, ShardOrder};
 use super::tenant_orders::TenantOrder;
@@ -76,9 +77,9 @@ pub(crate) struct Envelope {
     /// The id of the cluster that it is meant for; empty if the caller does not know that.
     pub cluster: String,
     pub question: Question,
-    /// The caller wants only the reason of an error. Releases up to 0.3.0 pass the message on to their client as it is.
-    #[serde(default)]
-    pub adds_advice: bool,
+    /// Only release 0.5.0 reads this.
+    #[serde(skip_deserializing)]
+    pub adds_advice: Supported,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -103,12 +104,12 @@ pub(crate) enum Question {
         term: u64,
         member: MemberId,
         report: Report,
-        /// The numbers of the notes of its page. Releases up to 0.3.0 send none.
-        notes: Option<BTreeMap<Id, u64>>,
+        /// The numbers of the notes of its page.
+        notes: BTreeMap<Id, u64>,
     },
     /// Answered with an optional [`Print`].
     Fingerprint(Id),
-    /// The answer is an optional [`Parcel`]. Only a primary whose [`Bulletin`] offers files is asked.
+    /// The answer is an optional [`Parcel`]. Only the primary is asked.
     /// The text is the fingerprint of the replica's keys.
     File(Id, String),
     /// Answered when the database is acknowledged up to this mark.
@@ -148,12 +149,12 @@ pub(crate) struct Bulletin {
     /// Those that the replica has yet to begin.
     pub inspections: Vec<Inspection>,
     pub page: Page,
-    /// A faulty copy abstains, and leaves its node ready.
-    #[serde(default)]
-    pub may_abstain: bool,
-    /// The primary answers [`Question::File`].
-    #[serde(default)]
-    pub sends_files: bool,
+    /// Only release 0.5.0 reads this.
+    #[serde(skip_deserializing)]
+    pub may_abstain: Supported,
+    /// Only release 0.5.0 reads this.
+    #[serde(skip_deserializing)]
+    pub sends_files: Supported,
 }
 
 #[derive(Serialize, Deserialize)]

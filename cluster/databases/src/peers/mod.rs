@@ -19,8 +19,9 @@ use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::databases_client::DatabasesClient;
 use tidegate_replica::channels::Channels;
+use tidegate_replica::dial;
+use tidegate_replica::previous_release::Supported;
 use tidegate_replica::settings::Settings;
-use tidegate_replica::{dial, previous_release};
 
 use self::messages::{ANSWER_MAX, Envelope, Question, Reply};
 use crate::model::error::{NOT_READY, Result, not_ready, refused};
@@ -75,7 +76,7 @@ impl Peers {
         let body = serde_json::to_vec(&Envelope {
             cluster,
             question,
-            adds_advice: true,
+            adds_advice: Supported,
         })
         .map_err(|error| error.to_string())?;
         let cached = self.channels.get(url).map_err(|error| error.to_string())?;
@@ -91,18 +92,10 @@ impl Peers {
                 let reply: Reply<T> = serde_json::from_slice(&answer.get_ref().body)
                     .map_err(|error| format!("unexpected response from {url}: {error}"))?;
                 return Ok(reply.map_err(|(code, message, retryable)| WireError {
-                    message: match code.as_str() {
-                        NOT_READY => previous_release::without_advice(&message).to_owned(),
-                        _ => message,
-                    },
+                    message,
                     code: code.into(),
                     retryable,
                 }));
-            }
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
-                return Ok(Err(refused(format!(
-                    "the node at {url} runs a version without named databases: upgrade it"
-                ))));
             }
             Ok(Err(status))
                 if status.code() == tonic::Code::InvalidArgument

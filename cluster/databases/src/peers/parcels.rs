@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::name::{Id, Name};
 
-/// Any node answers these calls. Releases up to 0.3.0 know none of them.
+/// Any node answers these calls.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum FileCall {
     /// An answer shows that the node knows these calls.

@@ -50,10 +50,9 @@ pub enum ShardOrder {
 /// For a shard's primary, but where noted.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Call {
-    /// Answered if it leads.
+    /// Answered if it leads. Release 0.5.0 also asks it under the other name.
+    #[serde(alias = "ReadsEntries")]
     Leads,
-    /// The primary answers if all its members can read accounts and erasures.
-    ReadsEntries,
     /// For any node: an [`Applicant`].
     Introduce,
     /// It is this one of these shards from now on. True if it takes another cluster's place.
@@ -74,11 +73,11 @@ pub(crate) enum Call {
     Cede(Name, Name),
     /// Answered when the deed is recorded, and its database is live.
     Deliver(Sender, Box<Deed>),
-    /// Delivers a deed with the name's account. Releases up to 0.3.0 do not know it.
+    /// Delivers a deed with the name's account.
     DeliverAccount(Sender, Box<Deed>, Account),
-    /// The home of a name answers with its keyring. Releases up to 0.3.0 do not know it.
+    /// The home of a name answers with its keyring.
     Keyring(Name),
-    /// A shard answers with its accounts of these names, without tokens. Releases up to 0.3.0 do not know it.
+    /// A shard answers with its accounts of these names, without tokens.
     Restrictions(Vec<Name>),
     /// A page of deeds for this reader, after this name.
     Deeds(Name, Option<Name>),
@@ -96,7 +95,7 @@ pub(crate) enum Call {
     Discard(Id),
     /// For any node: new requests for a database wait, or go on again.
     Pause(Id, bool),
-    /// Begins to move each of these databases to its shard. Releases up to 0.3.0 do not know it.
+    /// Begins to move each of these databases to its shard.
     Aim(Vec<(Id, Name)>),
     /// For any node: a call that passes files.
     Files(FileCall),

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tidegate_access::auth::tenants::Key;
 
-/// Each order is answered with JSON. Releases up to 0.3.0 know none of them.
+/// Each order is answered with JSON.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum TenantOrder {
     Signup(Signup),
@@ -20,7 +20,7 @@ pub(crate) enum TenantOrder {
     Release(Box<crate::model::records::Row>),
     /// Suspends or resumes the database.
     Access(crate::model::account::Access),
-    /// Overrides `sql.strict_quotes`, or follows it again. Release 0.4.0 does not know this order.
+    /// Overrides `sql.strict_quotes`, or follows it again.
     StrictQuotes(Option<bool>),
 }
 

@@ -1,4 +1,4 @@
-//! These questions concern usage and suspensions. Releases up to 0.3.0 know none of them.
+//! These questions concern usage and suspensions.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,5 @@
 //! The primary states the rules of abstention, and a replica carries out its rulings (ADR 377).
 
-use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use tidegate_node::blocking::blocking;
@@ -12,21 +11,12 @@ use crate::model::name::Id;
 use crate::model::term::Leading;
 
 impl Replication {
-    /// Returns whether every member knows of notes, as far as the member list and the replicas' reports tell.
-    pub(super) fn may_abstain(&self) -> bool {
-        // A former primary still has the reports of its own epoch.
-        let leads = self.host.term().leading.is_some();
-        (self.host.parts().member == 0 || self.members_know_notes.load(Ordering::Acquire))
-            && !(leads && self.host.ledger().replicas.has_earlier_release())
-    }
-
     pub(super) fn rules(&self, leading: &Leading) -> Rules {
         let parts = self.host.parts();
         let mut others = Vec::from_iter(self.host.own_nodes().into_iter().map(|(node, _)| node));
         others.retain(|node| node != parts.node.as_str());
         let goes_on = parts.config.cluster.goes_on;
         Rules {
-            may_abstain: self.may_abstain(),
             goes_on,
             others: Some(others).filter(|it| !it.is_empty()),
             losses_max: match goes_on {

@@ -38,7 +38,7 @@ struct Fetched {
 impl Replication {
     pub(super) fn is_fetchable(&self, ledger: &Ledger, id: Id) -> bool {
         let (own, theirs) = (ledger.own.get(id), ledger.upstream.mirror.get(id));
-        self.primary_sends_files.load(Ordering::Acquire)
+        self.has_bulletin.load(Ordering::Acquire)
             && id != Id::CATALOG
             && own.mark.is_none()
             && own.bytes == 0

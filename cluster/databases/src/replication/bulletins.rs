@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tidegate_replica::previous_release::Supported;
 
 use super::Replication;
 use crate::local::database::Database;
@@ -46,7 +47,6 @@ impl Replication {
             let view = self.host.view();
             (view.term == Some(term) && view.check_trusted().is_ok()).then_some(view.revision)
         };
-        let may_abstain = self.may_abstain();
         let ledger = self.host.ledger();
         let page = ledger.own.page(if term == known { after } else { 0 });
         Ok(Bulletin {
@@ -56,8 +56,8 @@ impl Replication {
             trusted_at,
             inspections: ledger.inspections.due(node, Instant::now()),
             page,
-            may_abstain,
-            sends_files: true,
+            may_abstain: Supported,
+            sends_files: Supported,
         })
     }
 
@@ -67,7 +67,7 @@ impl Replication {
         member: u64,
         node: &str,
         report: Report,
-        notes: Option<BTreeMap<Id, u64>>,
+        notes: BTreeMap<Id, u64>,
     ) -> Result<Receipt> {
         let (present, leading) = self.host.leading()?;
         let (member, now) = (member_of(member, node), Instant::now());
@@ -82,7 +82,7 @@ impl Replication {
             .all
             .get(&member)
             .is_some_and(|it| it.is_linked(now));
-        let ids = replicas.hear_with_notes(member, node, report, notes, &ledger.own, now);
+        let ids = replicas.hear(member, node, report, notes, &ledger.own, now);
         let awaited = &replicas.awaited;
         let could_leave = awaited.candidates.contains(&member)
             || awaited.members.contains(&member) && awaited.members.len() > leading.ack;

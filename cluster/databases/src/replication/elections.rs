@@ -18,10 +18,9 @@ use crate::model::name::Id;
 use crate::model::records::State;
 
 impl Replication {
-    /// Returns a fault that concerns the whole node: the catalog's, or any while copies cannot abstain.
+    /// Returns the catalog's fault, which concerns the whole node. The copy of any other database abstains.
     pub(super) fn first_fault(&self) -> Option<(Id, Fault)> {
-        let may_abstain = self.may_abstain();
-        self.find_fault(|_, id, _| id == Id::CATALOG || !may_abstain)
+        self.find_fault(|_, id, _| id == Id::CATALOG)
     }
 
     /// Describes the catalog's fault, or with `of_any` that of any live database.
@@ -120,14 +119,13 @@ impl NamedDatabases for Replication {
 
     fn replicas(&self) -> Vec<Seen> {
         // Only members can have the head of what the primary has lost, so nobody may join without a note.
-        let may_abstain = self.may_abstain();
         let held_by_member = self.find_fault(|Ledger { replicas, .. }, id, _| {
             let mut members = replicas
                 .awaited
                 .members
                 .iter()
                 .map(|it| replicas.all.get(it));
-            (id == Id::CATALOG || !may_abstain)
+            id == Id::CATALOG
                 && members.any(|it| {
                     it.is_none_or(|it| !it.mirror.is_complete || it.mirror.get(id).mark.is_some())
                 })
@@ -181,11 +179,7 @@ impl NamedDatabases for Replication {
     }
 
     fn unsound(&self) -> Option<String> {
-        self.describe_fault(!self.may_abstain())
-    }
-
-    fn allow_abstention(&self, is_allowed: bool) {
-        self.members_know_notes.store(is_allowed, Ordering::Release);
+        self.describe_fault(false)
     }
 
     fn vouch_for(&self, epoch: u64, members: &BTreeSet<MemberId>) {
@@ -193,7 +187,7 @@ impl NamedDatabases for Replication {
     }
 
     fn heirs(&self) -> Vec<MemberId> {
-        if !self.may_abstain() || self.cannot_write().is_some() {
+        if self.cannot_write().is_some() {
             return Vec::new();
         }
         let (view, ledger) = (self.host.view(), self.host.ledger());
@@ -209,7 +203,7 @@ impl NamedDatabases for Replication {
         let is_read = self.host.view().term == Some(term);
         let (id, _) = self
             .first_fault()
-            .filter(|(_, it)| !it.is_partial() || !is_read || !self.may_abstain())?;
+            .filter(|(_, it)| !it.is_partial() || !is_read)?;
         let can_take_over = {
             let replicas = &self.host.ledger().replicas;
             let mut members = replicas

@@ -119,10 +119,7 @@ impl Replication {
 
     /// Enters a bulletin, and holds a stream for each database that is active.
     fn read(&self, bulletin: Bulletin, active: &mut HashMap<Id, Hold>) {
-        self.primary_sends_files
-            .store(bulletin.sends_files, Ordering::Release);
-        self.primary_excuses
-            .store(bulletin.may_abstain, Ordering::Release);
+        self.has_bulletin.store(true, Ordering::Release);
         let mut guard = self.host.ledger();
         let (ledger, now) = (&mut *guard, Instant::now());
         let since = &mut ledger.upstream.trusted_at;
@@ -161,7 +158,7 @@ impl Replication {
             let (notes, page) = {
                 let own = &self.host.ledger().own;
                 let page = own.page(after);
-                (Some(own.notes_of(&page)), page)
+                (own.notes_of(&page), page)
             };
             let sent = page.is_last.then_some(page.version);
             // A report counts as an acknowledgement, so the promise is looked at last.

@@ -10,7 +10,6 @@ mod feeds;
 mod inspection;
 mod link;
 mod readiness;
-mod releases;
 mod replicas;
 mod roles;
 mod static_set;
@@ -35,12 +34,8 @@ pub(crate) struct Replication {
     term: watch::Sender<Term>,
     /// A replica has reported.
     reported: Notify,
-    /// By the member list, every member knows of notes.
-    members_know_notes: AtomicBool,
-    /// By its last bulletin, the primary lets faulty copies abstain.
-    primary_excuses: AtomicBool,
-    /// By its last bulletin, the primary sends closed databases as files.
-    primary_sends_files: AtomicBool,
+    /// A bulletin of a primary has arrived since this node started.
+    has_bulletin: AtomicBool,
     /// These did not arrive as files, so their next attempt is a stream. This is locked after the ledger.
     unfetched: Mutex<HashSet<Id>>,
     /// By the primary's last ruling, these stalled copies may be replaced.
@@ -60,9 +55,7 @@ impl Replication {
             catalog: catalog.clone(),
             term,
             reported: Notify::new(),
-            members_know_notes: false.into(),
-            primary_excuses: false.into(),
-            primary_sends_files: false.into(),
+            has_bulletin: false.into(),
             unfetched: Mutex::default(),
             replaceable: Mutex::default(),
         })

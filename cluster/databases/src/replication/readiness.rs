@@ -68,7 +68,7 @@ impl Replication {
             ));
         }
         // No read is answered from such a copy. A new member first copies everything.
-        let excuses = self.primary_excuses.load(Ordering::Acquire);
+        let excuses = self.has_bulletin.load(Ordering::Acquire);
         let is_excused = |id: &Id| {
             excuses
                 && (ledger.own.abstains(*id)

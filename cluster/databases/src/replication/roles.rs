@@ -86,13 +86,12 @@ impl Replication {
         })
         .await?;
         // After a loss, another survivor may still hold more of a database in which this copy abstains.
-        let is_chosen = self.host.parts().member == 0 || loss_epoch == epoch && !self.may_abstain();
+        let is_chosen = self.host.parts().member == 0;
         if is_chosen {
             self.withdraw_notes();
         }
-        let keeps_faults = !is_chosen && self.may_abstain();
         let mut ledger = self.host.ledger();
-        let is_proven = ledger.checks.has_passed && (keeps_faults || ledger.faults.is_empty());
+        let is_proven = ledger.checks.has_passed && (!is_chosen || ledger.faults.is_empty());
         ledger.checks.void(Instant::now());
         ledger.upstream = Upstream::default();
         if self.host.parts().member == 0 {

@@ -136,9 +136,9 @@ impl Routing {
             .await
     }
 
-    /// Fails unless every member of a shard can read accounts and erasures.
-    pub(crate) async fn check_reads_entries(&self, shard: &Name) -> Result<()> {
-        self.call(shard, Call::ReadsEntries, ANSWER_MAX).await
+    /// Fails unless a shard has a primary that answers.
+    pub(crate) async fn check_leads(&self, shard: &Name) -> Result<()> {
+        self.call(shard, Call::Leads, ANSWER_MAX).await
     }
 
     /// Sends a shard's primary a question that must not be carried out twice.

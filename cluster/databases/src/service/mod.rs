@@ -222,13 +222,7 @@ impl databases_server::Databases for Service {
         Caller::of(&request).check(node)?;
         let envelope: Envelope = serde_json::from_slice(body)
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
-        let adds_advice = envelope.adds_advice;
         let body = self.answer(node, envelope).await.unwrap_or_else(|error| {
-            let error = if adds_advice {
-                error
-            } else {
-                error.for_client()
-            };
             to_json(&Reply::<()>::Err((
                 error.code.into_owned(),
                 error.message,

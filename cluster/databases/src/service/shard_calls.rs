@@ -23,7 +23,6 @@ impl Service {
             _ if !self.host.leads() => {
                 Err(WireError::new(NOT_LEADING, "this node is not the primary"))
             }
-            Call::ReadsEntries => self.replication.check_reads_entries().await.map(encode),
             Call::Leads => Ok(encode(())),
             // These answers are hints, which a shard that cannot commit may give too.
             Call::Locate(name) => self.routing.located(&name).await.map(encode),

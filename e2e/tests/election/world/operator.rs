@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use tidegate::control::founding;
 use tidegate::control::membership::{
-    self, Change, Cluster, LEVEL, Newcomer, Record, Records, Running, Step,
+    self, Change, Cluster, Newcomer, Record, Records, Running, Step,
 };
 use tidegate::control::quorum::{MemberId, Quorum};
 
@@ -137,8 +137,8 @@ impl World {
         let answers = |m: &&Member| self.is_awake(m) && self.connects(self.coordinator, m.id);
         let answering = self.members.iter().filter(answers);
         let running = answering.clone().filter(|m| self.is_member(m.id)).map(|m| {
-            let (level, lease) = (LEVEL, m.terms.lease);
-            (m.id, Running { level, lease })
+            let lease = m.terms.lease;
+            (m.id, Running { lease })
         });
         let mut named = answering.filter(|m| change.node() == Some(&m.id.to_string()));
         Cluster {
@@ -191,7 +191,6 @@ fn record(member: &Member) -> Record {
             url: String::new(),
             is_witness: member.is_witness,
         },
-        level: LEVEL,
         ..Record::default()
     }
 }

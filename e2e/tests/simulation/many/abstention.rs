@@ -34,10 +34,10 @@ impl Member {
             is_leaving: replica.leaving_until > turn,
             ..Report::default()
         };
-        let (node, notes) = (from.to_string(), Some(theirs.notes_of(&report.page)));
+        let (node, notes) = (from.to_string(), theirs.notes_of(&report.page));
         ledger
             .replicas
-            .hear_with_notes(from, &node, report, notes, &ledger.own, self.now);
+            .hear(from, &node, report, notes, &ledger.own, self.now);
         ledger.rule(from, rules, self.now)
     }
 

@@ -262,7 +262,7 @@ impl Cluster {
             return;
         }
         let mut rules = Rules::default();
-        (rules.may_abstain, rules.losses_max) = (true, self.state.ack as usize);
+        rules.losses_max = self.state.ack as usize;
         rules.others = Some(match self.mistake {
             Some(Mistake::ComparesTooFewCopies) => vec![from.to_string()],
             _ => self.members.keys().map(u64::to_string).collect(),

@@ -122,26 +122,13 @@ impl Replicas {
         true
     }
 
-    /// Enters a report. Gives the ids that changed.
+    /// Enters a report with the notes of its page. Gives the ids that changed.
     pub fn hear(
         &mut self,
         member: MemberId,
         node: &str,
         report: Report,
-        own: &Inventory,
-        now: Instant,
-    ) -> Vec<Id> {
-        self.hear_with_notes(member, node, report, None, own, now)
-    }
-
-    /// Does the same with the notes of the report's page, which releases up to 0.3.0 do not send.
-    #[doc(hidden)]
-    pub fn hear_with_notes(
-        &mut self,
-        member: MemberId,
-        node: &str,
-        report: Report,
-        notes: Option<BTreeMap<Id, u64>>,
+        notes: BTreeMap<Id, u64>,
         own: &Inventory,
         now: Instant,
     ) -> Vec<Id> {
@@ -161,11 +148,10 @@ impl Replicas {
         (replica.boot, replica.heard, replica.is_leaving) =
             (report.boot, Some(now), report.is_leaving);
         replica.verification = report.verification;
-        replica.abstentions.is_earlier = notes.is_none();
         let was_complete = replica.mirror.is_complete;
         let ids = replica.mirror.apply(report.page);
         for id in &ids {
-            let number = notes.as_ref().and_then(|it| it.get(id).copied());
+            let number = notes.get(id).copied();
             replica.abstentions.enter(*id, number);
             if replica.mirror.get(*id).fault.is_some() && !replica.endures(*id) {
                 replica.streamed.remove(id);

@@ -19,8 +19,6 @@ const LISTED_MAX: usize = 1000;
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Rules {
-    /// Every member knows of notes.
-    pub may_abstain: bool,
     /// A write needs no replica if all abstain (`cluster.ack_when_alone`).
     pub goes_on: bool,
     /// The names of all other members that hold data. A static cluster does not know them.
@@ -54,8 +52,7 @@ pub(super) struct Abstentions {
     pub spared: BTreeSet<Id>,
     /// It was in the in-sync set in this epoch, or in the last set that acknowledged anything.
     pub has_belonged: bool,
-    /// Its release knows no notes.
-    pub is_earlier: bool,
+    /// The primary has answered one of its reports.
     pub are_allowed: bool,
     pub goes_on: bool,
 }
@@ -131,10 +128,6 @@ impl Replicas {
         }
     }
 
-    pub(crate) fn has_earlier_release(&self) -> bool {
-        self.all.values().any(|it| it.abstentions.is_earlier)
-    }
-
     /// A former member has missed nothing of a database that was not opened in this epoch.
     pub(super) fn doubts<'a>(&'a self, replica: &'a Replica) -> impl Iterator<Item = Id> + 'a {
         let known = &replica.abstentions;
@@ -155,13 +148,11 @@ impl Ledger {
     /// Answers the report that was just heard.
     #[doc(hidden)]
     pub fn rule(&mut self, member: MemberId, rules: &Rules, now: Instant) -> Ruling {
-        let are_allowed = rules.may_abstain && !self.replicas.has_earlier_release();
         let spared = self.spared(member, rules, now);
         let Some(replica) = self.replicas.all.get_mut(&member) else {
             return Ruling::default();
         };
-        (replica.abstentions.are_allowed, replica.abstentions.goes_on) =
-            (are_allowed, rules.goes_on);
+        (replica.abstentions.are_allowed, replica.abstentions.goes_on) = (true, rules.goes_on);
         replica.abstentions.spared = spared;
         let ruling = self.ruling_for(member, rules, now);
         if let Some(replica) = self.replicas.all.get_mut(&member) {
