@@ -66,16 +66,6 @@ pub fn limits() -> Limits {
     *LIMITS.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Guesses [`Cause::ResultNotHeld`](crate::Cause) from the message, as releases up to 0.4.0 do. Their replicas read these
-/// words, which therefore must stay.
-pub fn would_help(code: &str, message: &str) -> bool {
-    match code {
-        "TIDEGATE_TOO_LARGE" => message.starts_with(TOO_LARGE),
-        "TIDEGATE_OVERLOADED" => message.ends_with(NO_RESULT_MEMORY),
-        _ => false,
-    }
-}
-
 pub(crate) fn too_large(bytes_max: usize) -> Error {
     Error::TooLarge(format!(
         "{TOO_LARGE} {bytes_max} bytes: ask for fewer rows at a time"

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
-use tidegate_replica::previous_release;
 
 use super::address::{Address, CLIENT_DEFAULT};
 use super::{Exit, Failure, Output, roles};
@@ -60,7 +59,7 @@ pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
         // What an earlier attempt has left is shown until the node has started again.
         let is_new = status["uptime_seconds"].as_f64() < Some(began.elapsed().as_secs_f64());
         match waits {
-            Some(why) if is_new && awaits_decision(&status["control"]) => {
+            Some(why) if is_new && status["control"]["awaits_decision"] == true => {
                 break (Exit::Failure, why.to_owned());
             }
             _ if began.elapsed() > WAIT_MAX => {
@@ -86,18 +85,6 @@ pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-/// True if the `control` part of a node's status says that the recovery waits for the operator.
-fn awaits_decision(control: &Value) -> bool {
-    let in_words = || {
-        control["joining"]
-            .as_str()
-            .is_some_and(previous_release::awaits_decision)
-    };
-    control["awaits_decision"]
-        .as_bool()
-        .unwrap_or_else(in_words)
-}
-
 /// What has come of it, and what is left to do.
 fn recovered(first: &Value, answer: &Value) -> String {
     let primary = first["node"].as_str().unwrap_or_default();
@@ -111,20 +98,4 @@ fn recovered(first: &Value, answer: &Value) -> String {
                  Start empty nodes that list the survivors and each other in cluster.peers, and run `tidegate members add` and `tidegate members promote` for each";
     }
     text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_words_of_a_status_count_only_if_the_node_sends_no_value() {
-        for (joining, in_words) in [("other words", false), ("use --accept-loss", true)] {
-            assert_eq!(awaits_decision(&json!({"joining": joining})), in_words);
-            for value in [false, true] {
-                let control = json!({"joining": joining, "awaits_decision": value});
-                assert_eq!(awaits_decision(&control), value);
-            }
-        }
-    }
 }

@@ -36,7 +36,7 @@ mod transactions;
 mod whole;
 
 pub use forwarder::{ForwardLimits, Forwarder};
-pub use handover::{ends_with_takeover, is_of_takeover};
+pub use handover::is_of_takeover;
 #[doc(hidden)]
 pub use locks::Parked;
 pub(crate) use settings::Settings;
@@ -208,9 +208,9 @@ impl Session {
         matches!(self.forwarded, Forwarded::None) && self.local.is_autocommit()
     }
 
-    /// A transaction is open at a primary that runs several statements of it for one question.
+    /// A transaction is open at the primary, which runs several statements of it for one question.
     pub fn runs_ahead(&self) -> bool {
-        let runs = matches!(&self.forwarded, Forwarded::Open(open) if open.1.takes_batches());
+        let runs = matches!(&self.forwarded, Forwarded::Open(_));
         runs && self.key.is_none() && !self.wish.has_tightened()
     }
 
@@ -606,22 +606,8 @@ impl Session {
         if inside && !remote.is_alive().await {
             return Err(lost());
         }
-        if matches!(call, Call::Batch(_)) && !inside && !remote.takes_batches() {
-            forwarder.keep(of, remote);
-            return Ok(Answer::Results(Vec::new(), None));
-        }
-        if !remote.set_rights(self.rights) {
-            return Err(not_ready(
-                "the primary runs an earlier version that does not support token roles: upgrade it",
-            ));
-        }
+        remote.set_rights(self.rights);
         let level = Some(self.wish.level()).filter(|level| !level.is_any());
-        let only_writes = stake == Stake::Commit && matches!(call, Call::Execute { .. });
-        if level.is_some() && !only_writes && !inside && !remote.opened_extension().keeps_freshness
-        {
-            let message = "the primary runs an earlier version that does not support levels of freshness: upgrade it";
-            return Err(WireError::new("TIDEGATE_REFUSED", message));
-        }
         remote.extension_mut().freshness = level.map(|level| level.to_string());
         self.is_untimed = inside
             && (self.is_untimed || matches!(&call, Call::Execute { sql, .. } if sql == UNTIMED));
@@ -651,10 +637,7 @@ impl Session {
         };
         let scanned = self.rows_scanned.zip(remote.reply_extension().rows_scanned);
         self.rows_scanned = scanned.map(|(before, more)| before.saturating_add(more));
-        self.cause = remote.cause_of(&answer.answer);
-        if self.cause == Some(Cause::Handover) && !remote.takes_batches() {
-            forwarder.leave_alone(&of);
-        }
+        self.cause = remote.cause();
         let epoch = forwarder.epoch_of(&remote);
         let position = answer.position.map(|seq| Position { epoch, seq });
         self.answered_at = position.or(self.answered_at);

@@ -367,7 +367,8 @@ impl Node {
 /// A node's answer to a call of the admin API that it does not have, with the cause as its message.
 fn of_older_node(text: &str) -> Option<String> {
     let mut told: Value = serde_json::from_str(text).ok()?;
-    let call = tidegate_replica::previous_release::unknown_call(told["message"].as_str()?)?;
+    let rest = told["message"].as_str()?.strip_prefix("no ")?;
+    let (call, _) = rest.split_once(" here; this port ")?;
     let (_, path) = call.split_once(' ')?;
     let message = path.starts_with("/admin/v1/").then(|| {
         format!("the node runs an older version of Tidegate than this command, and lacks {call}: upgrade the node")
@@ -379,6 +380,14 @@ fn of_older_node(text: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_call_of_the_admin_api_is_blamed_on_the_version() {
+        let told = |call| format!(r#"{{"message": "no {call} here; this port serves clients"}}"#);
+        let older = of_older_node(&told("POST /admin/v1/later")).unwrap();
+        assert!(older.contains("lacks POST /admin/v1/later: upgrade"));
+        assert_eq!(of_older_node(&told("GET /other")), None);
+    }
 
     #[test]
     fn statements_in_the_place_of_an_address_are_told_where_they_belong() {

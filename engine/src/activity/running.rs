@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use super::shape::{Dialect, IsName};
 use super::statistics::{self, Shape};
-use super::stopping::{KILLED, TIME_LIMIT};
 use super::{Activity, Phase, slow_log};
 use crate::cause::Cause;
 
@@ -54,14 +53,6 @@ impl Outcome {
             _ if code.starts_with("SQLITE_CONSTRAINT") => Self::Constraint,
             _ => Self::Failed,
         }
-    }
-
-    /// Guesses the cause from the message, for programs written against 0.3.0. Use [`Self::of_failure`].
-    #[doc(hidden)]
-    pub fn of_error(code: &str, message: &str) -> Self {
-        let known = [(KILLED, Cause::Killed), (TIME_LIMIT, Cause::TimeLimit)];
-        let found = known.into_iter().find(|(words, _)| message.contains(words));
-        Self::of_failure(code, found.map(|(_, cause)| cause))
     }
 
     /// Of a result of the engine.

@@ -42,8 +42,6 @@ pub struct RemoteSession {
     /// This is the name of the other side.
     node: String,
     protocol: Protocol,
-    takes_batches: bool,
-    keeps_to_rights: bool,
     rights: Rights,
     /// Of the next call.
     extension: pb::SessionRequestExtension,
@@ -126,8 +124,6 @@ impl RemoteSession {
             joiner: Joiner::new(settings.session_reply_bytes_max),
             settings: *settings,
             generation,
-            takes_batches: false,
-            keeps_to_rights: false,
             was_dismissed: false,
             extension: Default::default(),
             opened_extension: Default::default(),
@@ -142,14 +138,8 @@ impl RemoteSession {
             .map_err(OpenError::Unreached)?
             .answer
         {
-            Answer::Opened {
-                node,
-                batches,
-                rights,
-            } => {
+            Answer::Opened { node, .. } => {
                 session.node = node;
-                session.takes_batches = batches;
-                session.keeps_to_rights = rights;
                 session.opened_extension = std::mem::take(&mut session.reply_extension);
                 Ok(session)
             }
@@ -173,19 +163,12 @@ impl RemoteSession {
         self.protocol
     }
 
-    /// The other side knows [`Call::Batch`]. Version 0.1.0 does not.
-    pub fn takes_batches(&self) -> bool {
-        self.takes_batches
-    }
-
-    /// What is asked from now on is asked for a client with these rights. False when the other side, which is of an
-    /// earlier version, would not keep to them.
-    pub fn set_rights(&mut self, rights: Rights) -> bool {
+    /// What is asked from now on is asked for a client with these rights.
+    pub fn set_rights(&mut self, rights: Rights) {
         self.rights = rights;
-        self.keeps_to_rights || rights == Rights::Schema
     }
 
-    /// The next statement runs only if the schema has not changed behind this position. An earlier version runs it anyway.
+    /// The next statement runs only if the schema has not changed behind this position.
     pub fn expect_schema(&mut self, read_at: Option<u64>) {
         self.extension.schema_read_at = read_at;
     }
@@ -195,7 +178,7 @@ impl RemoteSession {
         &mut self.extension
     }
 
-    /// Further fields of the answer to the opening: what the other side supports. Empty for an earlier version.
+    /// Further fields of the answer to the opening.
     pub fn opened_extension(&self) -> &pb::SessionReplyExtension {
         &self.opened_extension
     }
@@ -206,8 +189,8 @@ impl RemoteSession {
     }
 
     /// The cause of the failure that the last answer reports, if it has one.
-    pub fn cause_of(&self, answer: &Answer) -> Option<Cause> {
-        causes::read(answer, &self.reply_extension)
+    pub fn cause(&self) -> Option<Cause> {
+        causes::read(&self.reply_extension)
     }
 
     /// False when another one should be opened for the next client, see [`Settings::generation`].

@@ -117,13 +117,15 @@ impl IncomingSession {
                 answer = serve(&mut session, &served, request, joiner.take_refusal(), &mut memory) => answer,
                 () = gone.closed() => return,
             };
-            let Some((position, mut answer)) = answer else {
+            let Some((position, answer)) = answer else {
                 return;
             };
             reply.rows_scanned = extension
                 .wants_rows_scanned
                 .then_some(session.rows_scanned() - scanned);
-            causes::attach(&session, &mut answer, &mut reply, asked.wants_causes);
+            if asked.wants_causes {
+                causes::attach(&session, &answer, &mut reply);
+            }
             let answer = self.answer(&session, position, answer);
             if !self.send(answer, &reply).await {
                 return;

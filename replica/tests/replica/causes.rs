@@ -12,13 +12,12 @@ use crate::common::{Primary, settings};
 
 const WRITE: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY)";
 
-/// Replicas up to 0.3.0 do not ask for causes.
-async fn open(primary: &Primary, wants_causes: bool) -> RemoteSession {
+async fn open(primary: &Primary) -> RemoteSession {
     let cluster = meta::cluster_id(&mut primary.engine.store().reader().unwrap());
     let cluster = cluster.unwrap().unwrap().to_string();
     let mut client = dial::dial(&primary.url(), &settings()).await.unwrap();
     let mut asked = SessionRequestExtension::default();
-    asked.wants_causes = wants_causes;
+    asked.wants_causes = true;
     RemoteSession::open_with(&mut client, &cluster, "n2", &settings(), asked)
         .await
         .unwrap()
@@ -35,14 +34,14 @@ async fn failure(session: &mut RemoteSession) -> (Option<Cause>, String) {
     let Answer::Failed(failure) = &answer else {
         panic!("{answer:?}");
     };
-    (session.cause_of(&answer), failure.message.clone())
+    (session.cause(), failure.message.clone())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handover_is_known_by_its_cause_and_not_by_its_words() {
     let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(dir.path()).await;
-    let mut session = open(&primary, true).await;
+    let mut session = open(&primary).await;
     for words in ["other words", "n2 takes over; try again in a moment"] {
         let handover = (Some(Cause::Handover), words.to_owned());
         primary.engine.wind_down(words, DEADLINE);
@@ -59,25 +58,10 @@ async fn a_handover_is_known_by_its_cause_and_not_by_its_words() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_of_an_earlier_release_gets_the_words_that_it_looks_for() {
-    let dir = tidegate_testing::scratch().unwrap();
-    let primary = Primary::start(dir.path()).await;
-    let mut session = open(&primary, false).await;
-    primary.engine.fence_for_handover("other words");
-    let (cause, message) = failure(&mut session).await;
-    assert_eq!(message, "other words; try again in a moment");
-    assert_eq!(session.reply_extension().cause, None);
-    // The reply is now like that of an earlier primary, and is understood as well.
-    assert_eq!(cause, Some(Cause::Handover));
-    drop(session);
-    primary.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_kill_and_a_time_limit_arrive_as_values() {
     let dir = tidegate_testing::scratch().unwrap();
     let primary = Primary::start(dir.path()).await;
-    let mut session = open(&primary, true).await;
+    let mut session = open(&primary).await;
     for (killed_by, time_limit_us, cause) in
         [(Some("ann"), 0, Cause::Killed), (None, 1, Cause::TimeLimit)]
     {

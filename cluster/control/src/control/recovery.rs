@@ -169,7 +169,6 @@ impl Outset {
                 "{what}. If it becomes the primary, commits that only the archive has are abandoned"
             ),
             Some(_) => {
-                // The commands of earlier releases know this state by the flag's name.
                 self.held = Some(format!(
                     "{what}. Correct that and restart it, or give up what only the archive has with `tidegate recover \
                      --accept-loss`"

@@ -25,8 +25,6 @@ use super::{not_ready, wire};
 use crate::error::WireError;
 use crate::position::Position;
 
-/// A primary that hands over has closed its database within this time, or goes on.
-const CLOSING_MAX: Duration = Duration::from_secs(1);
 /// For a call under way when its primary is replaced, or this node stops. A frozen primary would never answer.
 const TIME_TO_ANSWER: Duration = Duration::from_secs(1);
 
@@ -83,8 +81,6 @@ pub struct Forwarder {
     /// See [`Self::removal`].
     pub(super) removal: Mutex<CancellationToken>,
     client: tokio::sync::Mutex<Option<(Destination, ReplicationClient<Channel>)>>,
-    /// See [`Self::leave_alone`].
-    closing: Mutex<Option<(String, Instant)>>,
     /// Open, and between two calls, with the address of the primary that has them.
     idle: Mutex<Vec<(String, RemoteSession)>>,
     /// Each session whose transaction is open at the primary holds a clone.
@@ -119,7 +115,6 @@ impl Forwarder {
             samples: Samples::default(),
             awaited_epoch: AtomicU64::default(),
             removal: Mutex::default(),
-            closing: Mutex::default(),
         }
     }
 
@@ -204,9 +199,6 @@ impl Forwarder {
         let Some(url) = self.primary.borrow().clone() else {
             return Err(not_ready("no primary is known to this node at the moment"));
         };
-        if self.is_left_alone(&url) {
-            return Err(not_ready("a switchover to another node is in progress"));
-        }
         loop {
             let idle = self.idle().pop();
             let Some((of, mut idle)) = idle else { break };
@@ -220,20 +212,6 @@ impl Forwarder {
         };
         let opened = opened.unwrap_or_else(|_| Err(unreached(&url, "it did not answer in time")));
         Ok((url, opened?))
-    }
-
-    /// A primary of version 0.1.0 hands over. It will end its sessions without a word, and of a call that crossed that
-    /// nobody would know what became. So none is sent.
-    pub(super) fn leave_alone(&self, url: &str) {
-        let mut closing = self.closing.lock().unwrap_or_else(PoisonError::into_inner);
-        *closing = Some((url.to_owned(), Instant::now()));
-    }
-
-    fn is_left_alone(&self, url: &str) -> bool {
-        let closing = self.closing.lock().unwrap_or_else(PoisonError::into_inner);
-        closing
-            .as_ref()
-            .is_some_and(|(of, since)| of == url && since.elapsed() < CLOSING_MAX)
     }
 
     /// Refuses a primary whose release is too old.
@@ -293,12 +271,8 @@ impl Forwarder {
         };
         let answer = remote.ask(None, nothing, self.limits.open_deadline).await;
         answer.map_err(|error| error.to_string())?;
-        let took_kill = remote.reply_extension().took_kill;
         self.keep(of, remote);
-        match took_kill {
-            true => Ok(()),
-            false => Err("it runs an earlier version, which cannot kill: upgrade it".to_owned()),
-        }
+        Ok(())
     }
 
     /// Closes the idle sessions and the connection: a closed database holds no socket.

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::{Cause, Engine};
-use tidegate_replica::previous_release;
 
 use super::local::Local;
 use super::membership::is_removed;
@@ -208,13 +207,6 @@ impl Session {
             && self.is_autocommit()
             && self.forwarder.as_ref().is_some_and(|way| way.is_patient())
     }
-}
-
-/// Guesses the cause from the message, for programs written against 0.3.0. Use [`Session::awaits_takeover`].
-#[doc(hidden)]
-pub fn ends_with_takeover(error: &WireError) -> bool {
-    let cause = previous_release::cause_of(&error.code, &error.message);
-    is_of_takeover(&error.code, cause)
 }
 
 /// True if an error of this code and cause says that nothing was done, for a reason that ends with a takeover.
