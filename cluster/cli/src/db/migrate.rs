@@ -2,7 +2,6 @@
 
 mod folder;
 mod names;
-mod older_node;
 mod squash;
 mod summary;
 
@@ -110,37 +109,17 @@ impl MigrateArgs {
     }
 
     async fn visit(&self, node: &Node, folder: &Folder, name: &str) -> Result<Value, Failure> {
-        let only_looks = self.status || self.dry_run;
-        let basic = || json!({"name": name, "files": folder.files, "dialect": self.dialect, "dry_run": only_looks});
-        let mut body = basic();
-        body["format"] = json!(folder.format);
-        body["foreign_keys"] = json!(self.foreign_keys.as_ref().map(|it| it == "on"));
-        body["baseline"] = json!(self.baseline);
-        body["accept_history"] = json!(self.accept_history);
-        match send(node, &body).await {
-            Err(failure)
-                if failure
-                    .message
-                    .contains("invalid request body: unknown field") => {}
-            outcome => return outcome,
-        }
-        if self.foreign_keys.is_some()
-            || self.baseline.is_some()
-            || self.accept_history
-            || !self.plain_file.is_empty()
-        {
-            return Err(older_node::refusal("lacks these flags"));
-        }
-        if !only_looks {
-            let mut look = basic();
-            look["dry_run"] = json!(true);
-            let (look, records) = (send(node, &look).await?, records(node, name).await?);
-            older_node::check(folder, &look["pending"], &records, self.dialect == "mysql")?;
-        }
-        let mut answer = send(node, &basic()).await?;
-        answer["warnings"] =
-            json!(["a node runs 0.4.0, which makes fewer checks of histories and foreign keys"]);
-        Ok(answer)
+        let body = json!({
+            "name": name,
+            "files": folder.files,
+            "dialect": self.dialect,
+            "dry_run": self.status || self.dry_run,
+            "format": folder.format,
+            "foreign_keys": self.foreign_keys.as_ref().map(|it| it == "on"),
+            "baseline": self.baseline,
+            "accept_history": self.accept_history,
+        });
+        send(node, &body).await
     }
 }
 
