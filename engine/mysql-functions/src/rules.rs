@@ -10,7 +10,7 @@ use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    // mysql_exact_rules(): 1. Earlier releases lack it.
+    // mysql_exact_rules(): 1. A replica of 0.5.0 calls it before it changes a table.
     function("mysql_exact_rules", (0, 0), |_| Ok(Value::Integer(1))),
     // mysql_other_client(): true unless the listener has translated this statement.
     function("mysql_other_client", (0, 0), |_| {

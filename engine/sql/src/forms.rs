@@ -18,11 +18,8 @@ pub const DECIMAL: &str = "form2_decimal";
 /// What [`part_sql`] takes as the mark of a column with `COLLATE RTRIM`.
 pub const TRIMMED: &str = "rtrim";
 
-/// What a refusal calls them while a replica may run version 0.1.0.
+/// The gate gives the forms this name among the features of a schema.
 pub const FEATURE: &str = "MySQL's stored forms of version 2";
-
-/// What a refusal calls [exact collations](has_exact_collation) while a replica may run version 0.2.0.
-pub const COLLATIONS_FEATURE: &str = "MySQL's exact collations";
 
 /// `mysql_key(value, mark)` under the name that indexes call it by. The engine admits only the names of its own
 /// functions to an index. Its function of this name takes three arguments and is refused to clients.
@@ -52,20 +49,6 @@ pub fn mark(declared: &str) -> Option<&str> {
 /// The mark of a column.
 pub fn mark_of(column: &ColumnDefinition) -> Option<&str> {
     mark(&column.col_type.as_ref()?.name)
-}
-
-/// True for a column that the MySQL listener of version 0.2.0 would compare wrongly: one with RTRIM, a marked YEAR(2),
-/// or marked text without NOCASE (ADR 332). The listener writes its types in quotes.
-pub fn has_exact_collation(column: &ColumnDefinition) -> bool {
-    let mut constraints = column.constraints.iter().map(|it| &it.constraint);
-    match mark_of(column) {
-        Some("form2_year") => true,
-        Some(mark) => {
-            mark.starts_with(TEXT_PREFIX)
-                && !constraints.any(|it| matches!(it, ColumnConstraint::Collate { .. }))
-        }
-        None => trims(column) && column.col_type.iter().any(|it| it.name.starts_with('"')),
-    }
 }
 
 /// True for a form whose values are compared by their keys.

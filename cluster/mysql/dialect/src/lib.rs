@@ -96,12 +96,6 @@ pub fn translation_among(
     lookups: &Lookups,
     others: Option<&Surroundings>,
 ) -> Translation {
-    let older =
-        (variant == Variant::EarlierPrimary).then(|| context.definitions.with_older_member());
-    let context = &Context {
-        definitions: older.as_ref().unwrap_or(context.definitions),
-        ..*context
-    };
     let input = Input {
         shape,
         contents,

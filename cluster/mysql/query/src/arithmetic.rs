@@ -27,7 +27,7 @@ impl Translator<'_> {
             F::Year if let Some(short) = value.short_year() => short,
             F::Integer | F::Year | F::Decimal | F::Float | F::Double | F::Null => value.clone(),
             F::Bit => value.clone().with_sign(true),
-            F::Hex if self.has_all_functions() => Typed::unsigned(
+            F::Hex if !self.site.is_in_schema => Typed::unsigned(
                 compose("mysql_wide({})", &[&value.exact_number()]).marked(Trait::HexNumber),
             )
             .with_sign(true),
@@ -35,9 +35,9 @@ impl Translator<'_> {
             F::Date | F::Time | F::Moment => {
                 let made = match self.time_digits(value) {
                     0 => Typed::new(value.number(), Class::Integer),
-                    _ if !self.has_all_functions() => Typed::new(value.number(), Class::Double),
+                    _ if self.site.is_in_schema => Typed::new(value.number(), Class::Double),
                     scale => {
-                        let digits = match self.has_newest_functions() {
+                        let digits = match !self.site.is_in_schema {
                             true => compose("mysql_as_number({}, 1)", &[&value.sql]),
                             false => value.time_digits(),
                         };
@@ -76,7 +76,7 @@ impl Translator<'_> {
             (Class::Integer, _, Class::Integer) if *op != Op::Divide => {
                 self.of_integers(&a, op, &b)
             }
-            (_, Op::MyIntegerDivide, _) if self.has_all_functions() => {
+            (_, Op::MyIntegerDivide, _) if !self.site.is_in_schema => {
                 // A string keeps all its digits here.
                 let [x, y] =
                     [(left, &a), (right, &b)].map(|(given, number)| match given.family() {
@@ -143,7 +143,7 @@ impl Translator<'_> {
         let is_safe = matches!(op, Op::Plus | Op::Minus | Op::Multiply)
             || b.constant()
                 .is_some_and(|number| number != Value::Integer(0) && number != Value::Real(0.0));
-        let warns = self.context.modes.division_errors && self.has_newest_functions();
+        let warns = self.context.modes.division_errors && !self.site.is_in_schema;
         let is_cheap = |side: &Typed| {
             side.is_repeatable() && !side.sql.has(Trait::Query) && !side.sql.has(Trait::Window)
         };
@@ -168,7 +168,7 @@ impl Translator<'_> {
     fn of_integers(&self, a: &Typed, op: &Op, b: &Typed) -> Typed {
         let modes = self.variable("sql_mode").unwrap_or_default();
         let is_unsigned = match op {
-            _ if !self.has_all_functions() => false,
+            _ if self.site.is_in_schema => false,
             Op::Minus if modes.contains("NO_UNSIGNED_SUBTRACTION") => false,
             Op::Modulo => a.is_unsigned(),
             _ => a.is_unsigned() || b.is_unsigned(),
@@ -180,7 +180,7 @@ impl Translator<'_> {
         let only_shrinks = *op == Op::Modulo || (*op == Op::MyIntegerDivide && is_positive(b));
         let fits = digits <= INTEGER_DIGITS || only_shrinks;
         let is_wide = a.may_be_digits() || b.may_be_digits() || (is_unsigned && !fits);
-        if !fits && !is_wide && self.site.depth > CHECKED_DEPTH_MAX && self.has_newest_functions() {
+        if !fits && !is_wide && self.site.depth > CHECKED_DEPTH_MAX && !self.site.is_in_schema {
             let write = |x: &Sql, y: &Sql| {
                 compose("mysql_wide_integer({}, '{}', {}, 1)", &[x, &sign_of(op), y])
             };
@@ -189,7 +189,7 @@ impl Translator<'_> {
                 Class::Integer,
             );
         }
-        let made = match is_wide && self.has_all_functions() {
+        let made = match is_wide && !self.site.is_in_schema {
             true => Typed::unsigned(self.applied([a, b], op, Typed::operand, |x, y| {
                 wide::integer_operation(x, sign_of(op), y)
             })),
@@ -210,13 +210,13 @@ impl Translator<'_> {
 
     /// An integer, or error 1690 if a BIGINT does not hold it.
     pub(super) fn in_range(&self, value: Typed, is_unsigned: bool) -> Typed {
-        if is_unsigned && self.has_all_functions() {
+        if is_unsigned && !self.site.is_in_schema {
             Typed::of(
                 compose("mysql_expect_unsigned({})", &[&value.sql]),
                 value.ty,
             )
             .with_sign(true)
-        } else if self.has_newest_functions() {
+        } else if !self.site.is_in_schema {
             Typed::new(
                 compose("mysql_expect_signed({})", &[&value.sql]),
                 Class::Integer,
@@ -249,7 +249,7 @@ impl Translator<'_> {
 
     /// A double, or error 1690 for infinity.
     pub(super) fn finite(&self, value: Typed) -> Typed {
-        match self.has_newest_functions() {
+        match !self.site.is_in_schema {
             true => Typed::of(compose("mysql_finite({})", &[&value.sql]), value.ty),
             false => value,
         }
@@ -271,7 +271,7 @@ impl Translator<'_> {
         };
         let may_overflow = value.class == Class::Integer
             && value.whole_digits() > INTEGER_DIGITS
-            && self.has_all_functions();
+            && !self.site.is_in_schema;
         let is_literal = value.is_constant()
             && value.shape == Shape::Constant
             && value.sql.as_parameter().is_none();

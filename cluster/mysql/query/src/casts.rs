@@ -49,7 +49,7 @@ impl Translator<'_> {
             T::Unsigned | T::UnsignedInteger => {
                 let mut unsigned = Type::of(Class::Integer);
                 unsigned.kind.flags |= flags::UNSIGNED;
-                if self.has_all_functions() {
+                if !self.site.is_in_schema {
                     unsigned.form = Form::Unsigned;
                 }
                 unsigned
@@ -95,7 +95,7 @@ impl Translator<'_> {
             return Ok(string);
         }
         let (declared, is_text) = (ColumnType::read(to)?, string.class == Class::Text);
-        if let Some(size) = declared.size.filter(|_| self.has_newest_functions()) {
+        if let Some(size) = declared.size.filter(|_| !self.site.is_in_schema) {
             let whole = if is_text { string.sql } else { string.blob() };
             let call = match was_string {
                 true => "mysql_cast_length({}, '{}')",
@@ -120,7 +120,7 @@ impl Translator<'_> {
         let mut size = declared.size.and_then(|size| u32::try_from(size).ok());
         if to.class == Class::Decimal
             && size > Some(DOUBLE_DIGITS as u32)
-            && self.has_all_functions()
+            && !self.site.is_in_schema
         {
             (to.form, size) = (Form::Decimal, size.map(|size| size + ALL_DIGITS));
         }
@@ -128,7 +128,7 @@ impl Translator<'_> {
         let limit = match to.class {
             Class::Moment | Class::Time => return Ok(self.cast_value(value, to)),
             Class::Integer if declared.word == "year" => return Ok(self.as_year(value)),
-            Class::Decimal if self.has_newest_functions() => {
+            Class::Decimal if !self.site.is_in_schema => {
                 let (number, size) = (
                     self.convert(value, &to, Purpose::Cast),
                     Sql::number(declared.size.unwrap_or(10)),

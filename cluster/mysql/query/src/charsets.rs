@@ -34,7 +34,7 @@ impl Translator<'_> {
             {
                 return Ok(value);
             }
-            _ if !self.has_all_functions() => return Ok(value),
+            _ if self.site.is_in_schema => return Ok(value),
             Introducer::Latin1 => "mysql_from_latin1({})",
             Introducer::Ascii => "mysql_expect_ascii({})",
             Introducer::Foreign => {
@@ -104,7 +104,7 @@ impl Translator<'_> {
         let name = derivation.charset().unwrap_or("utf8mb4").to_owned();
         let value = value.clone().with_bits_as_bytes();
         let mut text = self.cast_value(&value, Type::in_charset(derivation));
-        if self.has_newest_functions() && value.class == Class::Bytes {
+        if !self.site.is_in_schema && value.class == Class::Bytes {
             let invalid = match (is_char, self.context.modes.strict) {
                 // MySQL keeps the bytes, and marks them only on their way to the client.
                 _ if name == "ascii" && (self.site.is_write || self.site.depth > 1) => "refuse",
@@ -117,7 +117,7 @@ impl Translator<'_> {
                 &[&value.sql, &name, &invalid],
             );
             text.content = None;
-        } else if self.has_newest_functions()
+        } else if !self.site.is_in_schema
             && name != "utf8mb4"
             && value.derivation.charset() != Some(&name)
         {
@@ -143,7 +143,7 @@ impl Translator<'_> {
 
     /// The same text, or this error for a character beyond ASCII.
     pub(super) fn only_ascii(&self, text: &Typed, error: &MysqlError) -> Sql {
-        match self.has_newest_functions() {
+        match !self.site.is_in_schema {
             true => compose(
                 "mysql_only_ascii({}, {})",
                 &[&text.sql, &names::literal(&error.text())],
@@ -164,7 +164,7 @@ impl Translator<'_> {
         }
         match (text.charset(), text.derivation.charset()) {
             (Introducer::Ascii | Introducer::Foreign, Some(name))
-                if name != "ascii" && self.has_newest_functions() =>
+                if name != "ascii" && !self.site.is_in_schema =>
             {
                 let sql = compose(
                     "mysql_to_charset({}, {})",

@@ -77,7 +77,7 @@ impl Translator<'_> {
                 compose("mysql_short_double({})", &[&value.sql])
             }
             F::Json if matches!(purpose, Purpose::Cast) => {
-                let is_parsed = value.class == Class::Text && self.has_newest_functions();
+                let is_parsed = value.class == Class::Text && !self.site.is_in_schema;
                 compose(
                     "mysql_json({}{})",
                     &[&value.json_text(), &if is_parsed { ", 1" } else { "" }],
@@ -137,7 +137,7 @@ impl Translator<'_> {
             && value.sql.has(Trait::HexNumber)
             && value.sql.as_open_scale().is_none()
             && to.kind.wire == wire::BLOB
-            && self.has_newest_functions()
+            && !self.site.is_in_schema
     }
 
     /// [`Typed::number`], which in a strict write fails for a string that is none.
@@ -164,14 +164,14 @@ impl Translator<'_> {
         matches!(value.family(), Family::Text | Family::Bytes)
             && !value.holds_time
             && self.site.refuses_words
-            && self.has_all_functions()
+            && !self.site.is_in_schema
     }
 
     /// A column as ALTER TABLE hands it to its new type, where that differs from INSERT … SELECT.
     pub fn altered(&self, value: Typed, to: &Type) -> Typed {
         use Family as F;
         let whole = |sql: Sql| Typed::new(compose("CAST({} AS INTEGER)", &[&sql]), Class::Integer);
-        let is_checked = self.context.modes.strict && self.has_all_functions();
+        let is_checked = self.context.modes.strict && !self.site.is_in_schema;
         match (value.family(), to.family()) {
             (F::Float | F::Year, F::Text | F::Bytes)
             | (F::Decimal, F::Members)
@@ -244,7 +244,7 @@ impl Translator<'_> {
         use Family as F;
         let is_plain =
             value.class == Class::Integer && !value.may_be_digits() && !to.may_be_digits();
-        if to.class == Class::Integer && !is_plain && self.has_all_functions() {
+        if to.class == Class::Integer && !is_plain && !self.site.is_in_schema {
             let number = match value.class {
                 Class::Time | Class::Moment => {
                     compose("CAST({} AS INTEGER)", &[&value.time_digits()])
@@ -353,7 +353,7 @@ impl Translator<'_> {
         };
         match purpose {
             Purpose::Store => readable,
-            Purpose::Cast if self.has_newest_functions() => {
+            Purpose::Cast if !self.site.is_in_schema => {
                 compose("mysql_time({}, {})", &[&readable, &to.kind.decimals])
             }
             Purpose::Cast => self.limited_to(compose("mysql_time({})", &[&readable]), to),
@@ -365,7 +365,7 @@ impl Translator<'_> {
                 Shape::Given(given) => {
                     compose("mysql_as_number({})", &[&self.bind(Parameter::Span(given))])
                 }
-                _ if self.has_newest_functions() => compose(
+                _ if !self.site.is_in_schema => compose(
                     "mysql_as_number(mysql_time({}, {}))",
                     &[&readable, &COMPARED],
                 ),

@@ -41,7 +41,7 @@ impl Translator<'_> {
         match value.class {
             Class::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
             Class::Json => self.document_as_time(value, false, Purpose::Cast),
-            _ if value.holds_time && self.has_newest_functions() => {
+            _ if value.holds_time && !self.site.is_in_schema => {
                 compose("mysql_with_time({})", &[&value.sql])
             }
             _ => self.time_operand(value),
@@ -53,15 +53,15 @@ impl Translator<'_> {
         match value.family() {
             Family::Bit => value.clone().with_bits_as_bytes().sql,
             Family::Double if value.sql.as_open_scale().is_some() => value.with_closed_scale().sql,
-            Family::Double if self.has_newest_functions() => {
+            Family::Double if !self.site.is_in_schema => {
                 compose("mysql_as_number({}, 1)", &[&value.sql])
             }
             // A double cannot hold a datetime with its fraction.
-            Family::Decimal if value.is_long_constant() => match self.has_newest_functions() {
+            Family::Decimal if value.is_long_constant() => match !self.site.is_in_schema {
                 true => compose("mysql_wide({})", &[&value.with_all_digits()]),
                 false => value.with_all_digits(),
             },
-            Family::Decimal if value.may_be_digits() && self.has_newest_functions() => {
+            Family::Decimal if value.may_be_digits() && !self.site.is_in_schema => {
                 compose("mysql_as_number({}, 2)", &[&value.sql])
             }
             _ => self.in_session_zone(value).operand(),
@@ -86,7 +86,7 @@ impl Translator<'_> {
         };
         match purpose {
             Purpose::Compare(other) => value.document_beside(other),
-            _ if !self.has_newest_functions() => value.unquoted(),
+            _ if self.site.is_in_schema => value.unquoted(),
             _ if !may_be_one => read(&compose("'[' || {} || ']'", &[&value.operand()])),
             Purpose::Store if value.is_stored_as_text => value.operand(),
             Purpose::Store if value.origin.is_some() => compose(
@@ -109,7 +109,7 @@ impl Translator<'_> {
             _ => value.is_string() && !value.holds_time,
         };
         if may_have_offset
-            && self.has_newest_functions()
+            && !self.site.is_in_schema
             && let Some((zone, _)) = self.zone()
         {
             return Typed::new(
@@ -171,7 +171,7 @@ impl Translator<'_> {
             .partition(|value| self.time_digits(value) == AS_NEEDED);
         if open.is_empty()
             || !open.iter().all(|value| value.is_repeatable())
-            || !self.has_newest_functions()
+            || self.site.is_in_schema
         {
             return None;
         }
@@ -254,7 +254,7 @@ impl Translator<'_> {
 
     /// A last argument that is left out if it is zero, or if the primary's release does not take it.
     pub(super) fn optional(&self, argument: u8) -> Sql {
-        match argument > 0 && self.has_newest_functions() {
+        match argument > 0 && !self.site.is_in_schema {
             true => compose(", {}", &[&argument]),
             false => Sql::EMPTY,
         }
@@ -274,7 +274,7 @@ impl Translator<'_> {
         );
         if digits == AS_NEEDED {
             sql = sql.marked(Trait::Fraction);
-        } else if fixed > 0 && class == Class::Moment && !self.has_newest_functions() {
+        } else if fixed > 0 && class == Class::Moment && self.site.is_in_schema {
             sql = compose("mysql_moment({}, {})", &[&sql, &fixed]);
         }
         let mut made = Typed::new(sql, class).with_decimals(if is_text { digits } else { fixed });

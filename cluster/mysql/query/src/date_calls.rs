@@ -265,14 +265,14 @@ impl Translator<'_> {
         };
         let time = self.time_argument(time);
         let (function, time) = match name {
-            "subtime" if self.has_newest_functions() => (name, time),
+            "subtime" if !self.site.is_in_schema => (name, time),
             "subtime" => (
                 "addtime",
                 compose("mysql_timediff('00:00:00', {})", &[&time]),
             ),
             _ => ("addtime", time),
         };
-        if class != Text || !self.has_newest_functions() {
+        if class != Text || self.site.is_in_schema {
             return self.timed_like(function, &[start, time], class, (&given, 0));
         }
         // A string is computed with six digits, and drops them if they are zeros.
@@ -323,7 +323,7 @@ impl Translator<'_> {
                 self.number_of_time(sql, digits)
             }
             AS_NEEDED => Typed::new(compose("mysql_number({})", &[&sql]), Class::Double),
-            _ if !self.has_newest_functions() => Typed::new(sql, Decimal).with_decimals(digits),
+            _ if self.site.is_in_schema => Typed::new(sql, Decimal).with_decimals(digits),
             1..=UNIX_DOUBLE_DIGITS => Typed::of_digits(sql, digits),
             _ => Typed::of_digits(sql.marked(Trait::Wide), digits),
         }
@@ -339,7 +339,7 @@ impl Translator<'_> {
     fn unix_timestamp(&mut self, moment: &Typed) -> Typed {
         let args = match self.in_utc(&moment.sql).filter(|_| moment.is_day()) {
             Some(utc) => [utc, Sql::number(0)],
-            None if moment.is_string() && self.zero_modes() > 0 && self.has_newest_functions() => [
+            None if moment.is_string() && self.zero_modes() > 0 && !self.site.is_in_schema => [
                 compose(
                     "mysql_moment({}, 6, {})",
                     &[&self.date_argument(moment), &self.zero_modes()],
@@ -366,7 +366,7 @@ impl Translator<'_> {
         if count.sql.as_open_scale().is_some() {
             return self.timed_like("from_unix", &args, Moment, (&[count], 0));
         }
-        if (digits == AS_NEEDED || count.is_string()) && self.has_newest_functions() {
+        if (digits == AS_NEEDED || count.is_string()) && !self.site.is_in_schema {
             args.push(Sql::number(-1));
         }
         let mut made = self.timed("from_unix", &args, Moment, digits);
@@ -396,7 +396,7 @@ impl Translator<'_> {
             None if format.is_constant() => (Text, AS_NEEDED),
             None => (Moment, 6),
         };
-        let last = match parsed.is_none() && class == Moment && self.has_newest_functions() {
+        let last = match parsed.is_none() && class == Moment && !self.site.is_in_schema {
             true => compose(", {}, 1", &[&self.zero_modes()]),
             false => self.optional(self.zero_modes()),
         };
@@ -408,7 +408,7 @@ impl Translator<'_> {
                 &last,
             ],
         );
-        if !self.has_newest_functions() && self.zero_modes() > 0 && text.is_repeatable() {
+        if self.site.is_in_schema && self.zero_modes() > 0 && text.is_repeatable() {
             sql = compose(
                 "(CASE WHEN instr({value}, '-00') = 0 THEN {value} END)",
                 &[&sql],

@@ -35,9 +35,7 @@ impl Translator<'_> {
 
     /// True where each DECIMAL keeps its own scale through a choice or a subquery, for the column that stores it.
     pub(super) fn keeps_scales(&self) -> bool {
-        self.keeps_values()
-            && self.computes_stored_value()
-            && self.statement.variant != Variant::EarlierPrimary
+        self.keeps_values() && self.computes_stored_value()
     }
 
     /// True if a choice among these parts, which make this class together, has to keep their digits.
@@ -105,13 +103,13 @@ impl Translator<'_> {
             && !b.may_be_digits();
         let has_digits = self.computes_stored_value() || a.digits().or(b.digits()).is_some();
         let (name, scale) = (name.filter(|_| !has_digits), scale.min(30));
-        let mut made = if !self.has_all_functions() || (fits && name.is_some()) {
+        let mut made = if self.site.is_in_schema || (fits && name.is_some()) {
             let made = Typed::new(self.in_engine(a, op, b), Class::Decimal).with_decimals(scale);
             match op {
                 Op::Divide => made.bound(Bond::Operator),
                 _ => made.exact(),
             }
-        } else if let Some(name) = name.filter(|_| self.has_newest_functions()) {
+        } else if let Some(name) = name.filter(|_| !self.site.is_in_schema) {
             let [x, y] = [a, b].map(|side| compose("{}, {}", &[&side.sql, &side.scale()]));
             Typed::wide(compose("mysql_decimal_{}({}, {})", &[&name, &x, &y]), scale)
         } else if fits {
@@ -177,13 +175,13 @@ impl Translator<'_> {
             (text.class, &text.shape, column.class),
             (Class::Text, Shape::Given(_), Class::Decimal)
         ) && (column.shape == Shape::Column || column.sql.has(Trait::Query));
-        (applies && !self.site.is_in_condition && self.has_newest_functions())
+        (applies && !self.site.is_in_condition && !self.site.is_in_schema)
             .then(|| Typed::new(compose("mysql_number({}, 2)", &[&text.sql]), Class::Text))
     }
 
     /// A string as the widest DECIMAL.
     pub(super) fn as_decimal(&self, text: &Typed) -> Option<Typed> {
         let cast = Typed::wide(compose("mysql_decimal_cast({}, 65, 30)", &[&text.sql]), 0);
-        self.has_newest_functions().then_some(cast)
+        !self.site.is_in_schema.then_some(cast)
     }
 }

@@ -40,7 +40,7 @@ impl Translator<'_> {
                     .map(|(zone, _)| ["mysql_from_utc(".into(), compose(", {})", &[&zone])]),
                 _ => None,
             };
-            if field.ty.class == Class::Text && !self.has_all_functions() {
+            if field.ty.class == Class::Text && self.site.is_in_schema {
                 field.ty.kind.charset = Introducer::Utf8.number();
             }
             // A CHECK has only SQLite's functions.

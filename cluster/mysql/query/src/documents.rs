@@ -95,7 +95,7 @@ impl Translator<'_> {
 
     /// A string beside bytes, which MariaDB garbles unless it is ASCII.
     pub(super) fn unless_garbled(&self, string: Sql) -> Sql {
-        match self.has_newest_functions() && self.site.clause != super::Within::GeneratedColumn {
+        match !self.site.is_in_schema && self.site.clause != super::Within::GeneratedColumn {
             true => self.only_ascii(&Typed::new(string, Class::Text), &binary_string()),
             false => string,
         }
@@ -126,7 +126,7 @@ impl Translator<'_> {
     pub(super) fn container(&self, name: &str, value: &Typed) -> Result<Typed, MysqlError> {
         match (is_foreign(value), value.is_string()) {
             (true, false) => Err(wrong_type(name)),
-            (true, true) if self.has_newest_functions() => Ok(Typed::new(
+            (true, true) if !self.site.is_in_schema => Ok(Typed::new(
                 compose("mysql_json_container({})", &[&value.sql]),
                 Class::Text,
             )

@@ -10,7 +10,6 @@ use tidegate_mysql_functions::expect::{OPEN_SCALE, UNEXPECTED};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_mysql_values::moments::may_lack_fraction;
-use tidegate_sql::forms;
 
 use super::Translator;
 use super::sql::{Sql, compose};
@@ -28,19 +27,10 @@ pub enum Variant {
     Usual,
     /// For such values.
     Exact,
-    /// For a primary of an earlier release, which has neither exact decimals nor `mysql_expect`. Tables get the stored
-    /// forms of that release, so it also serves while a replica runs it.
-    EarlierPrimary,
-    /// [`Self::Usual`] with only the functions of release 0.2.0, for a primary that runs it.
-    PreviousPrimary,
-    /// [`Self::Exact`] for such a primary.
-    ExactForPreviousPrimary,
     /// [`Self::Usual`] for a strict write that has failed for a warning, perhaps about a value that it does not use.
     Deferring,
     /// [`Self::Exact`] for such a write.
     ExactDeferring,
-    /// [`Self::Usual`] with the columns of release 0.2.0, while a replica runs it.
-    PreviousMember,
     /// [`Self::Exact`] for a write that would lose an open scale. It takes the seconds of computed strings for integers,
     /// and fails at a fraction.
     WholeSeconds,
@@ -49,56 +39,19 @@ pub enum Variant {
 impl Variant {
     /// The plan to try after this one has failed with that error, if there is one.
     pub fn after(self, error: &MysqlError) -> Option<Self> {
-        let says = |text| error.message.contains(text);
         let is_refused = error.is(errors::NOT_SUPPORTED_YET);
         let is_unexpected = is_refused && error.message == UNEXPECTED;
-        let lacks_function = error.is(errors::SP_DOES_NOT_EXIST) && says(".mysql_")
-            || says("wrong number of arguments to function mysql_");
-        let lacks_forms = is_refused && says(forms::FEATURE);
-        let lacks_collations = is_refused && says(forms::COLLATIONS_FEATURE);
         let loses_scale = is_refused && error.message == OPEN_SCALE;
         match self {
             Self::Usual | Self::Exact if loses_scale => Some(Self::WholeSeconds),
-            Self::Usual if lacks_collations => Some(Self::PreviousMember),
             Self::Usual if is_unexpected => Some(Self::Exact),
             Self::Deferring if is_unexpected => Some(Self::ExactDeferring),
-            Self::Usual | Self::Deferring if lacks_function => Some(Self::PreviousPrimary),
-            Self::Exact | Self::ExactDeferring if lacks_function => {
-                Some(Self::ExactForPreviousPrimary)
-            }
-            Self::PreviousPrimary | Self::PreviousMember if is_unexpected => {
-                Some(Self::ExactForPreviousPrimary)
-            }
-            Self::Usual | Self::PreviousPrimary | Self::PreviousMember
-                if lacks_function || lacks_forms =>
-            {
-                Some(Self::EarlierPrimary)
-            }
             _ => None,
         }
     }
 }
 
 impl Translator<'_> {
-    /// False where the text may use only the functions that release 0.2.0 has, or fewer.
-    pub fn has_newest_functions(&self) -> bool {
-        !self.site.is_in_schema
-            && matches!(
-                self.statement.asked,
-                Variant::Usual
-                    | Variant::Exact
-                    | Variant::Deferring
-                    | Variant::ExactDeferring
-                    | Variant::PreviousMember
-                    | Variant::WholeSeconds
-            )
-    }
-
-    /// True unless each member is taken to run this release.
-    pub fn has_previous_member(&self) -> bool {
-        self.statement.asked == Variant::PreviousMember || !self.has_newest_functions()
-    }
-
     /// True for a column that is sorted or grouped as it is stored, so that its index serves.
     pub(super) fn trusts_index(&self, typed: &Typed) -> bool {
         self.statement.variant != Variant::Exact
@@ -119,9 +72,6 @@ impl Translator<'_> {
 
     /// The same text, which fails if it holds a NUL.
     pub fn without_nul(&self, text: &Typed) -> Typed {
-        if self.statement.variant == Variant::EarlierPrimary {
-            return text.clone();
-        }
         Typed {
             sql: compose("mysql_expect({}, 0)", &[&text.sql]),
             shape: Shape::Made,

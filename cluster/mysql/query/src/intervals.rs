@@ -119,7 +119,7 @@ impl Translator<'_> {
         };
         let by = match (back, SIMPLE.contains(&unit)) {
             (false, _) if unit == "SECOND" => seconds(amount),
-            (true, _) if unit == "SECOND" && amount.is_string() && self.has_newest_functions() => {
+            (true, _) if unit == "SECOND" && amount.is_string() && !self.site.is_in_schema => {
                 compose("mysql_seconds({}, -1)", &[&seconds(amount)])
             }
             (true, _) if unit == "SECOND" => compose("-{}", &[&amount.number()]),
@@ -132,9 +132,7 @@ impl Translator<'_> {
             Class::Date if is_of_days(unit) => ("add", day.operand(), Class::Date),
             Class::Date | Class::Moment => ("add", day.operand(), Class::Moment),
             Class::Time => ("add", day.operand(), Class::Time),
-            _ if self.has_newest_functions() => {
-                ("add_to_date", self.date_argument(day), Class::Text)
-            }
+            _ if !self.site.is_in_schema => ("add_to_date", self.date_argument(day), Class::Text),
             _ => ("add", day.operand(), Class::Text),
         };
         let digits: (&[&Typed], u8) = match unit {
@@ -159,7 +157,7 @@ impl Translator<'_> {
     ) -> Result<Typed, MysqlError> {
         let unit = unit_of(field)?;
         let sql = match COMPOUND.iter().find(|(name, _)| *name == unit) {
-            _ if !is_of_days(unit) && !value.is_day() && self.has_newest_functions() => compose(
+            _ if !is_of_days(unit) && !value.is_day() && !self.site.is_in_schema => compose(
                 "mysql_extract({}, '{}')",
                 &[&self.time_argument(value), &unit],
             ),

@@ -76,7 +76,7 @@ impl Translator<'_> {
     /// Adds to an expression's type what only JSON asks for.
     pub(super) fn note_for_json(&self, expr: &Expr, ty: &mut Type) {
         ty.is_truth = is_predicate(expr);
-        ty.has_json_functions = self.has_newest_functions();
+        ty.has_json_functions = !self.site.is_in_schema;
         let extracts = matches!(expr, Expr::Function(call) if bare(&call.name).eq_ignore_ascii_case("json_extract"));
         let own = ty.cast_from.filter(|it| *it != EXTRACTED);
         ty.cast_from = own.or(extracts.then_some(EXTRACTED));

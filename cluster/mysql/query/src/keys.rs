@@ -33,17 +33,12 @@ pub(super) fn extreme(values: &[Typed], mark: &str, of: impl FnOnce(Sql) -> Sql)
 }
 
 impl Translator<'_> {
-    /// False where only the functions of SQLite, or those of release 0.1.0, can be called.
-    pub(super) fn has_all_functions(&self) -> bool {
-        !self.site.is_in_schema && self.statement.variant != Variant::EarlierPrimary
-    }
-
     /// The collation that holds between strings. Without a column it is that of the connection.
     pub(super) fn collation_between(&self, parts: &[&Typed]) -> Collation {
         let strings = Strings::of(parts.iter().copied());
         match strings.of_result() {
             _ if strings.counts_case => Collation::Binary,
-            _ if !self.has_all_functions() => Collation::Nocase,
+            _ if self.site.is_in_schema => Collation::Nocase,
             Collation::Nocase if !strings.derivation.is_earlier => {
                 Collation::named(&self.collation_name(&strings.derivation).to_lowercase())
             }
@@ -129,7 +124,7 @@ impl Translator<'_> {
         list: &[Typed],
         not: &str,
     ) -> Option<Typed> {
-        let mark = value.mark().filter(|_| self.has_all_functions())?;
+        let mark = value.mark().filter(|_| !self.site.is_in_schema)?;
         let key = value.key(&mark);
         let is_compared_so = |member: &Typed| {
             let keys = self.keys_between(value, member);

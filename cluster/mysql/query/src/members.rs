@@ -37,7 +37,7 @@ impl Translator<'_> {
         {
             return None;
         }
-        if !self.has_newest_functions() || value.members == column.members {
+        if self.site.is_in_schema || value.members == column.members {
             return Some(value.clone());
         }
         if self.is_indexed(value) {

@@ -44,7 +44,7 @@ impl Translator<'_> {
         if value.class != Class::Bytes
             || value.origin.is_none()
             || self.site.is_in_condition
-            || !self.has_newest_functions()
+            || self.site.is_in_schema
         {
             return value;
         }

@@ -159,7 +159,7 @@ impl Translator<'_> {
     pub(super) fn expects_times(&self) -> bool {
         self.site.time_checks == TimeChecks::All
             && !self.site.is_in_condition
-            && self.has_newest_functions()
+            && !self.site.is_in_schema
     }
 
     /// In a strict write, a condition that is true, or fails if one side cannot be read as a time like the other.
@@ -245,7 +245,7 @@ impl Translator<'_> {
                 &[&value, &row, &COMPARED, &COMPARED_STRICTLY],
             ));
         }
-        if self.has_newest_functions() {
+        if !self.site.is_in_schema {
             return Some(compose(
                 "mysql_time(CASE WHEN {} IS NOT NULL THEN nullif({}, '') END, 6) IS NOT ''",
                 &[&row, &value],

@@ -20,7 +20,7 @@ impl Translator<'_> {
             let numbers = Vec::from_iter(args.iter().map(Typed::number)).joined(", ");
             Typed::new(compose("{}({})", &[&function, &numbers]), Class::Double)
         };
-        let is_new = self.has_newest_functions();
+        let is_new = !self.site.is_in_schema;
         Some(match (name, args) {
             ("abs", [a]) => self.absolute(&self.open_numeric(a)),
             ("ceil" | "ceiling", [a]) => self.whole("ceil", a),
@@ -55,9 +55,7 @@ impl Translator<'_> {
                 Typed::unsigned(Sql::of_digits(unary("abs", value)))
             }
             // The difference makes a double of the least integer, at which `abs` has an error of its own.
-            Class::Integer
-                if value.whole_digits() > INTEGER_DIGITS && self.has_newest_functions() =>
-            {
+            Class::Integer if value.whole_digits() > INTEGER_DIGITS && !self.site.is_in_schema => {
                 self.in_range(
                     Typed::new(compose("abs(0 - {})", &[&value.operand()]), Class::Integer),
                     false,
@@ -155,7 +153,7 @@ impl Translator<'_> {
             (Class::Integer, None) => {
                 self.in_range(Typed::new(call(""), Class::Integer), value.is_unsigned())
             }
-            (Class::Decimal, _) if known.is_none() && self.has_all_functions() => {
+            (Class::Decimal, _) if known.is_none() && !self.site.is_in_schema => {
                 let count = match places.is_constant() {
                     true => places.count(),
                     false => compose("min({}, {})", &[&places.count(), &scale]),
@@ -172,7 +170,7 @@ impl Translator<'_> {
                 Typed::new(call(""), Class::Decimal).with_decimals(scale.min(30))
             }
             _ => {
-                let is_told = name == "round" || self.has_newest_functions();
+                let is_told = name == "round" || !self.site.is_in_schema;
                 Typed::new(call(if is_told { ", 1" } else { "" }), Class::Double)
                     .with_decimals(scale)
             }

@@ -29,7 +29,7 @@ impl Translator<'_> {
                     return Ok(moved);
                 }
             }
-            Op::BitwiseAnd if !self.has_all_functions() => {
+            Op::BitwiseAnd if self.site.is_in_schema => {
                 // Only here is a complement small enough for a signed number.
                 if let Expr::UnaryOp {
                     op: UnaryOperator::BitwiseNot,
@@ -161,7 +161,7 @@ impl Translator<'_> {
                 made.numeric_string = inner.deciding_string();
                 Ok(made)
             }
-            UnaryOperator::BitwiseNot if self.has_all_functions() => {
+            UnaryOperator::BitwiseNot if !self.site.is_in_schema => {
                 Ok(wide::complement(&self.expression(inner)?))
             }
             UnaryOperator::Plus => self.expression(inner),

@@ -61,7 +61,7 @@ impl Translator<'_> {
                 false => self.sort_key(typed),
             },
             _ if let Some(key) = typed.own_key() => key,
-            Class::Json if self.has_newest_functions() => typed.json_key(),
+            Class::Json if !self.site.is_in_schema => typed.json_key(),
             // Equal instants are neighbours in both forms.
             Class::Moment if at + 1 == order.len() && self.is_indexed(typed) => {
                 term(typed).bare().clone()

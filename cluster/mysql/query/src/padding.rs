@@ -41,7 +41,7 @@ impl Translator<'_> {
     pub(super) fn padded_mark(&self, all: &[&Typed]) -> Option<String> {
         let is_text =
             |it: &&Typed| it.class == Class::Text && !it.may_be_blob() && !it.is_parsed_time;
-        if !self.has_newest_functions() || !all.iter().all(is_text) {
+        if self.site.is_in_schema || !all.iter().all(is_text) {
             return None;
         }
         let derivation = Strings::of(all.iter().copied()).derivation;

@@ -153,7 +153,7 @@ impl Translator<'_> {
 
     /// The last arguments of `mysql_member_bound`, for an ENUM with an index that ignores case.
     fn sought_members(&mut self, column: &Typed, weights: Weights) -> Option<Sql> {
-        let is_sought = self.has_newest_functions() && !column.is_binary();
+        let is_sought = !self.site.is_in_schema && !column.is_binary();
         let declared = self
             .indexed_column(column)
             .filter(|it| is_sought && it.kind.word == "enum")?;
@@ -331,7 +331,7 @@ impl Translator<'_> {
             .definitions
             .table(&origin.table)?
             .find(&origin.column)?;
-        (!column.is_of_other_client && self.has_all_functions()).then_some(column)
+        (!column.is_of_other_client && !self.site.is_in_schema).then_some(column)
     }
 }
 

@@ -38,7 +38,7 @@ impl Translator<'_> {
             return Err(MysqlError::unsupported("a row with a random value"));
         }
         self.spend(sql.len() * outputs.len())?;
-        let is_checked = self.has_all_functions() && may_have_several_rows(query, &outputs);
+        let is_checked = !self.site.is_in_schema && may_have_several_rows(query, &outputs);
         let values = outputs.iter().enumerate().map(|(at, (_, value))| {
             let read = match is_checked {
                 true => column_of_only_row(&sql, at, outputs.len()),

@@ -77,7 +77,7 @@ impl Translator<'_> {
             is_from: false,
             is_search: false,
             is_stored: false,
-            takes_digits: is_plain_select(query) && self.has_all_functions(),
+            takes_digits: is_plain_select(query) && !self.site.is_in_schema,
         };
         let (sql, outputs) = self.naming(Naming::Result, |this| this.query_for(query, reader))?;
         steps.extend(self.chosen_id_step(&Sql::EMPTY)?);

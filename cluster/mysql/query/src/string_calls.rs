@@ -26,7 +26,7 @@ impl Translator<'_> {
             |sql| Typed::new(sql, Class::Integer),
             |sql| Typed::new(sql, Class::Text),
         );
-        let is_new = self.has_newest_functions();
+        let is_new = !self.site.is_in_schema;
         Ok(Some(match (name, args) {
             (_, [first, rest @ ..])
                 if OF_ENCODED.split(' ').any(|known| known == name)
@@ -122,7 +122,7 @@ impl Translator<'_> {
     fn find_in_set(&mut self, wanted: &Typed, list: &Typed) -> Sql {
         let (collation, is_new) = (
             self.collation_between(&[wanted, list]),
-            self.has_newest_functions(),
+            !self.site.is_in_schema,
         );
         let place = |list: Sql| {
             let both = [wanted.text(), list].joined(", ");
@@ -163,7 +163,7 @@ impl Translator<'_> {
     fn located(&self, wanted: &Typed, given: &Typed, from: &Sql) -> Sql {
         let all = [wanted.text(), given.text(), from.clone()].joined(", ");
         match self.collation_between(&[wanted, given]) {
-            Collation::Unicode(weights) if self.has_newest_functions() => {
+            Collation::Unicode(weights) if !self.site.is_in_schema => {
                 compose("mysql_position({}, '{}')", &[&all, &weights.to_string()])
             }
             Collation::Binary => compose("mysql_locate({}, 1)", &[&all]),

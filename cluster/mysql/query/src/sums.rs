@@ -47,7 +47,7 @@ impl Translator<'_> {
         if !matches!(arg.class, Class::Integer | Class::Decimal) {
             // The engine's own sum compensates for rounding, which MySQL's does not.
             let sql = match window {
-                _ if !self.has_newest_functions() => of(name, arg.operand()),
+                _ if self.site.is_in_schema => of(name, arg.operand()),
                 // DISTINCT must see only doubles, and one zero.
                 None => of(
                     DoubleSum::NAMES[usize::from(is_mean)],
@@ -65,7 +65,7 @@ impl Translator<'_> {
         // The engine's sum of integers is exact, and these overflow it only after billions of rows.
         let is_small = arg.class == Class::Integer && arg.whole_digits() <= INT_DIGITS;
         let is_in_table = self.group_plan() == GroupPlan::InTable
-            && self.has_newest_functions()
+            && !self.site.is_in_schema
             && !arg.has_own_scale;
         let least_scale = if is_in_table {
             arg.scale()
@@ -73,7 +73,7 @@ impl Translator<'_> {
             arg.least_scale()
         };
         let sum = match is_window {
-            _ if !self.has_all_functions() => None,
+            _ if self.site.is_in_schema => None,
             _ if is_small => is_mean.then(|| in_engine("sum").sql),
             true => self.sum_of_window(&arg, of),
             false if is_in_table && let Some(digits) = arg.quotient_digits() => Some(of(
@@ -151,7 +151,7 @@ impl Translator<'_> {
 
     /// The engine runs no aggregate of ours over a window, so it sums each nine digits as an integer.
     fn sum_of_window(&self, arg: &Typed, of: Of<'_>) -> Option<Sql> {
-        if !self.has_newest_functions() {
+        if self.site.is_in_schema {
             return None;
         }
         if !arg.is_repeatable() {
@@ -187,7 +187,7 @@ impl Translator<'_> {
 
     /// A variance or a standard deviation.
     pub(super) fn spread(&self, name: &str, arg: &Typed, of: Of<'_>) -> Typed {
-        if name == "stddev_samp" && !self.has_all_functions() {
+        if name == "stddev_samp" && self.site.is_in_schema {
             return Typed::new(of("stddev", arg.number()), Class::Double);
         }
         // The engine prints only 15 digits of a double.

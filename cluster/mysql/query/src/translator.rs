@@ -43,7 +43,7 @@ pub type Fitter = fn(&mut Translator<'_>, &Table, &Typed, bool) -> Result<Sql, M
 pub struct StatementState<'a> {
     /// Which of its plans this is.
     pub(super) asked: Variant,
-    /// The same, without regard to a primary of the previous release, or to deferring.
+    /// This is the plan that `asked` refines, `Usual` or `Exact`.
     pub variant: Variant,
     /// What its parameters hold; a missing one is plain.
     pub contents: &'a [Content],
@@ -114,12 +114,8 @@ impl<'a> Translator<'a> {
             statement: StatementState {
                 asked: input.variant,
                 variant: match input.variant {
-                    Variant::PreviousPrimary | Variant::PreviousMember | Variant::Deferring => {
-                        Variant::Usual
-                    }
-                    Variant::ExactForPreviousPrimary
-                    | Variant::ExactDeferring
-                    | Variant::WholeSeconds => Variant::Exact,
+                    Variant::Deferring => Variant::Usual,
+                    Variant::ExactDeferring | Variant::WholeSeconds => Variant::Exact,
                     other => other,
                 },
                 contents: input.contents,

@@ -75,7 +75,7 @@ impl Translator<'_> {
                 if let Collation::Unicode(weights) =
                     self.collation_between(&Vec::from_iter(args)) =>
             {
-                if self.has_newest_functions() {
+                if !self.site.is_in_schema {
                     let (way, all) = (u8::from(name == "greatest"), list(&Typed::text));
                     return strings.result(compose(
                         "mysql_extreme_text({}, '{}', {})",

@@ -109,7 +109,7 @@ impl Translator<'_> {
             self.held_by_variable(&before),
             value.as_ref().map(|it| self.held_by_variable(it)),
         );
-        let is_new = self.has_newest_functions();
+        let is_new = !self.site.is_in_schema;
         let all = self.statement.variables.as_mut().ok_or_else(misplaced)?;
         let own = all.known[number].get_or_insert_with(|| (first, type_of(&before)));
         let Some((value, new)) = value.zip(new) else {
@@ -137,7 +137,7 @@ impl Translator<'_> {
 
     /// A DECIMAL goes into a variable with its own digits.
     fn held_by_variable(&self, value: &Typed) -> Sql {
-        match value.class == Class::Decimal && self.has_newest_functions() {
+        match value.class == Class::Decimal && !self.site.is_in_schema {
             true => compose("mysql_variable_digits({})", &[&value.as_digits()]),
             false => value.sql.clone(),
         }
@@ -149,7 +149,7 @@ impl Translator<'_> {
         Ok(
             match value.class == Class::Decimal
                 && !self.site.is_in_condition
-                && self.has_newest_functions()
+                && !self.site.is_in_schema
             {
                 true => of_variable(value.as_digits(), 30).with_magnitude(value.whole_digits()),
                 false => value,
@@ -210,7 +210,7 @@ impl Translator<'_> {
         let initial = all.known.into_iter().map(|known| Some(known?.0));
         let initial: Vec<Sql> = Option::from_iter(initial).ok_or_else(|| refusal("here"))?;
         let last = scales.iter().enumerate().map(|(at, scale)| {
-            let digits = if !scale.is_null() && self.has_newest_functions() {
+            let digits = if !scale.is_null() && !self.site.is_in_schema {
                 ", 1"
             } else {
                 ""

@@ -29,7 +29,7 @@ impl Translator<'_> {
         let is_plain = text
             .bytes()
             .all(|byte| byte == b'.' || byte.is_ascii_digit());
-        if !is_plain || !self.has_all_functions() || number.is_wider_than(DIGITS_MAX) {
+        if !is_plain || self.site.is_in_schema || number.is_wider_than(DIGITS_MAX) {
             return None;
         }
         let stored = wide::stored(&number);
@@ -133,7 +133,7 @@ impl Translator<'_> {
         match value.family() == Family::Text
             && !value.holds_time
             && !self.site.refuses_words
-            && self.has_newest_functions()
+            && !self.site.is_in_schema
         {
             true => Typed::new(compose("mysql_number({}, 1)", &[&value.sql]), Class::Text),
             false => self.checked_digits(value.clone()),
@@ -185,7 +185,7 @@ impl Translator<'_> {
         let is_plain = |side: &Typed| side.class == Class::Integer && !side.may_be_digits();
         let is_mask = |side: &Typed| matches!(side.constant(), Some(Value::Integer(0..)));
         let sign = match op {
-            _ if !self.has_all_functions() => return None,
+            _ if self.site.is_in_schema => return None,
             Op::BitwiseAnd if is_plain(a) && is_plain(b) && (is_mask(a) || is_mask(b)) => {
                 return None;
             }
@@ -209,7 +209,7 @@ impl Translator<'_> {
         // These are read as in MySQL, which rounds a count's seconds. MariaDB drops their fraction.
         let rounds = matches!(a.class, Class::Text | Class::Double | Class::Json) || a.is_hex;
         let y = match sign {
-            "<<" | ">>" if rounds && b.class == Class::Time && self.has_newest_functions() => {
+            "<<" | ">>" if rounds && b.class == Class::Time && !self.site.is_in_schema => {
                 compose("mysql_as_number(mysql_time({}, 0))", &[&b.sql])
             }
             "<<" | ">>" if is_count => b.count(),

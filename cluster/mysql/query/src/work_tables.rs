@@ -29,7 +29,7 @@ impl Translator<'_> {
             return Typed { sql, ..value };
         }
         match value.digits() {
-            Some(digits) if may_overflow(&value) && self.has_newest_functions() => {
+            Some(digits) if may_overflow(&value) && !self.site.is_in_schema => {
                 let cast = "mysql_decimal_cast({}, {}, {})";
                 let sql = compose(cast, &[digits, &COLUMN_DIGITS, &value.scale()]);
                 Typed { sql, ..value }.bound(Bond::Whole)

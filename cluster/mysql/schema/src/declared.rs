@@ -99,7 +99,7 @@ pub fn table_of_variable(column: &ColumnDefinition) -> Table {
         collation,
         ..Table::default()
     };
-    table.set_forms(true);
+    table.set_forms();
     table
 }
 

@@ -75,8 +75,6 @@ pub struct Definitions {
     charset: Charset,
     /// The defaults that it has given to the variables of sessions, by their names.
     variables: Arc<BTreeMap<String, String>>,
-    /// A member of the cluster may run release 0.1.0.
-    has_older_member: bool,
     /// The table that holds definitions is there.
     pub is_kept: bool,
 }
@@ -467,14 +465,6 @@ impl Definitions {
         }
     }
 
-    /// The same while a member of the cluster may run release 0.1.0.
-    pub fn with_older_member(&self) -> Self {
-        Self {
-            has_older_member: true,
-            ..self.clone()
-        }
-    }
-
     /// The same for a statement that holds the write lock, and has found that a table has no rows and has given no ids.
     #[doc(hidden)]
     pub fn with_unused(&self, table: &str) -> Self {
@@ -497,11 +487,6 @@ impl Definitions {
             Arc::make_mut(&mut definitions.views).insert(view.table.name.to_lowercase(), view);
         }
         definitions
-    }
-
-    /// True when new columns get the current stored forms.
-    pub fn has_current_forms(&self) -> bool {
-        !self.has_older_member
     }
 
     /// The same without one of them.

@@ -34,8 +34,6 @@ pub struct Change {
     pub dropped_references: Vec<String>,
     /// The zone in which the statement declares defaults.
     pub zone: Zone,
-    /// New columns get the collations of release 0.2.0.
-    pub has_previous_member: bool,
     /// New and changed columns get the current stored forms.
     has_current_forms: bool,
     /// The character set of declared columns that name none.
@@ -75,9 +73,8 @@ impl Change {
             order: Vec::new(),
             dropped_references: Vec::new(),
             zone: Zone::Fixed(0),
-            has_previous_member: false,
             aside: Vec::new(),
-            has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
+            has_current_forms: old.has_current_forms(),
         })
     }
 
@@ -143,7 +140,7 @@ impl Change {
         let before = forms(&self.new);
         upgrade::set_forms(&mut self.new, definitions);
         for (column, before) in self.new.columns.iter_mut().zip(before) {
-            if before == Form::Year || (column.form == Form::Year && self.has_previous_member) {
+            if before == Form::Year {
                 column.form = before;
             }
             column.stored_binary.take_if(|_| column.form != before);
@@ -153,7 +150,6 @@ impl Change {
 
     fn form_for(&self, column: &ColumnDefinition) -> Form {
         match self.new.current_form(column) {
-            Form::Year if self.has_previous_member => Form::Plain,
             form if self.has_current_forms => form,
             _ => Form::Plain,
         }
@@ -171,8 +167,8 @@ impl Change {
         self.from.push(None);
         let at = self.new.columns.len() - 1;
         self.new.columns[at].form = self.form_for(&self.new.columns[at]);
-        self.new.columns[at].counts_spaces = !self.has_current_forms || self.has_previous_member;
-        self.new.columns[at].keeps_nocase = self.has_previous_member;
+        self.new.columns[at].counts_spaces = !self.has_current_forms;
+        self.new.columns[at].keeps_nocase = false;
         self.new.columns[at].settle_default_in(&self.zone)?;
         let added = &self.new.columns[at];
         // In place, the rows that exist get the engine's default, which has to be a literal.

@@ -19,32 +19,13 @@ const GROUP_CHARS_MAX: usize = 400;
 
 /// Gives the columns of a new or converted table their forms.
 pub fn set_forms(table: &mut Table, definitions: &Definitions) {
-    table.set_forms(definitions.has_current_forms());
+    table.set_forms();
     for name in kept_by_foreign_keys(table, definitions) {
         let columns = table.columns.iter_mut();
         for column in columns.filter(|column| names::same(&column.name, &name)) {
             column.form = Form::Plain;
         }
     }
-}
-
-/// Fails on a primary of release 0.1.0, which would take a mark for a part of a type's name.
-/// For a table with exact constraints or a YEAR(2) it fails on 0.2.0 too.
-pub fn probe(table: &Table) -> Option<Step> {
-    let is_new = |column: &ColumnDefinition| column.lacks_nocase() || column.form == Form::Year;
-    if table.has_exact_rules() || table.columns.iter().any(is_new) {
-        return Some(ddl("SELECT mysql_exact_rules() LIMIT 0"));
-    }
-    let has_mark = table
-        .columns
-        .iter()
-        .any(|column| column.form != Form::Plain || column.generated.is_some());
-    has_mark.then(probe_step)
-}
-
-/// The same for any statement.
-pub fn probe_step() -> Step {
-    ddl("SELECT mysql_key(NULL, NULL) LIMIT 0")
 }
 
 /// Refuses a foreign key between columns that store one value differently.
@@ -172,7 +153,7 @@ pub(crate) fn duplicates(old: &Table, new: &Table) -> Vec<String> {
 pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static str, String)> {
     let mut new = old.clone();
     new.tighten();
-    new.set_forms(true);
+    new.set_forms();
     let kept = kept_by_foreign_keys(&new, definitions);
     set_forms(&mut new, definitions);
     let mut all = Vec::from_iter(duplicates(old, &new).into_iter().map(|it| ("error", it)));

@@ -38,11 +38,6 @@ impl Writer<'_> {
         });
         change.convert(&alter.options);
         if alter.options.force {
-            if !self.context.definitions.has_current_forms() {
-                return Err(MysqlError::unsupported(
-                    "ALTER TABLE … FORCE while a node runs release 0.1.0, or has not connected since its upgrade",
-                ));
-            }
             change.upgrade(self.context.definitions);
             let mut markers = self.context.definitions.default_markers(&old.name);
             change.rebuild |= markers.next().is_some() || change.new.generated().next().is_some();
@@ -71,7 +66,6 @@ impl Writer<'_> {
             return Err(MysqlError::of(errors::CANT_REMOVE_ALL_FIELDS, message));
         }
         new.settle()?;
-        self.loosen_for_members(&mut new);
         super::create::warn_of_differences(&new, Some(&old));
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
@@ -88,7 +82,6 @@ impl Writer<'_> {
         if alter.options.force && alter.clauses.is_empty() {
             steps.splice(..0, upgrade::collision_checks(&old, &new));
         }
-        steps.splice(..0, upgrade::probe(&new));
         if let Some(next) = new
             .next_id
             .take()
@@ -112,7 +105,6 @@ impl Writer<'_> {
     fn apply(&self, alter: &Alteration, old: &Table, at_once: bool) -> Result<Change, MysqlError> {
         let mut change = Change::new(old, &alter.options, self.context.definitions)?;
         change.zone = session_zone(self.context);
-        change.has_previous_member = self.has_previous_member();
         let mut clauses = Vec::from_iter(&alter.clauses);
         if at_once {
             clauses = alter.ordered(old);
@@ -172,8 +164,7 @@ impl Writer<'_> {
         }
         let is_kept = |column: &str| kept.iter().any(|name| name.to_lowercase() == column);
         let outdated = markers.iter().filter(|(column, _)| !is_kept(column));
-        let mut first = Vec::from_iter((!made.is_empty()).then(upgrade::probe_step));
-        first.extend(outdated.map(|(_, index)| drop_index(index)));
+        let first = outdated.map(|(_, index)| drop_index(index));
         change.steps.splice(..0, first);
         change.steps.extend(made);
     }

@@ -11,7 +11,7 @@ impl Writer<'_> {
     /// one reads `ids`, one for each table, and has a subquery if the `others` have.
     pub(super) fn written_if(&self, changed: Sql, ids: &Sql, others: Option<&Sql>) -> Option<Sql> {
         let writes_all = self.context.found_rows;
-        if !self.has_newest_functions() {
+        if self.site().is_in_schema {
             return (!writes_all).then_some(changed);
         }
         let place = match others.is_some_and(|others| others.has(Trait::Query)) {
@@ -26,7 +26,7 @@ impl Writer<'_> {
 
     /// Makes the select list of an INSERT count its rows.
     pub(super) fn count_rows(&self, values: &mut [Sql]) {
-        if let Some(first) = values.first_mut().filter(|_| self.has_newest_functions()) {
+        if let Some(first) = values.first_mut().filter(|_| !self.site().is_in_schema) {
             *first = compose("CASE WHEN mysql_row() THEN {} END", &[first]);
         }
     }

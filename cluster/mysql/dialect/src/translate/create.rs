@@ -138,9 +138,6 @@ impl Writer<'_> {
         }
         check_names(&table)?;
         upgrade::set_forms(&mut table, self.context.definitions);
-        if self.has_previous_member() {
-            table.loosen_years();
-        }
         for column in &mut table.columns {
             column.stored_binary = None;
             if create.like.is_none() {
@@ -150,7 +147,6 @@ impl Writer<'_> {
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         table.take_superseded_keys();
-        self.loosen_for_members(&mut table);
         warn_of_differences(&table, None);
         self.context.definitions.name_indexes(&mut table);
         if create.temporary {
@@ -179,25 +175,6 @@ impl Writer<'_> {
         steps.push(definition_step(table));
         steps.extend(schema_moving_steps());
         steps
-    }
-
-    /// A primary of an earlier release would not keep an exact constraint, and any such member would misread an exact
-    /// collation.
-    pub(super) fn loosen_for_members(&self, table: &mut Table) {
-        if !self.has_newest_functions() {
-            table.loosen();
-        }
-        if self.has_previous_member() {
-            if self.has_newest_functions() {
-                warnings::warn_only(errors::UNKNOWN_ERROR, || {
-                    let name = &table.name;
-                    format!(
-                        "Table '{name}' compares text as release 0.2.0 does. Run ALTER TABLE … FORCE when all nodes are upgraded"
-                    )
-                });
-            }
-            table.loosen_collations();
-        }
     }
 
     /// Adds a key to the definition, and gives the steps that make its index.
@@ -304,8 +281,7 @@ impl Writer<'_> {
 
 /// The steps that make a table, with its indexes and its definition.
 pub fn create_steps(table: &Table) -> Result<Vec<Step>, MysqlError> {
-    let mut steps = Vec::from_iter(upgrade::probe(table));
-    steps.push(ddl(table_sql(table, &table.name)?));
+    let mut steps = vec![ddl(table_sql(table, &table.name)?)];
     steps.extend(index_steps(table));
     if let Some(next) = table.next_id {
         steps.extend(next_id_steps(&table.name, next));

@@ -23,9 +23,6 @@ impl Writer<'_> {
         let mut table = Table::read_with(create, self.context.definitions.charset(), selected)?;
         check_names(&table)?;
         super::upgrade::set_forms(&mut table, self.context.definitions);
-        if self.has_previous_member() {
-            table.loosen_years();
-        }
         for column in &mut table.columns {
             // The default of a column that is copied is in UTC already.
             match create
@@ -39,7 +36,6 @@ impl Writer<'_> {
         }
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
-        self.loosen_for_members(&mut table);
         super::create::warn_of_differences(&table, None);
         self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));

@@ -36,11 +36,6 @@ impl Writer<'_> {
             ));
         }
         for (column, generated) in table.generated() {
-            if !self.context.definitions.has_current_forms() {
-                return Err(MysqlError::unsupported(
-                    "generated columns while a node runs release 0.1.0, or has not connected since its upgrade",
-                ));
-            }
             let mut alone = Writer::new(self.context, Input::NONE, Site::READ);
             let value = alone.generated_value((table, "t"), (column, generated), &[], true)?;
             let is_constant = |it: &Parameter| matches!(it, Parameter::Value(_));

@@ -189,7 +189,7 @@ impl Writer<'_> {
             forgives_null: !strict,
         };
         let mut value = self.altered(value, &Type::declared(&new.kind));
-        if old.kind.gains_empty_member(&new.kind) && self.has_newest_functions() {
+        if old.kind.gains_empty_member(&new.kind) && !self.site().is_in_schema {
             let error = MysqlError::unsupported(
                 "adding an empty member to an ENUM that holds invalid values (update those rows first)",
             );

@@ -190,7 +190,7 @@ pub(super) fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
 impl Writer<'_> {
     /// The foreign keys that mind this fate of a parent.
     pub(super) fn links_to<'t>(&'t self, parent: &'t Table, fate: Fate<'_>) -> Vec<Link<'t>> {
-        if !self.context.foreign_key_checks || !self.has_newest_functions() {
+        if !self.context.foreign_key_checks || self.site().is_in_schema {
             return Vec::new();
         }
         let changes =

@@ -173,7 +173,7 @@ impl Writer<'_> {
         let string = typed
             .numeric_string
             .as_ref()
-            .filter(|_| self.has_newest_functions())?;
+            .filter(|_| !self.site().is_in_schema)?;
         let differs = match (typed.class, column.kind.class()) {
             (Class::Double, Class::Double) if column_limits::bounds(&column.kind).is_none() => {
                 return Some(compose("mysql_expect_zero({}, {})", &[&typed.sql, string]));
@@ -283,7 +283,7 @@ impl Writer<'_> {
         match fit.strict {
             _ if self.written.is_in_query => true,
             true => self.written.may_go_unused && self.statement.variant == Variant::Exact,
-            false => self.upsert.is_updating && self.has_newest_functions(),
+            false => self.upsert.is_updating && !self.site().is_in_schema,
         }
     }
 
@@ -291,12 +291,12 @@ impl Writer<'_> {
         &mut self,
         fit: impl FnOnce() -> Result<Value, MysqlError>,
     ) -> Result<Sql, MysqlError> {
-        let (fitted, raised) = match self.upsert.is_updating && self.has_newest_functions() {
+        let (fitted, raised) = match self.upsert.is_updating && !self.site().is_in_schema {
             true => warnings::collect(false, fit),
             false => (fit(), Warnings::default()),
         };
         match fitted {
-            Err(error) if self.written.may_go_unused && self.has_newest_functions() => Ok(compose(
+            Err(error) if self.written.may_go_unused && !self.site().is_in_schema => Ok(compose(
                 "mysql_warn(NULL, {}, 1)",
                 &[&self.bind_value(error.text())],
             )),
@@ -313,7 +313,7 @@ impl Writer<'_> {
 
     fn zero_for_null(&mut self, column: &ColumnDefinition) -> Sql {
         let zero = self.stored_constant(column.stored_zero());
-        if !self.has_newest_functions() {
+        if self.site().is_in_schema {
             return zero;
         }
         let warning = errors::BAD_NULL.text(&format!("Column '{}' cannot be null", column.name));
@@ -337,7 +337,7 @@ impl Writer<'_> {
         }
         let for_null = forgives.then(|| column.implicit_default());
         let mut fit = column_limits::fit_for(column, &self.context.modes, strict);
-        if fit.room.is_year() && !self.has_newest_functions() {
+        if fit.room.is_year() && self.site().is_in_schema {
             fit.room = YEAR;
         }
         if let (ColumnLimit::Letters(most), true) = (&mut fit.room, self.written.keeps_spaces) {

@@ -81,7 +81,7 @@ impl Writer<'_> {
             ),
         };
         let is_lax = !self.context.modes.strict || self.upsert.ignores;
-        let note = match is_lax && self.has_newest_functions() {
+        let note = match is_lax && !self.site().is_in_schema {
             true => compose("mysql_mark(), {}", &[&note]),
             false => note,
         };

@@ -125,19 +125,10 @@ impl Table {
             || self.outdated_columns().all(|it| it.kind.is_short_year())
     }
 
-    /// Gives each YEAR(2) of a new table the form of release 0.2.0.
-    pub fn loosen_years(&mut self) {
-        for column in self.columns.iter_mut().filter(|it| it.form == Form::Year) {
-            column.form = Form::Plain;
-        }
-    }
-
-    /// Gives all columns their current form, or that of version 1.
-    pub fn set_forms(&mut self, are_current: bool) {
+    /// Gives all columns their current form.
+    pub fn set_forms(&mut self) {
         for at in 0..self.columns.len() {
-            let form = are_current.then(|| self.current_form(&self.columns[at]));
-            self.columns[at].form = form.unwrap_or_default();
-            self.columns[at].counts_spaces |= !are_current;
+            self.columns[at].form = self.current_form(&self.columns[at]);
             self.columns[at].keeps_nocase = false;
         }
     }

@@ -131,13 +131,6 @@ impl Table {
         self.set_loose(true);
     }
 
-    /// Gives its columns the engine's collations that earlier releases gave them.
-    pub fn loosen_collations(&mut self) {
-        for column in self.columns.iter_mut().filter(|it| !it.is_of_other_client) {
-            (column.counts_spaces, column.keeps_nocase) = (true, true);
-        }
-    }
-
     /// Makes its constraints exact.
     pub fn tighten(&mut self) {
         self.set_loose(false);
