@@ -28,6 +28,10 @@ def make_primary(cluster: Cluster, node: Node) -> None:
     cluster.wait_ready()
 
 
+def erase(cluster: Cluster, order: object, entry: Node) -> None:
+    wait_for("the erasure", lambda: cluster.admin("databases/erase", order, entry)["complete"])
+
+
 with scratch_directory() as scratch, ExitStack() as stack:
     c = Cluster(scratch, tokens=True, archive=False)
     flags = ("--mode=managed", "--ack=1", "--lease=3s", *c.flags)
@@ -51,8 +55,7 @@ with scratch_directory() as scratch, ExitStack() as stack:
         c.sql("shop", INSERT, entry)
         gone = c.admin("databases/create", {"name": f"gone{number}"}, entry)["database"]["id"]
         c.admin("databases/drop", {"name": f"gone{number}"}, entry)
-        erasure = {"name": f"gone{number}", "confirm": [gone]}
-        wait_for("the erasure", lambda erasure=erasure, entry=entry: c.admin("databases/erase", erasure, entry)["complete"])
+        erase(c, {"name": f"gone{number}", "confirm": [gone]}, entry)
         for action in "pause", "resume":
             c.admin("members", {"action": action}, entry)
         assert new.status()["protocol"] == {"own": 6, "lowest": 5}

@@ -116,8 +116,6 @@ Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tabl
 
 ### Kinds of tables and triggers
 
-The first object of each kind below is rejected while a replica [runs 0.1.0](upgrading.md#from-010).
-
 - **Generated columns.** A STORED column is computed when it is read, like a VIRTUAL one
   ([why](adr/0227-generated-columns-are-virtual.md)). The catalog and dumps say
   STORED, and `restore --file` writes VIRTUAL. ADD COLUMN fails if the new column cannot be computed for a row. Declare
@@ -147,8 +145,7 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   names the table. In a database with FTS5 tables, any rename of a name that it mentions fails. Drop the trigger first.
 - **TEMP tables** and their indexes last as long as their Hrana stream, which [expires when idle](http.md), and at most
   a day. A stream has up to 256. They are [replicated](adr/0229-views-and-temp-tables-use-ordinary-tables.md), so they
-  need a writable primary and the role `schema`. AUTOINCREMENT counters of TEMP tables cannot be read. While a member
-  runs 0.1.0, and in programs that embed the engine, a TEMP table must be dropped in the transaction that created it.
+  need a writable primary and the role `schema`. AUTOINCREMENT counters of TEMP tables cannot be read.
 
 ### Stored expressions
 
@@ -211,7 +208,6 @@ conflict. These forms are rejected:
 - The vector and `k` cannot be columns of another table in the same FROM clause. If a statement names the `rowid` of
   `vector_top_k`, `*` includes that column.
 - The index is named by a string literal. `vector_top_k` cannot stand in a view, a trigger or CREATE TABLE AS.
-- The first vector index is rejected while a replica [runs 0.1.0](upgrading.md#from-010).
 - An import drops libSQL's shadow tables. A dump has the index; a file from `restore --file` does not.
 
 ### Settings and maintenance

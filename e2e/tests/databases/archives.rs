@@ -9,7 +9,7 @@ use tidegate_e2e::client::Client;
 
 use crate::backup::{Place, command, fails, insert, past_second, wait_alarm};
 use crate::shards::Shards;
-use crate::{LIMIT, create, eventually, lone, pair, run, trio, wait_closed, wait_rows};
+use crate::{LIMIT, create, eventually, lone, pair, run, trio, wait_closed};
 
 /// These are more changes than the log keeps in any case.
 const BULK: &str = "INSERT INTO t (v) SELECT value FROM generate_series(1, 21000)";

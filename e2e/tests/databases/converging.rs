@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
 use crate::watch::{closed_pair, converges, tamper};
-use crate::{LIMIT, dir_of, eventually, run, wait_closed};
+use crate::{dir_of, eventually, run, wait_closed};
 
 #[tokio::test]
 async fn a_check_of_either_kind_is_followed_by_its_id() -> Result<()> {

@@ -13,7 +13,7 @@ use tidegate_engine::damage;
 use tidegate_engine::disk::DATABASE_FILE;
 
 use super::*;
-use crate::watch::{closed_pair, converges, shows, tamper};
+use crate::watch::{closed_pair, converges, tamper};
 
 const IDLE: &str = "--databases-idle=300ms";
 const SCAN: &str = "SELECT count(*) FROM t WHERE v LIKE 'user%@'";

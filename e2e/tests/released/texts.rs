@@ -28,6 +28,9 @@ const SCHEMA: [&str; 9] = [
      DELETE FROM sessions WHERE gone = new.name->new.name; END",
 ];
 
+/// The CHECK of the table `state` has strings in double quotes.
+const LENIENT: &str = "--strict-quotes=false";
+
 const ALTERS: [&str; 4] = [
     "ALTER TABLE state RENAME COLUMN name TO word",
     "ALTER TABLE users ADD COLUMN score DECIMAL(8, 2) DEFAULT -2.5",
@@ -90,6 +93,9 @@ async fn mixed(old: usize) -> Result<()> {
     let second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
     let mut options = [first, second];
     options[old].program = Some(release.program.clone());
+    for it in &mut options {
+        it.extra.push(LENIENT.to_owned());
+    }
     let [first, second] = options;
     let mut nodes = [start(first).await?, start(second).await?];
     run(&nodes[0], &sqlite, &SCHEMA).await?;
@@ -137,7 +143,10 @@ async fn command(words: &[&str]) -> Result<String> {
 
 #[tokio::test]
 async fn dumps_and_restored_databases_have_the_declared_texts() -> Result<()> {
-    let (pair, sqlite) = (Pair::start(&[], &[]).await?, Connection::open_in_memory()?);
+    let (pair, sqlite) = (
+        Pair::start(&[], &[LENIENT]).await?,
+        Connection::open_in_memory()?,
+    );
     run(&pair.primary, &sqlite, &SCHEMA).await?;
     run(&pair.primary, &sqlite, &ALTERS).await?;
     let path = |name: &str| pair.dir.path().join(name).display().to_string();

@@ -1,7 +1,5 @@
-//! Schema objects that a node of version 0.1.0 cannot apply, compare or serve (ADR 225).
-//!
-//! The primary refuses them while a replica may run that version, and a source refuses such a replica once its schema
-//! has one.
+//! Tells whether a schema has objects that the engine lacks or stores differently. Only such a schema needs markers and
+//! hidden indexes to be kept up when a table changes.
 
 use tidegate_sql::{columns, forms, markers};
 use turso_parser::ast::Stmt;
@@ -26,7 +24,7 @@ impl Form {
     }
 }
 
-/// The feature that a schema statement uses, as it is stored, if version 0.1.0 lacks it.
+/// The feature that a schema statement uses, as it is stored.
 fn new_form(statement: &Stmt) -> Option<&'static str> {
     match statement {
         Stmt::CreateTable { tbl_name: name, .. }
@@ -81,18 +79,13 @@ fn of_tables(statement: &Stmt) -> Option<&'static str> {
     }
 }
 
-/// The refusal of a feature while these replicas are not known to support it.
+/// The refusal of a feature while these members are not known to support it.
 pub fn unsupported_by(feature: &str, replicas: &[String]) -> Error {
     refusals::OLDER_MEMBER.refuse(&format!("{feature} on {}", replicas.join(", ")))
 }
 
 impl SchemaFacts {
-    /// A feature of this schema that version 0.1.0 lacks.
-    pub fn new_form(&self) -> Option<&'static str> {
-        self.new_form
-    }
-
-    /// The same for the schema as it would be after a statement.
+    /// Returns one such feature of the schema as it would be after a statement.
     pub fn new_form_after(&self, statement: &Stmt) -> Option<&'static str> {
         let known = self.new_form.or_else(|| Form::of(statement).feature);
         let may_link_triggers =

@@ -34,7 +34,7 @@ pub struct SchemaFacts {
     pub(super) searches: BTreeMap<String, crate::search::SearchTable>,
     /// The views that read one.
     pub(super) search_views: BTreeSet<String>,
-    /// A feature in use that version 0.1.0 lacks.
+    /// This feature is in use; see `new_forms`.
     pub(super) new_form: Option<&'static str>,
     /// The schema has a kind of table or trigger that writes must be examined for.
     pub(super) has_table_features: bool,
@@ -111,7 +111,7 @@ pub(super) enum Object {
     },
 }
 
-/// What a schema statement uses that version 0.1.0 lacks.
+/// A schema statement uses this; see `new_forms`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Form {
     pub feature: Option<&'static str>,

@@ -1,6 +1,6 @@
 //! Markers of what only the MySQL listener can do for a table (ADR 390).
 //!
-//! Each is an index without rows. The first one waits until no member runs version 0.3.0 or earlier.
+//! Each is an index without rows.
 
 use turso_parser::ast::{Expr, Literal, Operator, Stmt};
 

@@ -3,9 +3,9 @@
 //! The last word of a column's declared type names its form, as in `"varchar(20) form2_text_general"`. So the form
 //! stays with the column through every change of its table, whichever client makes it.
 
-use turso_parser::ast::{ColumnConstraint, ColumnDefinition, Expr};
+use turso_parser::ast::{ColumnDefinition, Expr};
 
-use crate::columns::{column_name, constant, trims};
+use crate::columns::{column_name, constant};
 use crate::names;
 
 /// How a mark begins. Columns of version 1 have none.

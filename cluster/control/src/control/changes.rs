@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use openraft::ChangeMembers;
 
-use super::membership::{self, Change, Cluster, Newcomer, Record, Step};
+use super::membership::{self, Change, Cluster, Newcomer, Step};
 use super::quorum::MemberId;
 use super::wire::{Greeting, Looked, Progress, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control, Probed, Wish};

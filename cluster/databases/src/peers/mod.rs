@@ -24,7 +24,7 @@ use tidegate_replica::previous_release::Supported;
 use tidegate_replica::settings::Settings;
 
 use self::messages::{ANSWER_MAX, Envelope, Question, Reply};
-use crate::model::error::{NOT_READY, Result, not_ready, refused};
+use crate::model::error::{Result, not_ready, refused};
 use crate::model::ledger::Mirror;
 
 /// Connections by peer address.

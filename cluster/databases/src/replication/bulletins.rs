@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
 use tidegate_replica::previous_release::Supported;
 
 use super::Replication;

@@ -18,7 +18,7 @@ use super::precision::{self, fits_double};
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Type;
-use super::{Translator, Variant, Within};
+use super::{Translator, Within};
 /// Each argument of an exact GREATEST nests the call once more.
 const CHOICES_MAX: usize = 16;
 
@@ -182,6 +182,6 @@ impl Translator<'_> {
     /// A string as the widest DECIMAL.
     pub(super) fn as_decimal(&self, text: &Typed) -> Option<Typed> {
         let cast = Typed::wide(compose("mysql_decimal_cast({}, 65, 30)", &[&text.sql]), 0);
-        !self.site.is_in_schema.then_some(cast)
+        (!self.site.is_in_schema).then_some(cast)
     }
 }

@@ -9,12 +9,12 @@ use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::forms::DECIMAL;
 use tidegate_sql::names;
 
+use super::Translator;
 use super::lookups::conjuncts;
 use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
-use super::{Translator, Variant};
 
 /// The longest IN list that is written again as equalities. The engine seeks those in an index of keys, and no list.
 const EQUALITIES_MAX: usize = 32;

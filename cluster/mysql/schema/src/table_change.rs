@@ -44,11 +44,7 @@ pub struct Change {
 
 impl Change {
     /// Begins with the options, since columns that the statement declares take the new character set.
-    pub fn new(
-        old: &Table,
-        options: &Options,
-        definitions: &Definitions,
-    ) -> Result<Self, MysqlError> {
+    pub fn new(old: &Table, options: &Options) -> Result<Self, MysqlError> {
         options.default.check()?;
         options.convert.check()?;
         let mut new = old.clone();

@@ -103,7 +103,7 @@ impl Writer<'_> {
 
     /// The clauses `at_once`, as MySQL means them, or else one after the other.
     fn apply(&self, alter: &Alteration, old: &Table, at_once: bool) -> Result<Change, MysqlError> {
-        let mut change = Change::new(old, &alter.options, self.context.definitions)?;
+        let mut change = Change::new(old, &alter.options)?;
         change.zone = session_zone(self.context);
         let mut clauses = Vec::from_iter(&alter.clauses);
         if at_once {

@@ -1,6 +1,6 @@
 """Has earlier releases store what only they could, and packs their files as data.tar.xz beside this script.
 
-Usage: e2e/harness/python e2e/released/cases/write.py DIRECTORY. `e2e/released/build DIRECTORY COMMIT…` makes the daemons.
+Usage: e2e/harness/python e2e/released/cases/write_cases.py DIRECTORY. `e2e/released/build DIRECTORY COMMIT…` makes the daemons.
 Each case is a folder with the data directory `n1`, and perhaps with answers of the release in `recorded.json`.
 """
 
@@ -242,7 +242,7 @@ CASES: dict[str, Callable[[], Recorded]] = {
 
 def main() -> None:
     if len(sys.argv) != 2:
-        sys.exit("usage: write.py DIRECTORY")
+        sys.exit("usage: write_cases.py DIRECTORY")
     archive = Path(__file__).resolve().with_name("data.tar.xz")
     with tempfile.TemporaryDirectory() as programs, tempfile.TemporaryDirectory() as cases:
         for release, commit in COMMITS.items():
