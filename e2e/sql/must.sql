@@ -786,11 +786,21 @@ ROLLBACK;
 INSERT INTO fk_late VALUES (3, 502);
 
 -- ## DROP TABLE of a parent whose children cascade
+-- only: autocommit
 CREATE TABLE fk_gone(id INTEGER PRIMARY KEY);
 CREATE TABLE fk_gone_child(id INTEGER PRIMARY KEY, p REFERENCES fk_gone(id) ON DELETE CASCADE);
 INSERT INTO fk_gone VALUES (1), (2);
 INSERT INTO fk_gone_child VALUES (1, 1), (2, 2);
+PRAGMA foreign_keys = ON;
 DROP TABLE fk_gone;
+CREATE TABLE fk_first(id INTEGER PRIMARY KEY);
+CREATE TABLE fk_second(id INTEGER PRIMARY KEY, p REFERENCES fk_first(id) ON DELETE CASCADE);
+INSERT INTO fk_first VALUES (1), (2);
+INSERT INTO fk_second VALUES (1, 1), (2, 2);
+BEGIN;
+DROP TABLE fk_first;
+DROP TABLE fk_second;
+COMMIT;
 
 -- ## foreign keys off for the session
 -- only: autocommit

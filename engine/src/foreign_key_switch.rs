@@ -6,11 +6,6 @@
 const ON: &str = "/*tidegate: foreign keys on*/";
 const OFF: &str = "/*tidegate: foreign keys off*/";
 
-/// Tells the primary that a client has switched foreign keys off on a stream that it then closed. Earlier releases take
-/// it for the plain PRAGMA.
-#[doc(hidden)]
-pub const LOST_PRAGMA: &str = "PRAGMA foreign_keys = OFF /*tidegate: lost*/";
-
 /// The write with the switch.
 pub fn with_foreign_keys(write: &str, on: bool) -> String {
     format!("{write} {}", if on { ON } else { OFF })

@@ -31,7 +31,6 @@ use crate::ending::Ending;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::exits::Purpose;
-use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::freshness::Freshness;
 use crate::locking::{CONFLICT, DEADLOCK, is_lock_command};
 use crate::memory::Reservation;
@@ -52,7 +51,7 @@ use crate::threads::jobs::{ReadJob, Whole, WriteJob, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::{Class, Known};
 use crate::threads::read_queue::Waiting;
-use crate::threads::rebuilds::{Wish, recent};
+use crate::threads::rebuilds::Wish;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
@@ -67,6 +66,7 @@ use locks::SessionLocks;
 pub struct Session {
     engine: Arc<Engine>,
     foreign_keys: bool,
+    drops_cascade: bool,
     begin_immediate: bool,
     /// The session may read a copy that is in doubt.
     is_internal: bool,
@@ -102,6 +102,8 @@ pub struct Session {
 pub struct SessionState {
     /// Foreign keys are enforced.
     pub foreign_keys: bool,
+    /// The client has switched them on itself, outside a transaction, so DROP TABLE may apply ON DELETE actions.
+    pub drops_cascade: bool,
     /// A plain BEGIN takes the write lock at once.
     pub begin_immediate: bool,
     /// What the session functions answer.
@@ -133,6 +135,7 @@ impl Session {
     pub(crate) fn new(engine: Arc<Engine>) -> Self {
         Self {
             foreign_keys: engine.shared().options.foreign_keys,
+            drops_cascade: false,
             begin_immediate: false,
             is_internal: false,
             engine,
@@ -310,6 +313,7 @@ impl Session {
     pub fn state(&self) -> SessionState {
         SessionState {
             foreign_keys: self.foreign_keys,
+            drops_cascade: self.drops_cascade,
             begin_immediate: self.begin_immediate,
             values: self.values,
         }
@@ -318,6 +322,7 @@ impl Session {
     /// Goes on where another session of the same client stopped.
     pub fn restore(&mut self, state: SessionState) {
         self.foreign_keys = state.foreign_keys;
+        self.drops_cascade = state.drops_cascade;
         self.begin_immediate = state.begin_immediate;
         self.values = state.values;
     }
@@ -508,10 +513,6 @@ impl Session {
                 Asked::Transaction,
                 self.open_transaction(sql, *kind, &params).await,
             ),
-            Kind::ForeignKeys(_) if sql == LOST_PRAGMA && self.rights == Rights::Schema => {
-                recent::note_lost_pragma(self.shared().store.dir());
-                (Asked::Read, Ok(ResultSet::default()))
-            }
             Kind::ForeignKeys(set) => (Asked::Read, Ok(self.foreign_keys(*set))),
             Kind::Commit => outside("cannot commit - no transaction is active"),
             Kind::Rollback => outside("cannot rollback - no transaction is active"),
@@ -557,6 +558,7 @@ impl Session {
         cancel
             .has_size_limit
             .store(has_size_limit, Ordering::Relaxed);
+        (cancel.drops_cascade).store(self.drops_cascade, Ordering::Relaxed);
         if !cancel.is_translated && !self.is_internal {
             let own = self.shared().tenant.as_ref().map(|it| it.quotes());
             cancel.strict_quotes.get_or_init(|| quotes::is_strict(own));
@@ -785,7 +787,7 @@ impl Session {
     /// Answers, and on outside a transaction sets, whether foreign keys are enforced.
     fn foreign_keys(&mut self, set: Option<bool>) -> ResultSet {
         if let Some(on) = set {
-            self.foreign_keys = on;
+            (self.foreign_keys, self.drops_cascade) = (on, on);
             return ResultSet::default();
         }
         ResultSet::foreign_keys(self.foreign_keys)

@@ -121,11 +121,8 @@ NEW, FILL = (
     "CREATE TABLE w (id INTEGER PRIMARY KEY, n)",
     "INSERT INTO w SELECT id, upper(n) FROM a",
 )
-SNAPSHOT, STATS = (
-    "CREATE TABLE s AS SELECT * FROM a",
-    "CREATE TABLE stats AS SELECT count(*) c FROM a",
-)
-MANY = ";".join(f"CREATE TABLE IF NOT EXISTS t{n} (x)" for n in range(65))
+SNAPSHOT = "CREATE TABLE s AS SELECT * FROM a"
+TWIN = "CREATE TABLE twin (id INTEGER PRIMARY KEY REFERENCES a ON DELETE CASCADE, n); INSERT INTO twin SELECT * FROM a"
 
 
 class Drops(PairTest):
@@ -147,33 +144,32 @@ class Drops(PairTest):
                     self.assertIn("would lose data", errors.pop()["message"])
                 self.assertFalse(any(errors), errors)
 
-    def test_a_rebuild_is_refused_wherever_its_pragma_ends(self):
+    def test_a_drop_is_refused_wherever_its_pragma_ends(self):
         cases = [
             [f"{OFF}; {NEW}; {FILL}", DROP],
             [f"{OFF}; UPDATE a SET n = n", NEW, FILL, DROP],
             [f"BEGIN; {OFF}; {NEW}; {FILL}; COMMIT", DROP],
             [f"BEGIN; {OFF}; {NEW}; COMMIT", FILL, DROP],
             [NEW, f"BEGIN; {OFF}; {FILL}; COMMIT", DROP],
-            [OFF, NEW, FILL, MANY, DROP],
-            [OFF, NEW, MANY, FILL, DROP],
+            [DROP],
+            [ON, DROP],
+            [f"BEGIN; {ON}; {DROP}; COMMIT"],
+            [f"BEGIN; {OFF}; {DROP}; COMMIT"],
+            [f"{ON}; BEGIN; {DROP}; {FAMILY[0]}; COMMIT"],
             [OFF, f"BEGIN; {SNAPSHOT}; {DROP}; {FAMILY[0]}; COMMIT"],
-            # The ON may be that of another client, which is connecting.
             [OFF, ON, SNAPSHOT, DROP],
         ]
         self.check(cases, 2)
 
-    def test_an_intended_drop_cascades(self):
+    def test_a_drop_cascades_on_a_stream_that_has_asked_for_it(self):
         cases = [
-            [f"{OFF}; CREATE TABLE q (x)", STATS, f"{ON}; {DROP}"],
-            [OFF, STATS, f"BEGIN; {DROP}; COMMIT"],
-            [OFF, f"BEGIN; {SNAPSHOT}; {DROP}; COMMIT"],
-            [f"{OFF}; {SNAPSHOT}; {ON}", DROP],
-            [f"BEGIN; {OFF}; {SNAPSHOT}; {DROP}; COMMIT"],
-            [
-                f"BEGIN; {OFF}; {NEW}; {FILL}; {DROP}; ALTER TABLE w RENAME TO a; COMMIT",
-                SNAPSHOT,
-                DROP,
-            ],
+            [f"{ON}; {DROP}"],
+            [OFF, NEW, FILL, f"{ON}; {DROP}"],
+            [f"{OFF}; {SNAPSHOT}; {ON}; {DROP}"],
+            [f"{ON}; {TWIN}; {DROP}"],
+            [f"{ON}; BEGIN; {SNAPSHOT}; {DROP}; COMMIT"],
+            [f"{ON}; BEGIN; {OFF}; {SNAPSHOT}; {DROP}; COMMIT"],
+            [f"DELETE FROM a; {DROP}"],
         ]
         self.check(cases, 0)
 

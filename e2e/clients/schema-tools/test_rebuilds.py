@@ -1,17 +1,19 @@
-"""Generated rebuilds run through the native client, and on SQLite. The children are equal, or a step is refused."""
+"""Generated rebuilds and drops run through libSQL's clients. The children stay, unless the client has asked for the cascade."""
 
+import json
 import random
 import sqlite3
+import subprocess
 from contextlib import closing
 
 import libsql
-from harness.sessions import SqlError
 from harness.sizes import count, repeat, seeds, sized
-from harness.waiting import wait_for
-from tenant_pair import PairTest, is_open, run
+from tenant_pair import PairTest, run
 
 CHILDREN = "SELECT * FROM child UNION ALL SELECT * FROM grandchild ORDER BY 1"
 OFF = ["PRAGMA foreign_keys = OFF", "pragma foreign_keys=0", "PRAGMA foreign_keys = false;", "PRAGMA foreign_keys(no)"]
+ON = "PRAGMA foreign_keys = ON"
+CONCURRENT = "PRAGMA tidegate_transactions = 'concurrent'"
 NOISE = ["SELECT count(*) FROM child", "CREATE TABLE IF NOT EXISTS notes (n)", "UPDATE grandchild SET id = id"]
 
 
@@ -36,7 +38,7 @@ def creation(rng, table):
 
 
 def filling(rng, target, source):
-    """The values always change, so that they give no rebuild away."""
+    """The values always change. In the last form, the client copies the rows itself."""
     values = "id, " + rng.choice(["a || '!', b", "a + 1, upper(b)", "0, NULL", "-a, coalesce(b, '')"])
     insert = f"{rng.choice(['INSERT', 'REPLACE', 'INSERT OR IGNORE'])} INTO {target} SELECT {values} FROM"
     return rng.choice(
@@ -48,6 +50,7 @@ def filling(rng, target, source):
             [f"{insert} {source} WHERE id = 1", f"{insert} {source} WHERE id > 1"],
             [f"CREATE VIEW seen AS SELECT * FROM {source}", f"{insert} seen", "DROP VIEW seen"],
             [f"CREATE TABLE stage AS SELECT * FROM {source}", f"{insert} stage", "DROP TABLE stage"],
+            [f"INSERT INTO {target} VALUES (1, 1, 1), (2, 2, 2), (3, 3, 3)"],
         ]
     )
 
@@ -65,13 +68,14 @@ def rebuild(rng, parent, other):
                 [drop + parent, rename],
             ),
             ([f"CREATE TABLE {other} AS SELECT * FROM {parent}"], [drop + parent, *anew, drop + other]),
+            ([], [drop + parent, creation(rng, parent), f"INSERT INTO {parent} VALUES (1, 1, 1), (2, 2, 2)"]),
             ([f"ALTER TABLE {parent} RENAME TO {other}", *anew], [drop + other]),
         ]
     )
 
 
 def migration(rng):
-    """Returns a schema, the steps, and whether their DROP TABLE is meant to cascade."""
+    """Returns a schema, the steps of a rebuild before its DROP TABLE, and those from it on."""
     name = rng.choice(["author", "order", "my table", "t1"])
     parent = quoted(rng, name)
     other = quoted(rng, rng.choice([f"{name}_backup", f"{name}_{rng.randrange(3, 999)}", "x y", "people", "archive"]))
@@ -79,19 +83,48 @@ def migration(rng):
     before, rest = rebuild(rng, parent, other)
     for noise in rng.sample(NOISE, rng.randrange(3)):
         before.insert(rng.randrange(len(before) + 1), noise)
-    if rng.random() < 0.15:
-        return tables, [*before, rest[0]], True
-    if rng.random() < 0.1:
-        return tables, [rng.choice(OFF), "PRAGMA foreign_keys = ON", creation(rng, other), f"DROP TABLE {parent}"], True
+    return tables, before, rest
+
+
+def with_lost_pragma(rng, before, rest):
+    """Returns the steps with a PRAGMA anywhere before the DROP TABLE, and perhaps a transaction around some of them."""
     at = rng.choice([0, rng.randrange(len(before) + 1)])
     steps = [*before[:at], rng.choice(OFF), *before[at:], *rest]
     if rng.random() < 0.5:
         begin, end = sorted(rng.sample(range(at + 1, len(steps) + 1), 2))
-        # A transaction that takes a snapshot and ends with the DROP TABLE archives the parent, and rebuilds nothing.
-        if steps[end - 1] == rest[0] and f"CREATE TABLE {other} AS SELECT * FROM {parent}" in steps[begin:end]:
-            end += 1
         steps[begin:end] = ["BEGIN", *rng.sample(OFF, rng.randrange(2)), *steps[begin:end], "COMMIT"]
-    return tables, steps, False
+    return steps
+
+
+def sendings(rng, before, rest):
+    """Returns the ways of `steps.js`, each with its statements and with what becomes of the children."""
+    steps, drop, off = [*before, *rest], [*before, rest[0]], rng.choice(OFF)
+    together = rng.choice(["batch", "transaction"])
+    mode, begin = rng.sample([CONCURRENT], rng.randrange(2)), rng.choice(["BEGIN", "BEGIN IMMEDIATE"])
+    inside = rng.sample([off], rng.randrange(2))
+    return [
+        ("calls", [off, *steps], "refused"),
+        ("calls", [ON, *drop], "refused"),
+        ("script", drop, "refused"),
+        (together, steps, "refused"),
+        # A rebuild that renames the old table is complete with its DROP TABLE.
+        (together, [rng.choice([ON, off] if drop != steps else [ON]), *drop], "refused"),
+        ("script", [*mode, ON, begin, *steps, "COMMIT"], "refused"),
+        (together, [off, *steps], "kept"),
+        ("script", [*mode, *rng.sample([ON], rng.randrange(2)), begin, off, *steps, "COMMIT"], "kept"),
+        ("script", [off, *steps], "kept"),
+        ("migrate", steps, "kept"),
+        ("script", [ON, *drop], "cascaded"),
+        ("script", [*mode, ON, *before, begin, *inside, rest[0], "COMMIT"], "cascaded"),
+        (together, [*drop, "DROP TABLE child", "DROP TABLE grandchild"], "dropped"),
+    ]
+
+
+def in_sqlite(*statements):
+    with closing(sqlite3.connect(":memory:", isolation_level=None)) as file:
+        for sql in [ON, *statements]:
+            file.execute(sql)
+        return file.execute(CHILDREN).fetchall()
 
 
 class Rebuilds(PairTest):
@@ -111,42 +144,52 @@ class Rebuilds(PairTest):
             return str(error)
         return None
 
-    def test_a_rebuild_keeps_its_children_and_an_intended_drop_cascades(self):
-        for seed in seeds(1, sized(20, 100, 500)):
+    def test_a_rebuild_through_the_native_client_keeps_its_children(self):
+        for seed in seeds(1, sized(20, 100, 300)):
             rng = random.Random(seed)
-            tables, steps, is_intended = migration(rng)
-            with self.subTest(repeat(seed)), closing(sqlite3.connect(":memory:", isolation_level=None)) as file:
-                for sql in ["PRAGMA foreign_keys = ON", *tables, *steps]:
-                    file.execute(sql)
+            tables, before, rest = migration(rng)
+            steps = with_lost_pragma(rng, before, rest)
+            with self.subTest(repeat(seed)):
                 name = self.create(*tables)
                 error = self.send(rng, name, steps)
-                self.assertEqual(run(self.nodes[0], name, CHILDREN), file.execute(CHILDREN).fetchall(), (error, steps))
+                self.assertEqual(run(self.nodes[0], name, CHILDREN), in_sqlite(*tables, *steps), (error, steps))
                 if error:
-                    self.assertFalse(is_intended, (error, steps))
                     # With the PRAGMA inside it, a transaction that has not copied every parent fails for its orphans.
                     spares = "BEGIN" in steps and steps[steps.index("BEGIN") + 1] in OFF
                     self.assertRegex(error, "would lose data" + "|rows would refer to rows" * spares, steps)
                 count("compared", 1)
                 count("refused", int(error is not None))
 
-    def test_a_child_that_was_filled_from_its_parent_is_no_copy(self):
-        name = self.create(*schema("author"))
-        steps = [OFF[0], "INSERT INTO child SELECT id, id FROM author", "DROP TABLE author"]
-        self.assertIsNone(self.send(random.Random(0), name, steps))
-        self.assertEqual(run(self.nodes[0], name, CHILDREN), [(30, None)])
+    def check(self, driver, node, tables, sending):
+        way, steps, fate = sending
+        name = self.create(*tables)
+        print(json.dumps([f"{node.url}/db/{name}/fresh/0ms/", way, steps]), file=driver.stdin, flush=True)
+        error = json.loads(driver.stdout.readline())
+        if fate == "refused":
+            self.assertIn("would lose data", str(error), sending)
+        else:
+            self.assertIsNone(error, sending)
+        if fate == "dropped":
+            self.assertEqual(run(self.nodes[0], name, "SELECT 1 FROM sqlite_schema WHERE name LIKE '%child'"), [])
+        else:
+            told = [sql for sql in steps if fate == "cascaded" and sql != CONCURRENT]
+            self.assertEqual(run(self.nodes[0], name, CHILDREN), in_sqlite(*tables, *told), sending)
+        count("compared", 1)
 
+    def driver(self):
+        command = ["node", "steps.js"]
+        return self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
 
-class ClosedDatabase(PairTest):
-    arguments = ("--databases-idle=1s",)
+    def test_a_drop_through_libsql_client_cascades_only_if_asked(self):
+        driver = self.driver()
+        for seed in seeds(1, sized(26, 104, 300)):
+            rng = random.Random(seed)
+            tables, before, rest = migration(rng)
+            ways = sendings(rng, before, rest)
+            with self.subTest(repeat(seed)):
+                self.check(driver, rng.choice(self.nodes), tables, ways[seed % len(ways)])
 
-    def test_the_steps_outlast_a_closed_database_and_the_advice_of_the_refusal_works(self):
-        name, node = self.create(*schema("author")), self.nodes[0]
-        before = run(node, name, CHILDREN)
-        for sql in [OFF[0], "CREATE TABLE w (id INTEGER PRIMARY KEY)", "INSERT INTO w SELECT id FROM author"]:
-            run(node, name, sql)
-        wait_for("the database to close", lambda: not is_open(node, name))
-        with self.assertRaisesRegex(SqlError, "w seems to replace author"):
-            run(node, name, "DROP TABLE author")
-        run(node, name, "BEGIN", OFF[0], "DROP TABLE author", "ALTER TABLE w RENAME TO author", "COMMIT")
-        self.assertEqual(run(node, name, CHILDREN), before)
-        self.assertEqual(run(node, name, "DROP TABLE author", CHILDREN), [(30, None)])
+    def test_a_parent_that_is_dropped_and_filled_again_keeps_its_children(self):
+        driver, tables = self.driver(), schema("author")
+        for node in self.nodes:
+            self.check(driver, node, tables, ("calls", [OFF[0], "DROP TABLE author", tables[0], tables[3]], "refused"))

@@ -47,6 +47,19 @@ class Pauses(PairTest):
         wait_for("the database to close", lambda: not any(is_open(node, name) for node in self.nodes))
         self.assertEqual(answers(connections), before)
 
+    def test_a_connection_that_has_asked_for_foreign_keys_gets_the_cascade_after_a_pause(self):
+        family = ["CREATE TABLE p (id PRIMARY KEY)", "CREATE TABLE c (p REFERENCES p ON DELETE CASCADE)"]
+        names = [self.create(*family, "INSERT INTO p VALUES (1)", "INSERT INTO c VALUES (1)") for _ in self.nodes]
+        urls = [f"{node.url}/db/{name}" for node, name in zip(self.nodes, names, strict=True)]
+        connections = [turso_serverless.connect(url, isolation_level=None) for url in urls]
+        for connection in connections:
+            connection.execute("PRAGMA foreign_keys = ON")
+            connection.execute("INSERT INTO p VALUES (2)")
+        wait_for("the databases to close", lambda: not any(is_open(node, it) for node in self.nodes for it in names))
+        for connection in connections:
+            connection.execute("DROP TABLE p")
+            self.assertEqual(connection.execute("SELECT count(*) FROM c").fetchone(), (0,))
+
 
 class Losses(unittest.TestCase):
     def test_settings_outlast_a_failover_and_a_restart(self):

@@ -98,6 +98,15 @@ class ForeignKeys(MigrationCase):
                     self.migrate(files, f"--foreign-keys={setting}")
                     self.assertEqual(self.books(), books)
 
+    def test_a_drop_cascades_only_if_the_file_or_the_operator_switches_the_keys_on(self):
+        drop = "DROP TABLE author;"
+        for sql, flags in ((drop, ["--foreign-keys=on"]), (f"PRAGMA foreign_keys = ON; {drop}", [])):
+            self.begin(BOOKS)
+            self.assertIn("would lose data", self.migrate({"1.sql": drop}, code=1))
+            self.assertEqual(self.books(), 2)
+            self.migrate({"1.sql": sql}, *flags)
+            self.assertEqual(self.books(), 0)
+
     def test_a_setting_that_does_not_matter_needs_no_flag(self):
         redefine = "PRAGMA defer_foreign_keys=ON; PRAGMA foreign_keys=OFF;"
         redefine += f"{REBUILD} PRAGMA foreign_keys=ON; PRAGMA defer_foreign_keys=OFF;"

@@ -38,7 +38,11 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
         dump(&nodes[0], "Item").await?,
         dump(&nodes[0], "log").await?,
     );
-    for sql in ["DROP TABLE Item", "DELETE FROM mysql_schema"] {
+    for sql in [
+        "DELETE FROM child",
+        "DROP TABLE Item",
+        "DELETE FROM mysql_schema",
+    ] {
         run(&nodes[0], sql).await?;
     }
     wait_archived(&mut nodes[0]).await?;

@@ -233,8 +233,9 @@ conflict. These forms are rejected:
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key.
-- A transaction that [rebuilds a parent table](transactions.md#rebuilding-a-table) keeps the children or fails at COMMIT, where
-  SQLite would apply the ON DELETE actions.
+- DROP TABLE [fails](transactions.md#dropping-a-table) where SQLite would apply ON DELETE actions to a table that survives, unless
+  the connection has said `PRAGMA foreign_keys = ON`. Even then, a transaction that
+  [rebuilds a parent table](transactions.md#rebuilding-a-table) keeps the children or fails at COMMIT.
 - A statement or COMMIT that makes an orphan can fail even if it removes as many old orphans. SQLite accepts it.
 - A statement that FAIL stops with an orphan is undone. In a transaction, SQLite can report the violation and keep the orphan.
 - Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.

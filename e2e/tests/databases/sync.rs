@@ -83,7 +83,7 @@ fn statement(rng: &mut Rng) -> String {
     let (k, u) = (rng.below(12), rng.below(12));
     match rng.below(40) {
         0..=5 => format!("CREATE TABLE {table} {kind}"),
-        6 => format!("DROP TABLE {table}; CREATE TABLE {table} {kind}"),
+        6 => format!("PRAGMA foreign_keys = ON; DROP TABLE {table}; CREATE TABLE {table} {kind}"),
         7 => format!(
             "BEGIN; ALTER TABLE {table} RENAME TO x; ALTER TABLE {other} RENAME TO {table}; ALTER TABLE x RENAME TO {other}; COMMIT"
         ),

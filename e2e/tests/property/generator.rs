@@ -315,7 +315,7 @@ impl Generator {
     }
 }
 
-fn quote(name: &str) -> String {
+pub fn quote(name: &str) -> String {
     tidegate_engine::names::quote(name)
 }
 

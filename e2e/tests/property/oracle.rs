@@ -80,6 +80,12 @@ impl Oracle {
         if let Err(Error::Refused { reason, .. }) = primary {
             return self.leave_out(format!("refused: {reason}"));
         }
+        // The round itself checks that such a DROP TABLE changes no other table.
+        if sql.starts_with("DROP TABLE")
+            && matches!(primary, Err(error) if error.to_string().contains("would lose data"))
+        {
+            return self.leave_out("refused: a DROP TABLE that would cascade".to_owned());
+        }
         if self.is_lost {
             return self.leave_out("after a difference, until the transaction ended".to_owned());
         }

@@ -10,7 +10,7 @@ use tidegate_engine::result::ResultSet;
 use tidegate_engine::testing::{Replica, differences, rejoin};
 use tidegate_engine::{Store, Value};
 
-use crate::generator::{Column, Generator, Schema, Table};
+use crate::generator::{Column, Generator, Schema, Table, quote};
 use crate::oracle::{Oracle, Tally};
 
 /// Statements before the promotion.
@@ -42,6 +42,8 @@ struct Round {
     schema: Schema,
     /// Compares with the oracle after each statement, to find the one that differed.
     asks_always: bool,
+    /// The session says `PRAGMA foreign_keys = ON`, so DROP TABLE may change other tables.
+    drops_cascade: bool,
     /// The former primary went on without a snapshot.
     rejoined: bool,
     /// What ran and what came of it, for the reader of a failure.
@@ -58,12 +60,16 @@ impl Round {
             oracle: Oracle::new()?,
             schema: Schema::default(),
             asks_always: std::env::var_os("TIDEGATE_TEST_TRACE").is_some(),
+            drops_cascade: seed.is_multiple_of(2),
             rejoined: false,
             told: Vec::new(),
         })
     }
 
     fn play(&mut self, dir: &Path) -> Result<()> {
+        if self.drops_cascade {
+            self.primary().run("PRAGMA foreign_keys = ON")?;
+        }
         for sql in self.generator.beginning() {
             self.step(&sql, dir)?;
         }
@@ -84,6 +90,7 @@ impl Round {
     }
 
     fn step(&mut self, sql: &str, dir: &Path) -> Result<()> {
+        let survivors = self.survivors_of(sql)?;
         let outcome = self.primary().run(sql);
         let is_open = self.primary().is_in_transaction();
         self.told.push(match &outcome {
@@ -93,6 +100,9 @@ impl Round {
         if let Err(error @ (Error::Fatal(_) | Error::Corrupt(_) | Error::Overloaded(_))) = &outcome
         {
             bail!("the primary: {error}");
+        }
+        if self.survivors_of(sql)? != survivors {
+            bail!("DROP TABLE has changed another table");
         }
         self.oracle.run(sql, &outcome, is_open);
         if may_change_schema(sql, &outcome) {
@@ -107,6 +117,21 @@ impl Round {
             self.ask_oracle()?;
         }
         Ok(())
+    }
+
+    /// The rows of the tables that this statement must not change, if it is a DROP TABLE outside a transaction.
+    fn survivors_of(&mut self, sql: &str) -> Result<Vec<String>> {
+        let is_guarded = !self.drops_cascade && !self.primary().is_in_transaction();
+        let Some(dropped) = sql.strip_prefix("DROP TABLE ").filter(|_| is_guarded) else {
+            return Ok(Vec::new());
+        };
+        let tables = Vec::from_iter(self.schema.tables.iter().map(|it| quote(&it.name)));
+        let mut all = Vec::new();
+        for table in tables.iter().filter(|it| *it != dropped) {
+            let rows = self.primary_rows(&format!("SELECT rowid, * FROM {table}"))?;
+            all.push(format!("{rows:?}"));
+        }
+        Ok(all)
     }
 
     fn ask_oracle(&mut self) -> Result<()> {

@@ -191,6 +191,17 @@ impl<'f> Reference<'f> {
         ))
     }
 
+    /// A query with a row for each child whose parent exists.
+    pub fn rows_with_parent(&self) -> Option<String> {
+        let (parent, columns) = self.parent()?;
+        Some(format!(
+            "SELECT 1 FROM {} AS c WHERE (SELECT 1 FROM {} AS p WHERE {}) IS NOT NULL",
+            names::quote(&self.child.name),
+            names::quote(&parent.name),
+            self.equal(columns, "+c"),
+        ))
+    }
+
     /// The row id of every child, and that of its parent or NULL.
     pub fn children_with_parents(&self) -> Option<String> {
         let (parent, columns) = self.parent()?;

@@ -13,8 +13,8 @@ use crate::names;
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Named {
-    /// The folded names of the tables that an INSERT or a CREATE TABLE AS reads.
-    pub copied: Vec<String>,
+    /// The folded names of the tables in its FROM clauses.
+    pub sources: Vec<String>,
     /// A word in double quotes is not plainly a column. Only the engine can tell.
     pub may_quote_string: bool,
     /// A view or a trigger within its reach has words in double quotes.
@@ -75,16 +75,6 @@ impl Named {
     pub(super) fn by(statement: &Stmt, fired: &[&TriggerFacts], facts: &SchemaFacts) -> Self {
         let (own, mut stored) = (Mentions::of(statement), Mentions::default());
         stored.reach_sources(&own, facts);
-        let mut copied = Vec::new();
-        if matches!(statement, Stmt::Insert { .. } | Stmt::CreateTable { .. }) {
-            copied.extend(
-                stored
-                    .sources
-                    .iter()
-                    .filter(|it| facts.table(it).is_some())
-                    .cloned(),
-            );
-        }
         for trigger in fired.iter().filter(|it| !names::is_auxiliary(&it.name)) {
             stored.reach(&trigger.body.mentions, facts);
         }
@@ -106,8 +96,9 @@ impl Named {
                 })
                 .map(|(_, name)| name.as_str().to_owned())
         };
+        let tables = (stored.sources.iter()).filter(|it| facts.table(it).is_some());
         Self {
-            copied,
+            sources: Vec::from_iter(tables.cloned()),
             may_quote_string: !own.quotes_only_columns(target, facts)
                 || stored.quoted.iter().any(is_unknown),
             reaches_quotes: !stored.quoted.is_empty(),

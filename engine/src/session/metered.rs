@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::Session;
 use crate::error::{Error, Result};
-use crate::foreign_key_switch::LOST_PRAGMA;
 use crate::metering::{Meter, PROBE, SUSPENDED};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
@@ -74,10 +73,7 @@ impl Session {
         if let Some(activity) = self.activity.as_ref().filter(|_| scanned > 0) {
             activity.note_scanned(scanned);
         }
-        if let Some(meter) = self
-            .meter()
-            .filter(|_| !result.replayed && sql != PROBE && sql != LOST_PRAGMA)
-        {
+        if let Some(meter) = self.meter().filter(|_| !result.replayed && sql != PROBE) {
             meter.count(sql != streaming::NEXT, scanned, result);
         }
     }

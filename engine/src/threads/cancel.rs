@@ -44,6 +44,8 @@ pub(crate) enum Reason {
 pub(crate) struct Cancel {
     /// The database of the statement has a size limit.
     pub(crate) has_size_limit: AtomicBool,
+    /// See [`SessionState::drops_cascade`](crate::session::SessionState::drops_cascade).
+    pub(crate) drops_cascade: AtomicBool,
     state: Mutex<State>,
     /// Of its session.
     pub(super) activity: Option<Activity>,
@@ -106,6 +108,7 @@ impl Cancel {
     pub(crate) fn of(activity: Activity, deadline: Option<Instant>, is_translated: bool) -> Self {
         Self {
             has_size_limit: AtomicBool::new(false),
+            drops_cascade: AtomicBool::new(false),
             state: Mutex::default(),
             activity: Some(activity),
             deadline,
@@ -121,6 +124,10 @@ impl Cancel {
             is_translated: self.is_translated,
             ..Self::default()
         })
+    }
+
+    pub(crate) fn drops_cascade(&self) -> bool {
+        self.drops_cascade.load(Ordering::Relaxed)
     }
 
     /// Replaces the count, so that a statement which is run again counts once.

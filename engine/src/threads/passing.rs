@@ -13,7 +13,7 @@ use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, Table};
 use crate::threads::jobs::WriteJob;
 use crate::threads::named::{Asking, Naming, Needs};
-use crate::threads::rebuilds::{lone_drops, recent};
+use crate::threads::rebuilds::lone_drops;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits, Statement};
 use crate::threads::touched::Touched;
@@ -33,7 +33,6 @@ pub(crate) fn run(
         limits: &shared.options.limits,
         is_whole: false,
     };
-    recent::note(shared.store.dir(), facts.of_gate(), &job.statement);
     if matches!(&known.kind, Kind::Write(info) if !shared.locks.may_concern(job.owner, &info.table))
     {
         return clearing::run(connection, ledger, gate, &job.statement, limits);
@@ -49,7 +48,6 @@ pub(crate) fn run(
     };
     let check_named = |needs: Needs| check(&needs.kept).and_then(|()| check(&needs.awaited));
     check(&[WRITING])?;
-    lone_drops::check(connection, facts.of_gate(), shared.store.dir(), known)?;
     let reserving = above_locked_rows(shared, connection, job)?;
     let planned = reserving.as_ref().map_or(&job.statement, |found| &found.0);
     let access = Access::of(connection, facts, known, planned.sql())?;
@@ -77,7 +75,8 @@ pub(crate) fn run(
         check_named(asking(shared, connection, job, limits).before(naming, Mode::Exclusive)?)?;
     }
     if !is_of_rows || !access.written.iter().any(has_locked_rows) {
-        let run = || clearing::run(connection, ledger, gate, statement, limits);
+        let run = |c: &mut Connection| clearing::run(c, ledger, gate, statement, limits);
+        let run = || lone_drops::run(connection, facts.of_gate(), statement, run);
         return Recording::with_ids_from(first_id).play(run);
     }
     let (mut mark, before) = (logged::head(connection)?, ledger.clone());

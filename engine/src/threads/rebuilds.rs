@@ -9,17 +9,15 @@
 //! orphans than there were. Statements that set off more than their own change keep the actions (ON DELETE
 //! CASCADE). DROP TABLE does not: the rebuild of a parent would delete its children, which every release has kept.
 //!
-//! Without that PRAGMA, [`replaced`] keeps the children of a table that is rebuilt.
+//! Without that PRAGMA, [`replaced`] and [`lone_drops`] keep DROP TABLE from changing the tables that survive it.
 
 mod children;
 pub(crate) mod lone_drops;
-pub(crate) mod recent;
+mod refusals;
 mod replaced;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
-use std::path::Path;
-use std::time::Instant;
 
 use turso_parser::ast::{PragmaBody, RefAct, Stmt};
 use turso_parser::token::TokenType as T;
@@ -62,8 +60,6 @@ pub(crate) struct Rebuild {
     has_gone_unchecked: bool,
     was_exempted: bool,
     history: History,
-    /// When it said `PRAGMA foreign_keys = OFF`, unless it has said ON since.
-    pub(crate) off_since: Option<Instant>,
 }
 
 impl Wish {
@@ -139,7 +135,6 @@ impl Rebuild {
     /// The transaction has set `PRAGMA foreign_keys`.
     pub(crate) fn note_pragma(&mut self, on: bool) {
         self.history.note_pragma(on);
-        self.off_since = (!on).then(|| self.off_since.unwrap_or_else(Instant::now));
     }
 
     /// The transaction has gone back to a savepoint.
@@ -156,27 +151,37 @@ impl Rebuild {
         self.history.late_actions(connection, facts.of_gate())
     }
 
-    /// Has `run` run a statement, and leaves its foreign keys to COMMIT if that was asked for.
+    /// The transaction is about to run this read.
+    pub(crate) fn note_reads(&mut self, connection: &mut Connection, known: &Known) -> Result<()> {
+        self.history.note_reads(connection, known)
+    }
+
+    /// Has `run` run a statement, and leaves its foreign keys to COMMIT if that was asked for. `cascades` says that the
+    /// client has asked for the ON DELETE actions of a DROP TABLE.
     pub(crate) fn run<T>(
         &mut self,
         connection: &mut Connection,
         facts: &SchemaFacts,
         known: &Known,
+        cascades: bool,
         mut run: impl FnMut(&mut Connection) -> Result<T>,
     ) -> Result<T> {
-        if !connection.has_foreign_keys() {
+        let has_keys = connection.has_foreign_keys();
+        if !has_keys && self.history.is_empty() {
             return run(connection);
         }
-        let events = self
-            .history
-            .events_of(connection, facts, known, !self.is_deferring)?;
-        let is_exempt = !self.is_deferring && self.history.exempts(&events, known, facts);
+        self.history.note_reads(connection, known)?;
+        let is_checked = has_keys && !self.is_deferring;
+        let event = (self.history).event_of(connection, facts, known, is_checked, cascades)?;
+        let is_exempt = is_checked && self.history.exempts(event.as_ref(), known, facts);
         self.was_exempted |= is_exempt;
-        let done = match self.is_deferring || is_exempt {
+        let done = match has_keys && self.is_deferring || is_exempt {
             true => self.run_deferred(connection, known, run)?,
             false => run(connection)?,
         };
-        self.history.note(connection, facts, events)?;
+        if let Some(event) = event {
+            self.history.note(connection, facts, event)?;
+        }
         Ok(done)
     }
 
@@ -232,14 +237,9 @@ impl Rebuild {
         outcome
     }
 
-    /// Refuses a COMMIT that would lose the children of a rebuilt table.
-    pub(crate) fn check_children(
-        &self,
-        connection: &mut Connection,
-        facts: &Facts,
-        database: &Path,
-    ) -> Result<()> {
-        self.history.check(connection, facts.of_gate(), database)
+    /// Refuses a COMMIT after a DROP TABLE that has changed other tables, unless it may.
+    pub(crate) fn check_children(&self, connection: &mut Connection, facts: &Facts) -> Result<()> {
+        self.history.check(connection, facts.of_gate())
     }
 
     /// True when checks were left to COMMIT without `PRAGMA defer_foreign_keys`.

@@ -46,7 +46,7 @@ use crate::threads::jobs::{LendJob, WriteLock, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::loan::{Lendable, Lent};
-use crate::threads::rebuilds::{Rebuild, Wish, recent};
+use crate::threads::rebuilds::{Rebuild, Wish};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::step::Request;
@@ -611,6 +611,7 @@ impl<'a> Transaction<'a> {
             let facts = self.facts.of_gate();
             keys::undone_on_error(&mut self.connection, |c| search::queue::shorten(c, facts))?;
         }
+        (self.state.rebuild).note_reads(&mut self.connection, &statement.inspected)?;
         let run = || run(&mut self.connection);
         match self.state.failure.take().map_or_else(run, Err) {
             Err(error) if error.is_schema_change() && !self.is_writing() => {
@@ -634,7 +635,6 @@ impl<'a> Transaction<'a> {
         }
         let kind = &statement.inspected.kind;
         self.state.changed_schema |= matches!(kind, Kind::Ddl(_));
-        recent::note(self.shared.store.dir(), self.facts.of_gate(), statement);
         ids::forget_if_reset(&self.shared.locks, &statement.inspected);
         let may_keep_rows = statement.inspected.outline.may_keep_rows;
         let outcome = match kind {
@@ -717,8 +717,10 @@ impl<'a> Transaction<'a> {
             is_whole: self.state.is_whole,
         };
         let run = |c: &mut Connection| write::run(c, ledger, gate, statement, limits);
-        let facts = self.facts.of_gate();
-        (self.state.rebuild).run(&mut self.connection, facts, &statement.inspected, run)
+        let (facts, known) = (self.facts.of_gate(), &statement.inspected);
+        // A statement that switches foreign keys on for itself has asked for them too.
+        let cascades = statement.cancel.drops_cascade() || !self.foreign_keys;
+        (self.state.rebuild).run(&mut self.connection, facts, known, cascades, run)
     }
 
     fn write_guarded(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {

@@ -14,7 +14,6 @@ use crate::result::{Params, ResultSet};
 use crate::statement_gate::{self, Kind, SessionValues, Settings};
 use crate::threads::access::Access;
 use crate::threads::jobs::{Whole, WriteJob};
-use crate::threads::rebuilds::recent;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::{ids, write};
@@ -113,7 +112,6 @@ impl Run<'_> {
             return statement::run(self.connection, &statement, limits)
                 .map(|result| Reply { result, values });
         }
-        recent::note(shared.store.dir(), self.job.facts.of_gate(), &statement);
         ids::forget_if_reset(&shared.locks, known);
         let gate = write::Gate {
             facts: &self.job.facts,

@@ -1,5 +1,6 @@
 //! Foreign keys act as SQLite's: the same statements fail, the same rows stay, and a replica is equal.
 
+mod drops;
 mod generated;
 mod replace_cycles;
 #[path = "../oracle/generator/rng.rs"]
@@ -125,6 +126,8 @@ impl Twins {
 async fn as_sqlite(setup: &str, script: &str) {
     for script in [script.to_owned(), format!("BEGIN\n{script}\nCOMMIT")] {
         let mut twins = Twins::new();
+        // DROP TABLE then cascades.
+        twins.script("PRAGMA foreign_keys = ON").await;
         twins.script(setup).await;
         twins.replica_is_equal();
         twins.script(&script).await;

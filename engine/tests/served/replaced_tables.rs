@@ -1,4 +1,4 @@
-//! Parents that are rebuilt while foreign keys are on, as by a client that has lost its `PRAGMA foreign_keys = OFF`.
+//! Parents that are dropped or rebuilt while foreign keys are on, as by a client that has lost its `PRAGMA foreign_keys = OFF`.
 
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::{Result, Session, Value};
@@ -7,6 +7,7 @@ use crate::support::{Node, code, integer, ok, run};
 
 const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 const OFF: &str = "PRAGMA foreign_keys = OFF";
+const ON: &str = "PRAGMA foreign_keys = ON";
 const ACTIONS: [&str; 3] = ["CASCADE", "SET NULL", "SET DEFAULT"];
 const AUTHOR: &str =
     "CREATE TABLE fresh (id TEXT PRIMARY KEY, name); INSERT INTO fresh SELECT id, 1 FROM author;
@@ -90,13 +91,18 @@ async fn a_rebuild_that_would_lose_children_is_refused() {
         ),
         &format!("{AUTHOR}; SAVEPOINT s; DROP TABLE book; ROLLBACK TO s"),
         &format!("{AUTHOR}; {OFF}; {BOOK}"),
+        "DROP TABLE author; CREATE TABLE author (id TEXT PRIMARY KEY)",
+        // The client copies each table itself.
+        "DROP TABLE page; DROP TABLE author; SELECT * FROM book; DROP TABLE book; CREATE TABLE book (id, author)",
+        &format!("{AUTHOR}; ALTER TABLE book RENAME author TO writer"),
         &format!(
             "DROP TABLE author; {OFF}; {}",
             BOOK.replace("REFERENCES author ON DELETE CASCADE", "")
         ),
     ];
-    for action in ACTIONS {
+    for (action, first) in ACTIONS.iter().flat_map(|it| [(it, "SELECT 1"), (it, ON)]) {
         let (_node, mut session) = prepared(action).await;
+        ok(&mut session, first).await;
         let ends = [("BEGIN", "COMMIT"), ("SAVEPOINT whole", "RELEASE whole")];
         for (rebuild, (begin, end)) in rebuilds.iter().zip(ends.iter().cycle()) {
             send(&mut session, &format!("{begin}; {rebuild}"))
@@ -112,54 +118,95 @@ async fn a_rebuild_that_would_lose_children_is_refused() {
 
 #[tokio::test]
 async fn a_rebuild_by_separate_statements_stops_before_its_drop() {
-    for (action, copy) in ACTIONS
-        .into_iter()
-        .zip(["__new_author", "Author_2", "fresh"])
-    {
-        let (_node, mut session) = prepared(action).await;
-        let start = format!(
-            "ALTER TABLE author ADD name; CREATE TABLE {copy} (n INTEGER PRIMARY KEY AUTOINCREMENT, id TEXT UNIQUE, name);
-             INSERT INTO {copy} SELECT NULL, * FROM author"
-        );
-        send(&mut session, &start).await.unwrap();
-        let error = run(&mut session, "DROP TABLE author")
-            .await
-            .expect_err(copy);
-        assert!(error.to_string().contains(OFF), "{error}");
-        assert_eq!(children(&mut session).await, ALL, "{action}");
-        send(&mut session, "DELETE FROM author; DROP TABLE author")
-            .await
-            .unwrap();
+    for action in ACTIONS {
+        for rebuild in ["DROP TABLE author", AUTHOR, THROUGH_COPY, RENAME_FIRST] {
+            let (_node, mut session) = prepared(action).await;
+            let error = send(&mut session, rebuild).await.expect_err(rebuild);
+            assert_eq!(error.code(), VIOLATION);
+            assert!(error.to_string().contains(OFF), "{error}");
+            assert_eq!(children(&mut session).await, ALL, "{action}: {rebuild}");
+        }
     }
 }
 
 #[tokio::test]
-async fn the_name_of_a_replacement_shows_a_rebuild_that_also_changes_rows() {
-    for rebuild in [
-        "CREATE TABLE author_new (id TEXT PRIMARY KEY, boss REFERENCES author);
-         INSERT INTO author_new VALUES ('A', NULL); CREATE TABLE later (n); DROP TABLE author",
-        &THROUGH_COPY.replace("copy", "__temp__author"),
-        &RENAME_FIRST.replace("old", "_author_old"),
+async fn a_transaction_whose_drop_changes_a_surviving_table_does_not_commit() {
+    for action in ACTIONS {
+        let (_node, mut session) = prepared(action).await;
+        for script in [
+            "DROP TABLE author",
+            &format!("{ON}; DROP TABLE author"),
+            &format!("{OFF}; DROP TABLE author"),
+            "DROP TABLE author; DROP TABLE page",
+            "DROP TABLE author; ALTER TABLE book RENAME TO work",
+            "DROP TABLE author; DROP TABLE page; SAVEPOINT s; DROP TABLE book; ROLLBACK TO s",
+            "DROP TABLE page; DROP TABLE author; CREATE TABLE work AS SELECT * FROM book; DROP TABLE book",
+            "CREATE VIEW v AS SELECT id FROM book; DROP TABLE page; DROP TABLE author;
+             INSERT INTO other SELECT * FROM v; DROP VIEW v; DROP TABLE book",
+        ] {
+            let begun = format!("BEGIN; {script}");
+            send(&mut session, &begun).await.expect(script);
+            let error = run(&mut session, "COMMIT").await.expect_err(script);
+            assert!(error.to_string().contains(ON), "{script}: {error}");
+            assert!(session.is_autocommit());
+            assert_eq!(children(&mut session).await, ALL, "{action}: {script}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_search_index_that_a_trigger_of_a_child_changes_survives_too() {
+    let (_node, mut session) = prepared("CASCADE").await;
+    let index = "CREATE VIRTUAL TABLE words USING fts5(author); INSERT INTO words (rowid, author) SELECT * FROM book;
+        CREATE TRIGGER gone AFTER DELETE ON book BEGIN DELETE FROM words WHERE rowid = old.id; END";
+    session.execute_script(index).await.unwrap();
+    let drops = "BEGIN; DROP TABLE author; DROP TABLE page; DROP TABLE book";
+    let refused = send(&mut session, &format!("{drops}; COMMIT")).await;
+    let error = refused.unwrap_err().to_string();
+    assert!(error.contains("rows of words"), "{error}");
+    assert_eq!(integer(&mut session, "SELECT count(*) FROM words").await, 3);
+    let all = format!("{drops}; DROP TABLE words; COMMIT");
+    send(&mut session, &all).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_drop_that_changes_no_other_table_runs_whatever_the_tables_look_like() {
+    for script in [
+        "DELETE FROM author; DROP TABLE author",
+        "DROP TABLE page; DROP TABLE book; DROP TABLE author",
+        "BEGIN; DROP TABLE author; SELECT count(*) FROM book; DROP TABLE book; DROP TABLE page; COMMIT",
+        "CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE new_p (id INTEGER PRIMARY KEY);
+         INSERT INTO p VALUES (1); INSERT INTO new_p SELECT * FROM p;
+         CREATE TABLE c (p REFERENCES p ON DELETE CASCADE); INSERT INTO c VALUES (NULL); DROP TABLE p",
     ] {
         let (_node, mut session) = prepared("CASCADE").await;
-        let error = send(&mut session, rebuild).await.expect_err(rebuild);
-        assert!(error.to_string().contains(OFF), "{error}");
-        assert_eq!(children(&mut session).await, ALL, "{rebuild}");
+        send(&mut session, script).await.expect(script);
     }
+    // No action reaches an old orphan.
+    let (node, mut session) = prepared("CASCADE").await;
+    let orphans = format!("{OFF}; UPDATE book SET author = 'z'");
+    send(&mut node.session(), &orphans).await.unwrap();
+    ok(&mut session, "DROP TABLE author").await;
+    assert_eq!(children(&mut session).await, "1'z',2'z',3'z'/1");
 }
 
 #[tokio::test]
-async fn a_parent_is_dropped_beside_a_table_that_does_not_replace_it() {
+async fn a_drop_may_clear_a_column_that_its_transaction_drops() {
+    let (_node, mut session) = prepared("SET NULL").await;
+    let script = "BEGIN; DROP TABLE author; ALTER TABLE book DROP author; COMMIT";
+    send(&mut session, script).await.unwrap();
+    assert_eq!(integer(&mut session, "SELECT sum(id) FROM book").await, 6);
+}
+
+#[tokio::test]
+async fn a_session_that_has_asked_for_foreign_keys_gets_the_cascade_beside_any_table() {
     for other in [
         "CREATE TABLE author_backup AS SELECT * FROM author",
-        "CREATE TABLE author_templates AS SELECT * FROM author",
-        "CREATE TABLE new_author (id TEXT PRIMARY KEY)",
-        "CREATE TABLE author_kind (id TEXT PRIMARY KEY); INSERT INTO author_kind VALUES (1), (2)",
-        "CREATE TABLE tag (id TEXT PRIMARY KEY); INSERT INTO tag SELECT * FROM author",
-        "CREATE TABLE author_bio (id TEXT PRIMARY KEY REFERENCES author ON DELETE CASCADE); INSERT INTO author_bio SELECT * FROM author",
+        "CREATE TABLE new_author (id TEXT PRIMARY KEY); INSERT INTO new_author SELECT * FROM author",
+        "CREATE TABLE bio (id TEXT PRIMARY KEY REFERENCES author ON DELETE CASCADE); INSERT INTO bio SELECT * FROM author",
     ] {
         let (_node, mut session) = prepared("CASCADE").await;
-        send(&mut session, &format!("{other}; DROP TABLE author"))
+        send(&mut session, &format!("{ON}; {other}; DROP TABLE author"))
             .await
             .expect(other);
         assert_eq!(children(&mut session).await, "3NULL/0", "{other}");
@@ -169,11 +216,15 @@ async fn a_parent_is_dropped_beside_a_table_that_does_not_replace_it() {
 #[tokio::test]
 async fn other_transactions_that_drop_a_parent_end_as_in_sqlite() {
     for action in ACTIONS {
-        for script in [
+        let asked = [
             "DROP TABLE author".to_owned(),
             format!("{OFF}; DROP TABLE author"),
+            format!(
+                "{OFF}; DROP TABLE author; SAVEPOINT s; CREATE TABLE author (id); ROLLBACK TO s"
+            ),
+        ];
+        let unasked = [
             format!("{OFF}; DELETE FROM author WHERE id = 'a'"),
-            format!("{OFF}; DROP TABLE author; SAVEPOINT s; CREATE TABLE author (id); ROLLBACK TO s"),
             format!("SAVEPOINT s; {AUTHOR}; ROLLBACK TO s; DELETE FROM book WHERE id = 1"),
             format!("DELETE FROM author; {AUTHOR}"),
             format!("DROP TABLE author; DROP TABLE page; DROP TABLE book; DROP TABLE other; {}; DELETE FROM book;
@@ -182,12 +233,18 @@ async fn other_transactions_that_drop_a_parent_end_as_in_sqlite() {
                 "CREATE TABLE b AS SELECT * FROM book; CREATE TABLE p AS SELECT * FROM page; {AUTHOR};
                  DELETE FROM book; INSERT INTO book SELECT * FROM b; INSERT INTO page SELECT * FROM p"
             ),
-        ] {
+        ];
+        let asked = asked.map(|it| format!("{ON}; BEGIN; {it}; COMMIT"));
+        for script in asked
+            .into_iter()
+            .chain(unasked.map(|it| format!("BEGIN; {it}; COMMIT")))
+        {
             let (_node, mut session) = prepared(action).await;
-            let script = format!("BEGIN; {script}; COMMIT");
             send(&mut session, &script).await.expect(&script);
             let sqlite = rusqlite::Connection::open_in_memory().unwrap();
-            sqlite.execute_batch(&format!("PRAGMA foreign_keys = ON; {}; {script}", schema(action))).unwrap();
+            sqlite
+                .execute_batch(&format!("{ON}; {}; {script}", schema(action)))
+                .unwrap();
             let expected: String = sqlite.query_row(CHILDREN, [], |row| row.get(0)).unwrap();
             assert_eq!(children(&mut session).await, expected, "{action}: {script}");
         }

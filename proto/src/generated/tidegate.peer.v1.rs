@@ -1139,6 +1139,9 @@ pub struct SessionState {
     pub changes: i64,
     #[prost(sint64, tag = "5")]
     pub total_changes: i64,
+    /// The client has switched foreign keys on itself, so DROP TABLE may apply ON DELETE actions.
+    #[prost(bool, tag = "6")]
+    pub drops_cascade: bool,
 }
 /// Runs one statement.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -300,6 +300,7 @@ fn take_rights(rights: i32) -> Rights {
 fn put_state(state: SessionState) -> pb::SessionState {
     pb::SessionState {
         foreign_keys: state.foreign_keys,
+        drops_cascade: state.drops_cascade,
         begin_immediate: state.begin_immediate,
         last_insert_rowid: state.values.last_insert_rowid,
         changes: state.values.changes,
@@ -310,6 +311,7 @@ fn put_state(state: SessionState) -> pb::SessionState {
 fn take_state(state: pb::SessionState) -> SessionState {
     SessionState {
         foreign_keys: state.foreign_keys,
+        drops_cascade: state.drops_cascade,
         begin_immediate: state.begin_immediate,
         values: SessionValues {
             last_insert_rowid: state.last_insert_rowid,

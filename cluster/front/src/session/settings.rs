@@ -13,6 +13,8 @@ use super::switches::Switches;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Settings {
     foreign_keys: bool,
+    /// Capitals in the level of freshness stand for this. Nodes of 0.5.0 accept those, and would reject a further digit.
+    drops_cascade: bool,
     begin_immediate: bool,
     is_concurrent: bool,
     switches: Switches,
@@ -29,15 +31,12 @@ impl Settings {
             flags.split_first_chunk::<3>()?;
         Some(Self {
             foreign_keys,
+            drops_cascade: freshness.contains(char::is_uppercase),
             begin_immediate,
             is_concurrent,
             switches: Switches(switches.try_into().ok()?),
             freshness: freshness.parse().ok()?,
         })
-    }
-
-    pub(crate) fn has_foreign_keys(self) -> bool {
-        self.foreign_keys
     }
 }
 
@@ -47,7 +46,10 @@ impl fmt::Display for Settings {
         for flag in flags.into_iter().chain(self.switches.0) {
             write!(f, "{}", u8::from(flag))?;
         }
-        write!(f, "-{}", self.freshness)
+        match self.drops_cascade {
+            true => write!(f, "-{}", self.freshness.to_string().to_uppercase()),
+            false => write!(f, "-{}", self.freshness),
+        }
     }
 }
 
@@ -56,6 +58,7 @@ impl Session {
         let state = self.state();
         Settings {
             foreign_keys: state.foreign_keys,
+            drops_cascade: state.drops_cascade,
             begin_immediate: state.begin_immediate,
             is_concurrent: self.transactions == Transactions::Concurrent,
             switches: self.switches,
@@ -66,6 +69,7 @@ impl Session {
     pub(crate) fn set_settings(&mut self, settings: Settings) {
         self.restore(SessionState {
             foreign_keys: settings.foreign_keys,
+            drops_cascade: settings.drops_cascade,
             begin_immediate: settings.begin_immediate,
             ..self.state()
         });

@@ -69,6 +69,7 @@ impl Worker {
 
     async fn set_keys(&mut self, plan: &Plan) -> Result<()> {
         match (plan.begins_with_keys, plan.is_mysql) {
+            (true, false) if plan.asks_for_keys => self.execute("PRAGMA foreign_keys = ON").await,
             (true, _) => Ok(()),
             (false, true) => self.execute("SET foreign_key_checks = 0").await,
             (false, false) => self.execute("PRAGMA foreign_keys = OFF").await,

@@ -41,6 +41,8 @@ pub(super) struct Plan {
     pub is_mysql: bool,
     /// Foreign keys are on when the session begins.
     pub begins_with_keys: bool,
+    /// The caller or the file's head switches them on, which lets DROP TABLE cascade.
+    pub asks_for_keys: bool,
     /// This says for each statement whether foreign keys are on.
     pub keys: Vec<bool>,
     /// This says the same of the file's own tool. It equals `keys` when the caller has chosen a setting.
@@ -218,6 +220,9 @@ impl File {
             begins_with_keys: order
                 .foreign_keys
                 .unwrap_or(is_mysql || self.drizzle_time.is_none()),
+            asks_for_keys: order.foreign_keys == Some(true)
+                || (all.iter().take_while(|it| verb(it) == "pragma"))
+                    .any(|it| keys_set_by(it) == Some(true)),
             keys: Vec::new(),
             keys_of_tool: Vec::new(),
             chosen_keys: order.foreign_keys,

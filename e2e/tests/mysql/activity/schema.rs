@@ -23,6 +23,7 @@ const SETUP: [&str; 8] = [
     "CREATE INDEX child_q ON child (q)",
     "DELETE FROM parent WHERE id = 1",
 ];
+const CASCADE: &str = "PRAGMA foreign_keys = ON";
 const CONTENTS: &str = "SELECT (SELECT count(*) FROM parent), (SELECT sum(p * q) FROM child), \
     (SELECT group_concat(sql) FROM (SELECT sql FROM sqlite_schema ORDER BY name))";
 
@@ -61,6 +62,7 @@ async fn a_killed_schema_statement_leaves_schema_and_rows_as_they_were() -> Resu
             let wait = Wait::new(format!("a kill of {sql}"));
             let outcome = loop {
                 let mut stream = client.stream();
+                stream.execute(CASCADE, &[]).await.rows()?;
                 if in_transaction {
                     stream.execute("BEGIN IMMEDIATE", &[]).await.rows()?;
                 }
@@ -81,7 +83,10 @@ async fn a_killed_schema_statement_leaves_schema_and_rows_as_they_were() -> Resu
         }
     }
     ensure!(run(&primary, "PRAGMA integrity_check").await?[0][0]["value"] == "ok");
-    run(&primary, "DROP TABLE parent").await?;
+    let mut stream = client.stream();
+    for sql in [CASCADE, "DROP TABLE parent"] {
+        stream.execute(sql, &[]).await.rows()?;
+    }
     let (code, said) = tidegate(&["converge", "--url", &client.url()], READY_LIMIT).await?;
     ensure!(code == 0, "{said}");
     Ok(())

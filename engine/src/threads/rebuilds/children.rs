@@ -1,15 +1,18 @@
 //! What the ON DELETE actions of a dropped table do to the rows of other tables.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use turso_parser::ast::RefAct;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::adapter::Connection;
+use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::Result;
+use crate::log::COMMIT_RECORD;
 use crate::names::{self, quote};
-use crate::statement_gate::{ForeignKey, SchemaFacts, TableFacts};
+use crate::statement_gate::search::QUEUE_PREFIX;
+use crate::statement_gate::{ForeignKey, Reference, SchemaFacts, TableFacts};
 use crate::stored_text::layout;
 use crate::threads::access::add;
 
@@ -18,83 +21,153 @@ use crate::threads::access::add;
 pub(super) struct Child {
     /// Its folded name at that time.
     pub(super) table: String,
-    key: ForeignKey,
-    pub(super) before: Tally,
+    /// `None` if only a trigger reaches it.
+    before: Option<Before>,
 }
 
-/// The rows that an action has not deleted or changed.
+#[derive(Debug)]
+struct Before {
+    columns: Vec<String>,
+    /// The columns that SET NULL and SET DEFAULT overwrite. `None` if rows can be deleted, or triggers can run.
+    overwritten: Option<Vec<String>>,
+    tally: Tally,
+}
+
+/// The rows of a table.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Tally {
-    pub(super) rows: u64,
+struct Tally {
+    rows: u64,
     /// It does not depend on their order.
     digest: u128,
 }
 
 impl Child {
-    /// Reads the tables that deleting all rows of `parent` can change, also by way of other tables.
+    /// Reads the tables that deleting all rows of `parent` can change through keys, also by way of other tables.
     pub(super) fn all_of(
         connection: &mut Connection,
         facts: &SchemaFacts,
         parent: &str,
     ) -> Result<Vec<Self>> {
-        let mut found = Vec::new();
         if !has_rows(connection, &format!("SELECT 1 FROM {}", quote(parent)))? {
-            return Ok(found);
+            return Ok(Vec::new());
         }
-        let (mut emptied, mut seen) = (vec![fold(parent)], BTreeSet::new());
+        let mut reached = BTreeMap::<String, (&TableFacts, Option<Vec<String>>)>::new();
+        let mut emptied = vec![fold(parent)];
         while let Some(name) = emptied.pop() {
-            for (child, key) in acting_keys(facts, &name) {
-                let table = fold(&child.name);
-                if names::same(&table, parent) {
+            for Reference { child, key, .. } in acting_keys(facts, &name) {
+                if names::same(&child.name, parent) {
                     continue;
                 }
-                if key.on_delete == RefAct::Cascade && seen.insert(table.clone()) {
-                    emptied.push(table.clone());
+                let entry = reached.entry(fold(&child.name));
+                let (_, overwritten) = entry.or_insert((child, Some(Vec::new())));
+                match overwritten {
+                    Some(_) if key.on_delete == RefAct::Cascade => {
+                        *overwritten = None;
+                        emptied.push(fold(&child.name));
+                    }
+                    Some(columns) => columns.extend(key.columns.iter().cloned()),
+                    None => {}
                 }
-                let (before, key) = (tally(connection, child, key)?, key.clone());
-                found.push(Self { table, key, before });
             }
+        }
+        let rows = connection.schema_rows()?;
+        let has_triggers = (rows.triggers()).any(|it| reached.contains_key(&fold(&it.table)));
+        let mut found = Vec::new();
+        for (table, (child, overwritten)) in reached {
+            let before = Some(Before {
+                columns: child.columns.clone(),
+                overwritten: overwritten.filter(|_| !has_triggers),
+                tally: tally(connection, child, &child.columns)?,
+            });
+            found.push(Self { table, before });
         }
         Ok(found)
     }
 
-    /// Reads the table that it is now. `None` when the values that the action has overwritten have no column any more.
-    pub(super) fn now(
+    /// Makes `children` the list of exactly these tables.
+    pub(super) fn keep_changed(children: &mut Vec<Self>, mut changed: BTreeSet<String>) {
+        children.retain(|child| changed.remove(&child.table));
+        children.extend(changed.into_iter().map(|table| Self {
+            table,
+            before: None,
+        }));
+    }
+
+    /// True if the table that it is now has exactly the earlier rows, in the earlier columns.
+    pub(super) fn is_restored(
         &self,
         connection: &mut Connection,
         table: &TableFacts,
-    ) -> Result<Option<Tally>> {
-        let is_readable = self.key.on_delete == RefAct::Cascade || has_columns(table, &self.key);
-        let renamed = || {
-            let mut keys = table.foreign_keys.iter();
-            keys.find(|it| {
-                it.on_delete == self.key.on_delete && names::same(&it.parent, &self.key.parent)
-            })
+    ) -> Result<bool> {
+        match &self.before {
+            Some(before) if before.columns.iter().all(|it| has(&table.columns, it)) => {
+                Ok(tally(connection, table, &before.columns)? == before.tally)
+            }
+            _ => Ok(false),
+        }
+    }
+
+    /// True if the actions have only overwritten columns that are gone. A new column could be one of them, renamed.
+    pub(super) fn has_shed_changes(&self, table: &TableFacts) -> bool {
+        let Some(Before {
+            columns,
+            overwritten: Some(overwritten),
+            ..
+        }) = &self.before
+        else {
+            return false;
         };
-        let key = is_readable.then_some(&self.key).or_else(renamed);
-        key.map(|key| tally(connection, table, key)).transpose()
+        (table.columns.iter()).all(|it| has(columns, it) && !has(overwritten, it))
     }
 }
 
-/// The writes that apply the actions of a parent which has lost all its rows.
+/// Returns the folded names of the users' tables, other than `parent`, whose rows have changed behind this position.
+pub(super) fn changed_since(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    head: Seq,
+    parent: &str,
+) -> Result<BTreeSet<String>> {
+    let sql =
+        "SELECT DISTINCT table_name FROM turso_cdc WHERE change_id > ?1 AND change_type <> ?2";
+    let mut changed = BTreeSet::new();
+    connection.query(sql, &[head.to_sql().into(), COMMIT_RECORD.into()], |row| {
+        let name = row.text(0)?;
+        // A write to an FTS5 table waits in its queue.
+        changed.insert(fold(name.strip_prefix(QUEUE_PREFIX).unwrap_or(name)));
+        Ok(())
+    })?;
+    changed.retain(|it| {
+        names::is_user(it) && !names::is_auxiliary(it) && it != parent && facts.table(it).is_some()
+    });
+    Ok(changed)
+}
+
+/// True if a key with an ON DELETE action refers to this table.
+pub(super) fn has_actions(facts: &SchemaFacts, parent: &str) -> bool {
+    facts.children_of(parent).next().is_some() && acting_keys(facts, parent).next().is_some()
+}
+
+/// The writes that apply the actions of a parent which has lost all its rows, each with the name of its table.
 pub(super) fn actions(
     connection: &mut Connection,
     facts: &SchemaFacts,
     parent: &str,
-) -> Result<Vec<String>> {
+) -> Result<Vec<(String, String)>> {
     let mut writes = Vec::new();
-    for (child, key) in acting_keys(facts, parent) {
+    for Reference { child, key, .. } in acting_keys(facts, parent) {
         let (table, refers) = (quote(&child.name), refers(key));
         if !has_rows(connection, &format!("SELECT 1 FROM {table} WHERE {refers}"))? {
             continue;
         }
-        writes.push(match key.on_delete {
+        let write = match key.on_delete {
             RefAct::Cascade => format!("DELETE FROM {table} WHERE {refers}"),
             _ => {
-                let sets = with_values(connection, child, key, "=")?.join(", ");
+                let sets = assignments(connection, child, key)?.join(", ");
                 format!("UPDATE {table} SET {sets} WHERE {refers}")
             }
-        });
+        };
+        writes.push((child.name.clone(), write));
     }
     Ok(writes)
 }
@@ -105,10 +178,12 @@ pub(super) fn reached_child<'f>(
     facts: &'f SchemaFacts,
     parent: &'f str,
 ) -> Result<Option<&'f TableFacts>> {
-    for (child, key) in acting_keys(facts, parent) {
-        let rows = format!("SELECT 1 FROM {} WHERE {}", quote(&child.name), refers(key));
-        if !names::same(&child.name, parent) && has_rows(connection, &rows)? {
-            return Ok(Some(child));
+    for reference in acting_keys(facts, parent) {
+        if !names::same(&reference.child.name, parent)
+            && let Some(rows) = reference.rows_with_parent()
+            && has_rows(connection, &rows)?
+        {
+            return Ok(Some(reference.child));
         }
     }
     Ok(None)
@@ -134,33 +209,26 @@ pub(super) fn has_orphans(
     Ok(false)
 }
 
-pub(super) fn has_rows(connection: &mut Connection, query: &str) -> Result<bool> {
+fn has_rows(connection: &mut Connection, query: &str) -> Result<bool> {
     Ok(!connection
         .query_all(&format!("{query} LIMIT 1"), &[])?
         .is_empty())
 }
 
-fn acting_keys<'f>(
-    facts: &'f SchemaFacts,
-    parent: &'f str,
-) -> impl Iterator<Item = (&'f TableFacts, &'f ForeignKey)> {
-    let keys = facts.references().map(|it| (it.child, it.key));
-    keys.filter(move |(_, key)| {
-        names::same(&key.parent, parent)
-            && !matches!(key.on_delete, RefAct::NoAction | RefAct::Restrict)
+fn acting_keys<'f>(facts: &'f SchemaFacts, parent: &str) -> impl Iterator<Item = Reference<'f>> {
+    facts.references().filter(move |it| {
+        names::same(&it.key.parent, parent)
+            && !matches!(it.key.on_delete, RefAct::NoAction | RefAct::Restrict)
     })
 }
 
-fn has_columns(table: &TableFacts, key: &ForeignKey) -> bool {
-    (key.columns.iter()).all(|name| table.columns.iter().any(|it| names::same(it, name)))
+fn has(columns: &[String], name: &str) -> bool {
+    columns.iter().any(|it| names::same(it, name))
 }
 
-fn tally(connection: &mut Connection, table: &TableFacts, key: &ForeignKey) -> Result<Tally> {
-    let untouched = match key.on_delete {
-        RefAct::Cascade => "1".to_owned(),
-        _ => with_values(connection, table, key, "IS NOT")?.join(" OR "),
-    };
-    let sql = format!("SELECT * FROM {} WHERE {untouched}", quote(&table.name));
+fn tally(connection: &mut Connection, table: &TableFacts, columns: &[String]) -> Result<Tally> {
+    let columns = Vec::from_iter(columns.iter().map(|it| quote(it))).join(", ");
+    let sql = format!("SELECT {columns} FROM {}", quote(&table.name));
     let mut tally = Tally::default();
     connection.query(&sql, &[], |row| {
         let mut digest = Xxh3::new();
@@ -172,12 +240,11 @@ fn tally(connection: &mut Connection, table: &TableFacts, key: &ForeignKey) -> R
     Ok(tally)
 }
 
-/// Each column of the key, the operator, and the value that SET NULL or SET DEFAULT gives the column.
-fn with_values(
+/// Assigns each column of the key the value that SET NULL or SET DEFAULT gives it.
+fn assignments(
     connection: &mut Connection,
     table: &TableFacts,
     key: &ForeignKey,
-    operator: &str,
 ) -> Result<Vec<String>> {
     let rows = connection.schema_rows()?;
     let declared = match rows.object("table", &table.name) {
@@ -187,7 +254,7 @@ fn with_values(
     let term = |name: &String| {
         let column = declared.iter().find(|it| names::same(&it.name, name));
         let value = column.and_then(|it| it.default).unwrap_or("NULL");
-        format!("{} {operator} ({value})", quote(name))
+        format!("{} = ({value})", quote(name))
     };
     Ok(key.columns.iter().map(term).collect())
 }

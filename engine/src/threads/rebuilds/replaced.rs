@@ -1,28 +1,24 @@
-//! Tables that a transaction drops and replaces while foreign keys are on (ADR 364).
+//! Tables that a transaction drops while foreign keys are on (ADR 364).
 //!
 //! libSQL's native client loses a `PRAGMA foreign_keys = OFF` that precedes BEGIN, so its rebuild of a parent would set
 //! off the ON DELETE actions. Two rules keep the children:
 //!
-//! - After that PRAGMA inside the transaction, DROP TABLE **spares** them. If no table takes the name, COMMIT applies the
-//!   actions, as SQLite would have.
-//! - Otherwise the actions run at once, and COMMIT is refused if a rebuild has lost rows or values by them.
-
-use std::path::Path;
-
-use turso_parser::token::TokenType as T;
+//! - After that PRAGMA inside the transaction, DROP TABLE **spares** them. If no table takes the name, the actions are due
+//!   at COMMIT.
+//! - Otherwise the actions run at once.
+//!
+//! Either way, COMMIT is refused if the actions change a table that survives. A session that has asked for the cascade gets
+//! it, unless the transaction replaces the parent or rebuilds the child.
 
 use super::children::{self, Child};
-use super::{lone_drops, recent};
+use super::refusals;
 use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::ddl::{DdlEffect, fold};
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::log::logged;
-use crate::names::quote;
 use crate::schema::texts;
-use crate::statement_gate::{Kind, SchemaFacts};
-use crate::stored_text::{unquoted, words};
-use crate::threads::keys;
+use crate::statement_gate::{DdlInfo, Kind, SchemaFacts, TableFacts};
 use crate::threads::known::Known;
 
 /// What a transaction has done to whole tables.
@@ -43,16 +39,39 @@ pub(super) enum Event {
         from: String,
         to: String,
     },
-    /// Rows were copied from this table, or into it.
-    Copied(String),
-    Dropped(String, Fate),
+    /// A statement has read this table after actions had changed some table.
+    Read(String, Reader),
+    Dropped {
+        table: String,
+        fate: Fate,
+        /// Its session had asked for the actions.
+        cascades: bool,
+    },
+}
+
+/// Where the rows of a read go.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Reader {
+    Client,
+    Table,
+}
+
+/// What became of a table after actions had changed it.
+struct Sequel<'a> {
+    /// Its last name, or that of its replacement.
+    name: &'a str,
+    is_dropped: bool,
+    /// The farthest that its changed rows have got.
+    reader: Option<Reader>,
 }
 
 /// What became of the children of a dropped table.
 #[derive(Debug)]
 pub(super) enum Fate {
-    /// The actions have changed these.
-    Changed(Vec<Child>),
+    /// No action has run.
+    Untouched,
+    /// The actions, which began behind this head of the log, have changed these.
+    Changed(Seq, Vec<Child>),
     /// With the stored texts of the table and its indexes. There are none if it had orphans, which late actions could not
     /// tell from its children.
     Spared(Vec<String>),
@@ -73,81 +92,117 @@ impl History {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.events.is_empty()
+    }
+
     /// What a statement is about to do. Without `has_actions`, DROP TABLE leaves other tables alone anyway.
-    pub(super) fn events_of(
+    pub(super) fn event_of(
         &self,
         connection: &mut Connection,
         facts: &SchemaFacts,
         known: &Known,
         has_actions: bool,
-    ) -> Result<Vec<Event>> {
-        let effect = match known.kind {
-            Kind::Ddl(_) => DdlEffect::of(&known.sql)?,
-            _ if !self.events.is_empty() && known.outline.inserts() => {
-                return Ok(copied_by(&known.sql, facts));
-            }
-            _ => return Ok(Vec::new()),
-        };
+        cascades: bool,
+    ) -> Result<Option<Event>> {
+        if !matches!(known.kind, Kind::Ddl(_)) {
+            return Ok(None);
+        }
         let exists = |name: &str| facts.table(name).is_some();
-        Ok(match effect {
-            DdlEffect::CreateTable(name) if !exists(&name) => vec![Event::Created(name)],
-            DdlEffect::CreateTableAs(name) if !exists(&name) => {
-                let copied = copied_by(&known.sql, facts).into_iter();
-                copied.chain([Event::Created(name)]).collect()
+        Ok(match DdlEffect::of(&known.sql)? {
+            DdlEffect::CreateTable(name) | DdlEffect::CreateTableAs(name) if !exists(&name) => {
+                Some(Event::Created(name))
             }
-            DdlEffect::RenameTable { from, to } => vec![Event::Renamed { from, to }],
-            DdlEffect::DropTable(name) if exists(&name) => {
-                let fate = match has_actions && facts.children_of(&name).next().is_some() {
-                    false => Fate::Changed(Vec::new()),
+            DdlEffect::RenameTable { from, to } => Some(Event::Renamed { from, to }),
+            DdlEffect::DropTable(table) if exists(&table) => {
+                let fate = match has_actions && facts.children_of(&table).next().is_some() {
                     true if self.pragma.is_some() => {
-                        Fate::Spared(texts_of(connection, facts, &name)?)
+                        Fate::Spared(texts_of(connection, facts, &table)?)
                     }
-                    true => Fate::Changed(Child::all_of(connection, facts, &name)?),
+                    true if children::has_actions(facts, &table) => Fate::Changed(
+                        logged::head(connection)?,
+                        Child::all_of(connection, facts, &table)?,
+                    ),
+                    _ => Fate::Untouched,
                 };
-                vec![Event::Dropped(name, fate)]
+                Some(Event::Dropped {
+                    table,
+                    fate,
+                    cascades,
+                })
             }
-            _ => Vec::new(),
+            _ => None,
         })
     }
 
     /// True for a step of a rebuild that has asked to run without foreign keys. COMMIT checks them instead.
-    pub(super) fn exempts(&self, events: &[Event], known: &Known, facts: &SchemaFacts) -> bool {
+    pub(super) fn exempts(
+        &self,
+        event: Option<&Event>,
+        known: &Known,
+        facts: &SchemaFacts,
+    ) -> bool {
         let Some(is_on) = self.pragma else {
             return false;
         };
-        match (&known.kind, events) {
+        match (&known.kind, event) {
             (Kind::Write(info), _) => {
-                let fills_copy = !events.is_empty() && self.gives_name(0, &fold(&info.table));
-                fills_copy
-                    || self.spared().any(|(at, name, _)| {
+                let copies = known.outline.inserts() && !known.outline.named.sources.is_empty();
+                copies && self.gives_name(0, &fold(&info.table))
+                    || self.spared().any(|(at, name, ..)| {
                         facts.table(name).is_none() && !self.is_replaced(at, name)
                     })
             }
-            (_, [Event::Dropped(_, Fate::Spared(_))]) => true,
+            (_, Some(Event::Dropped { fate, .. })) => matches!(fate, Fate::Spared(_)),
             _ => !is_on && known.outline.is_legacy_rename,
         }
     }
 
-    /// The statement of these events has succeeded. `facts` are those from before it.
+    /// The statement of this event has succeeded. `facts` are those from before it.
     pub(super) fn note(
         &mut self,
         connection: &mut Connection,
         facts: &SchemaFacts,
-        events: Vec<Event>,
+        mut event: Event,
     ) -> Result<()> {
-        for mut event in events {
-            match &mut event {
-                Event::Copied(name) if self.is_copied(self.events.len(), name) => continue,
-                // A child that cannot be read counts as changed.
-                Event::Dropped(_, Fate::Changed(children)) => children.retain(|child| {
-                    let now = facts
-                        .table(&child.table)
-                        .map(|it| child.now(connection, it));
-                    !matches!(now, Some(Ok(Some(now))) if now.rows >= child.before.rows)
-                }),
-                _ => {}
+        if let Event::Dropped {
+            table,
+            fate: Fate::Changed(head, children),
+            ..
+        } = &mut event
+        {
+            let changed = children::changed_since(connection, facts, *head, table)?;
+            Child::keep_changed(children, changed);
+        }
+        self.events.push((logged::head(connection)?, event));
+        Ok(())
+    }
+
+    /// Notes the tables that a statement is about to read, because rows that actions have changed can outlive their table.
+    pub(super) fn note_reads(&mut self, connection: &mut Connection, known: &Known) -> Result<()> {
+        let sources = &known.outline.named.sources;
+        if sources.is_empty() || self.changes().next().is_none() {
+            return Ok(());
+        }
+        let reader = match known.kind {
+            Kind::Read => Reader::Client,
+            Kind::Write(_) | Kind::Ddl(DdlInfo::CreateTableAs { .. }) => Reader::Table,
+            _ => return Ok(()),
+        };
+        for table in sources {
+            // A loop of statements leaves one event for each table.
+            let mut latest = self
+                .events
+                .iter()
+                .rev()
+                .map_while(|(_, event)| match event {
+                    Event::Read(table, reader) => Some((table, *reader)),
+                    _ => None,
+                });
+            if !latest.any(|it| it == (table, reader)) {
+                let event = Event::Read(table.clone(), reader);
+                self.events.push((logged::head(connection)?, event));
             }
-            self.events.push((logged::head(connection)?, event));
         }
         Ok(())
     }
@@ -161,21 +216,27 @@ impl History {
         Ok(())
     }
 
+    /// Fails if any are due for which the session has not asked.
     pub(super) fn late_actions(
         &self,
         connection: &mut Connection,
         facts: &SchemaFacts,
     ) -> Result<LateActions> {
         let mut late = LateActions::default();
-        for (at, name, texts) in self.spared() {
-            if !texts.is_empty()
-                && !self.is_replaced(at, name)
-                && facts.children_of(name).next().is_some()
+        for (at, name, texts, cascades) in self.spared() {
+            if texts.is_empty()
+                || self.is_replaced(at, name)
+                || facts.children_of(name).next().is_none()
             {
-                late.writes
-                    .extend(children::actions(connection, facts, name)?);
-                late.parents.push((name.to_owned(), texts.to_vec()));
+                continue;
             }
+            for (child, write) in children::actions(connection, facts, name)? {
+                if !cascades {
+                    return Err(refusals::unasked(name, &child));
+                }
+                late.writes.push(write);
+            }
+            late.parents.push((name.to_owned(), texts.to_vec()));
         }
         Ok(late)
     }
@@ -184,97 +245,99 @@ impl History {
     /// name, as in SQLite without foreign keys.
     pub(super) fn was_set_aside(&self, table: &str) -> bool {
         self.spared()
-            .any(|(at, name, _)| name == table && self.is_set_aside(at, name))
+            .any(|(at, name, ..)| name == table && self.is_set_aside(at, name))
     }
 
     fn is_set_aside(&self, dropped: usize, table: &str) -> bool {
         self.is_replaced(dropped, table) && !self.gives_name(dropped, table)
     }
 
-    /// Fails if a rebuild has lost rows or values to the actions of a dropped table.
-    pub(super) fn check(
-        &self,
-        connection: &mut Connection,
-        facts: &SchemaFacts,
-        database: &Path,
-    ) -> Result<()> {
-        for (at, parent, _) in self.spared() {
-            if !self.is_replaced(at, parent) {
-                lone_drops::check_recent(connection, facts, database, parent)?;
-            }
-        }
-        for (at, event) in self.since(0).enumerate() {
-            let Event::Dropped(parent, Fate::Changed(children)) = event else {
-                continue;
+    /// Fails if the actions of a dropped table have changed one that survives, unless they may.
+    pub(super) fn check(&self, connection: &mut Connection, facts: &SchemaFacts) -> Result<()> {
+        for (at, parent, child, cascades) in self.changes() {
+            let sequel = self.follow(at, &child.table);
+            let table = (facts.table(sequel.name)).or_else(|| facts.table(&child.table));
+            // A table that is dropped survives in a copy. The client can only have made one if the name is in use again.
+            let survives = match sequel.reader {
+                _ if !sequel.is_dropped => true,
+                Some(Reader::Table) => true,
+                Some(Reader::Client) => table.is_some(),
+                None => false,
             };
-            // The other steps of the rebuild may lie outside this transaction.
-            let is_own = |name: &str| self.gives_name(0, name) && self.is_copied(at, parent);
-            let has_copy = recent::copy_of(database, facts, parent, is_own).is_some();
-            if children.is_empty() || !has_copy && self.is_reset(connection, facts, at, parent)? {
+            let is_rebuild = self.is_replaced(at, parent) || sequel.is_dropped && table.is_some();
+            if !survives || cascades && !is_rebuild {
                 continue;
             }
-            for child in children {
-                let (name, dropped) = self.follow(at, &child.table);
-                let names = [name, child.table.as_str()];
-                let is_rebuild = match dropped {
-                    Some(dropped) => names.iter().any(|it| self.is_copied(dropped, it)),
-                    None => has_copy || self.is_replaced(at, parent),
-                };
-                let table = names.into_iter().find_map(|it| facts.table(it));
-                let Some(table) = table.filter(|_| is_rebuild) else {
+            if let Some(table) = table {
+                let is_uncopied = sequel.is_dropped || sequel.reader != Some(Reader::Table);
+                if is_uncopied && child.has_shed_changes(table)
+                    || self.is_restored(connection, at, child, table)?
+                {
                     continue;
-                };
-                // A migration may save the children, and put them back in another form.
-                let was_saved = self.is_copied(at, &child.table);
-                let is_kept = child.now(connection, table)?.is_none_or(|now| {
-                    now == child.before || was_saved && now.rows >= child.before.rows
-                });
-                if !is_kept {
-                    return Err(loss(parent, &table.name, self.is_set_aside(at, parent)));
                 }
             }
+            let name = table.map_or(&child.table, |it| &it.name);
+            return Err(match is_rebuild {
+                true => refusals::rebuild(parent, name, self.is_set_aside(at, parent)),
+                false => refusals::unasked(parent, name),
+            });
         }
         Ok(())
     }
 
-    /// True for a table that was dropped without a copy, and created again without rows. That is no rebuild.
-    fn is_reset(
+    /// True if a migration has put back the rows that a table had before this DROP TABLE, or before an earlier one.
+    fn is_restored(
         &self,
         connection: &mut Connection,
-        facts: &SchemaFacts,
         dropped: usize,
-        table: &str,
+        child: &Child,
+        table: &TableFacts,
     ) -> Result<bool> {
-        let is_created = self
-            .since(dropped)
-            .any(|event| matches!(event, Event::Created(name) if name == table));
-        if !is_created || self.is_copied(dropped, table) || facts.table(table).is_none() {
-            return Ok(false);
+        for (at, _, earlier, _) in self.changes() {
+            if at <= dropped
+                && earlier.table == child.table
+                && earlier.is_restored(connection, table)?
+            {
+                return Ok(true);
+            }
         }
-        Ok(!children::has_rows(
-            connection,
-            &format!("SELECT 1 FROM {}", quote(table)),
-        )?)
+        Ok(false)
     }
 
     fn since(&self, at: usize) -> impl Iterator<Item = &Event> {
         self.events[at..].iter().map(|(_, event)| event)
     }
 
-    fn spared(&self) -> impl Iterator<Item = (usize, &str, &[String])> {
+    /// Each DROP TABLE with its place, its table, its fate, and whether its session had asked for the actions.
+    fn drops(&self) -> impl Iterator<Item = (usize, &str, &Fate, bool)> {
         self.since(0)
             .enumerate()
             .filter_map(|(at, event)| match event {
-                Event::Dropped(name, Fate::Spared(texts)) => {
-                    Some((at, name.as_str(), texts.as_slice()))
-                }
+                Event::Dropped {
+                    table,
+                    fate,
+                    cascades,
+                } => Some((at, table.as_str(), fate, *cascades)),
                 _ => None,
             })
     }
 
-    fn is_copied(&self, before: usize, table: &str) -> bool {
-        (self.since(0).take(before))
-            .any(|event| matches!(event, Event::Copied(name) if name == table))
+    fn spared(&self) -> impl Iterator<Item = (usize, &str, &[String], bool)> {
+        self.drops()
+            .filter_map(|(at, table, fate, cascades)| match fate {
+                Fate::Spared(texts) => Some((at, table, texts.as_slice(), cascades)),
+                _ => None,
+            })
+    }
+
+    fn changes(&self) -> impl Iterator<Item = (usize, &str, &Child, bool)> {
+        self.drops().flat_map(|(at, table, fate, cascades)| {
+            let children = match fate {
+                Fate::Changed(_, children) => children.as_slice(),
+                _ => &[],
+            };
+            children.iter().map(move |it| (at, table, it, cascades))
+        })
     }
 
     fn gives_name(&self, since: usize, name: &str) -> bool {
@@ -301,32 +364,24 @@ impl History {
         self.gives_name(dropped, table)
     }
 
-    /// The last name of a table or of its replacement, and the event that has dropped it on the way.
-    fn follow<'a>(&'a self, since: usize, table: &'a str) -> (&'a str, Option<usize>) {
-        let (mut name, mut dropped) = (table, None);
-        for (at, event) in self.since(0).enumerate().skip(since) {
+    fn follow<'a>(&'a self, since: usize, table: &'a str) -> Sequel<'a> {
+        let mut sequel = Sequel {
+            name: table,
+            is_dropped: false,
+            reader: None,
+        };
+        for event in self.since(since) {
             match event {
-                Event::Renamed { from, to } if from == name => name = to.as_str(),
-                Event::Dropped(gone, _) if gone == name => dropped = dropped.or(Some(at)),
+                Event::Renamed { from, to } if from == sequel.name => sequel.name = to,
+                Event::Dropped { table, .. } if table == sequel.name => sequel.is_dropped = true,
+                Event::Read(table, reader) if table == sequel.name && !sequel.is_dropped => {
+                    sequel.reader = sequel.reader.max(Some(*reader));
+                }
                 _ => {}
             }
         }
-        (name, dropped)
+        sequel
     }
-}
-
-/// The tables that an INSERT or a CREATE TABLE AS names, if it has a FROM clause.
-fn copied_by(sql: &str, facts: &SchemaFacts) -> Vec<Event> {
-    if !words(sql).any(|(kind, _)| kind == T::TK_FROM) {
-        return Vec::new();
-    }
-    let pairs = words(sql).zip(words(sql).skip(1));
-    pairs
-        .filter(|(first, _)| matches!(first.0, T::TK_FROM | T::TK_JOIN | T::TK_INTO | T::TK_DOT))
-        .map(|(_, (_, place))| fold(&unquoted(&sql[place])))
-        .filter(|name| facts.table(name).is_some())
-        .map(Event::Copied)
-        .collect()
 }
 
 /// See [`Fate::Spared`].
@@ -338,22 +393,4 @@ fn texts_of(connection: &mut Connection, facts: &SchemaFacts, table: &str) -> Re
     objects.retain(|it| it.kind == "table" || it.sql.starts_with("CREATE UNIQUE"));
     objects.sort_by_key(|it| it.kind != "table");
     Ok(objects.into_iter().map(|it| it.sql).collect())
-}
-
-fn loss(parent: &str, child: &str, is_set_aside: bool) -> Error {
-    let order = match is_set_aside {
-        true => {
-            ". Rename the new table instead of the old one, because foreign keys follow a rename"
-        }
-        false => "",
-    };
-    Error::Sql {
-        code: keys::VIOLATION,
-        message: format!(
-            "this rebuild would lose data: foreign keys are on, so DROP TABLE {parent} has \
-             deleted or changed rows of {child}. Run it again with PRAGMA foreign_keys = OFF as the first \
-             statement inside the transaction or the migration{order}. If the loss is intended, delete the rows of \
-             {parent} before dropping it"
-        ),
-    }
 }

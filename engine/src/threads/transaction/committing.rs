@@ -11,7 +11,7 @@ use crate::result::{Params, ResultSet};
 use crate::store::set_foreign_keys;
 use crate::threads::commit::CommitFailure;
 use crate::threads::keys;
-use crate::threads::rebuilds::{LateActions, recent};
+use crate::threads::rebuilds::LateActions;
 use crate::threads::step::Request;
 
 impl Transaction<'_> {
@@ -37,7 +37,7 @@ impl Transaction<'_> {
     fn settle_children(&mut self, step: &Request, time_left: Duration) -> Result<()> {
         let facts = self.facts()?;
         let rebuild = &self.state.rebuild;
-        rebuild.check_children(&mut self.connection, &facts, self.shared.store.dir())?;
+        rebuild.check_children(&mut self.connection, &facts)?;
         let late = rebuild.late_actions(&mut self.connection, &facts)?;
         match late.writes.is_empty() {
             true => Ok(()),
@@ -47,9 +47,6 @@ impl Transaction<'_> {
 
     fn check_and_commit(&mut self) -> Result<ResultSet> {
         self.check_rebuild()?;
-        if let Some(asked) = self.state.rebuild.off_since.filter(|_| self.is_writing()) {
-            recent::note_ended_pragma(self.shared.store.dir(), asked);
-        }
         let Some(writing) = self.state.writing.take() else {
             self.state.pending = false;
             if self.stands() {

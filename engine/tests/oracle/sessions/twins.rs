@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ffi};
+use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::{LEGACY_ALTER_TABLE, SessionValues};
 use tidegate_engine::store::Synchronous;
 use tidegate_engine::testing::{Copies, patient_options};
@@ -86,10 +87,19 @@ impl Twins {
             sqlite.execute_batch(settings).expect("settings");
             sqlite
         };
+        // As SQLite's connections have, each has asked for foreign keys.
+        let session = || {
+            let mut session = engine.session();
+            session.restore(SessionState {
+                drops_cascade: true,
+                ..session.state()
+            });
+            session
+        };
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         Self {
             runtime: runtime.enable_all().build().expect("a runtime"),
-            sessions: [engine.session(), engine.session()],
+            sessions: [session(), session()],
             sqlite: [connect(), connect()],
             is_generated: false,
             copies: Copies::of(engine.store(), dir.path()).expect("copies"),
