@@ -1,9 +1,20 @@
-//! Whether a word in double quotes that names no column is a string, as in SQLite, or an error, as in libSQL (ADR 417).
+//! Whether a word in double quotes that names no column is an error, as in libSQL, or a string, as in SQLite (ADR 417).
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering::Relaxed};
 
-static IS_STRICT: AtomicBool = AtomicBool::new(false);
+static IS_STRICT: AtomicBool = AtomicBool::new(true);
 static STATEMENTS: AtomicU64 = AtomicU64::new(0);
+
+/// What holds for one statement of a client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rule {
+    /// Such a word is an error.
+    Strict,
+    /// It is a string only in the definition of a table, an index, a view or a trigger, as a dump needs it.
+    StrictOutsideDefinitions,
+    /// It is a string.
+    Lenient,
+}
 
 /// The choice of one database. By default it follows the node.
 #[derive(Debug, Default)]
@@ -31,9 +42,15 @@ pub(crate) fn count_statement() {
     STATEMENTS.fetch_add(1, Relaxed);
 }
 
-pub(crate) fn is_strict(own: Option<&Strictness>) -> bool {
-    match own.map_or(0, |it| it.0.load(Relaxed)) {
+/// Returns the rule of a database, in a transaction that may have exempted its definitions.
+pub(crate) fn rule(own: Option<&Strictness>, has_strict_definitions: bool) -> Rule {
+    let is_strict = match own.map_or(0, |it| it.0.load(Relaxed)) {
         0 => IS_STRICT.load(Relaxed),
         own => own == 2,
+    };
+    match (is_strict, has_strict_definitions) {
+        (true, true) => Rule::Strict,
+        (true, false) => Rule::StrictOutsideDefinitions,
+        (false, _) => Rule::Lenient,
     }
 }

@@ -8,8 +8,8 @@ use crate::change::Seq;
 use crate::statement_gate::{Inspected, Kind, Verb};
 use crate::value::Value;
 
-/// Values for a statement's parameters. A parameter without a value is NULL, as in SQLite;
-/// a value without a parameter is an error.
+/// Values for a statement's parameters. A parameter without a value is an error, and so is
+/// a value without a parameter.
 #[derive(Debug, Clone, Default)]
 pub struct Params {
     /// Values for `?` and `?NNN`, in order.

@@ -93,6 +93,8 @@ pub struct Session {
     rows_scanned: u64,
     /// The open transaction has changed something.
     has_written: bool,
+    /// The value of `PRAGMA tidegate_strict_definitions` in the open transaction.
+    has_strict_definitions: bool,
     inspection: Weak<Inspection>,
 }
 
@@ -154,6 +156,7 @@ impl Session {
             remarks: Arc::default(),
             rows_scanned: 0,
             has_written: false,
+            has_strict_definitions: true,
             inspection: Weak::new(),
             locks: SessionLocks::new(),
         }
@@ -440,6 +443,10 @@ impl Session {
             if key.is_some() {
                 return out_of_scope();
             }
+            if let Some(on) = statement_gate::strict_definitions(sql) {
+                self.has_strict_definitions = on;
+                return (Asked::Transaction, Ok(ResultSet::default()));
+            }
             if self.ending.may_change()
                 && let Ok(kind) = self.classify(sql)
             {
@@ -561,7 +568,8 @@ impl Session {
         (cancel.drops_cascade).store(self.drops_cascade, Ordering::Relaxed);
         if !cancel.is_translated && !self.is_internal {
             let own = self.shared().tenant.as_ref().map(|it| it.quotes());
-            cancel.strict_quotes.get_or_init(|| quotes::is_strict(own));
+            let has_strict_definitions = self.has_strict_definitions || self.transaction.is_none();
+            (cancel.quotes).get_or_init(|| quotes::rule(own, has_strict_definitions));
         }
         cancel
     }

@@ -40,6 +40,8 @@ pub(crate) mod outlet;
 mod passing;
 mod plans;
 pub(crate) mod queue;
+mod quoted_definitions;
+mod quoted_strings;
 pub(crate) mod read_queue;
 pub(crate) mod reader;
 pub(crate) mod rebuilds;

@@ -35,6 +35,7 @@ mod tracking;
 mod transactions;
 mod whole;
 
+pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::is_of_takeover;
 #[doc(hidden)]

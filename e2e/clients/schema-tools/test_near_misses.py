@@ -65,16 +65,16 @@ class Names(PairTest):
         )
 
     def test_an_unknown_name_in_double_quotes_is_refused_or_counted(self):
-        tables = [*COUNTERS, TRIGGER.format('"hits"'), "CREATE TABLE o (a, b UNIQUE)"]
+        tables = [*COUNTERS, "CREATE TABLE o (a, b UNIQUE)"]
         strict, lenient, node = (
             self.create(*tables),
             self.create(*tables),
             self.nodes[0],
         )
-        db(node, "set", strict, "--strict-quotes", "on")
+        db(node, "set", lenient, "--strict-quotes", "off")
         for sql in [
             *(UPSERT + place.format('"hits"') for place in PLACES),
-            FIRE,
+            TRIGGER.format('"hits"'),
             'ALTER TABLE o ALTER COLUMN a TO a CHECK ("hits" > 0)',
             'ALTER TABLE o ALTER COLUMN b TO b UNIQUE CHECK ("hits" > 0)',
         ]:
@@ -86,7 +86,6 @@ class Names(PairTest):
 
     def test_valid_upserts_give_the_rows_of_sqlite(self):
         name, node = self.create(*COUNTERS), self.nodes[0]
-        db(node, "set", name, "--strict-quotes", "on")
         values = [
             "rowid + OID + _rowid_",
             "true - false",
@@ -186,7 +185,7 @@ const add = (eur, id) => db.prepare("UPDATE acct SET eur = eur + ? WHERE id = ?"
 const transfer = db.transaction((step) => { add(-30, 1); db.exec("SAVEPOINT x"); step(); add(30, 2); });
 try { STEPS } catch (error) { console.log(error.message); }
 """
-BETWEEN = ["SAVEPOINT y", "ROLLBACK TO x", "RELEASE x"]
+BETWEEN = ["SAVEPOINT y", "ROLLBACK TO x", "RELEASE x", "SELECT 1", "PRAGMA user_version"]
 
 
 class Closes(PairTest):
@@ -203,7 +202,7 @@ class Closes(PairTest):
             self.nodes[0], name, BALANCES
         )
 
-    def test_no_savepoint_prepared_before_begin_commits_half_a_transfer(self):
+    def test_no_statement_prepared_before_begin_commits_half_a_transfer(self):
         for node, sql in itertools.product(self.nodes, BETWEEN):
             with self.subTest(sql, node=node.name):
                 told, balances = self.outcome(
@@ -219,13 +218,39 @@ class Closes(PairTest):
         ]:
             self.assertEqual(self.outcome(self.nodes[0], steps), ("", [(70,), (130,)]))
 
+    def test_a_query_before_the_first_write_does_not_leave_that_write_alone(self):
+        steps = "const it = db.prepare('SELECT 1'); db.transaction(() => { it.run(); add(-30, 1); throw Error(); })();"
+        for node in self.nodes:
+            told, balances = self.outcome(node, steps)
+            self.assertEqual(balances, [(100,), (100,)])
+            self.assertIn("prepare it inside the transaction", told)
+
     def test_the_native_client_begins_no_transaction_with_a_savepoint(self):
-        told, balances = self.outcome(
-            self.nodes[0],
-            "db.exec('SAVEPOINT x'); add(-30, 1); db.exec('ROLLBACK TO x');",
-        )
-        self.assertEqual(balances, [(70,), (100,)])
-        self.assertIn("no such savepoint", told)
+        for node, (begin, advice) in itertools.product(
+            self.nodes,
+            [
+                ("db.exec('SAVEPOINT x')", "send BEGIN before"),
+                ("db.prepare('SAVEPOINT x').run()", "send BEGIN before"),
+                ("db.exec('SAVEPOINT x; SAVEPOINT y; DELETE FROM acct; RELEASE y')", "send BEGIN before"),
+                ("db.prepare('SAVEPOINT x').get(); db.exec('SELECT 1; SELECT 2')", "could never commit"),
+            ],
+        ):
+            with self.subTest(begin, node=node.name):
+                told, balances = self.outcome(node, f"{begin}; add(-30, 1); db.exec('ROLLBACK TO x');")
+                self.assertEqual(balances, [(100,), (100,)])
+                self.assertIn(advice, told)
+
+    def test_a_script_that_releases_its_own_savepoint_commits(self):
+        steps = "db.exec('SAVEPOINT x; UPDATE acct SET eur = 1; SAVEPOINT x; RELEASE x; RELEASE x');"
+        self.assertEqual(self.outcome(self.nodes[1], steps), ("", [(1,), (1,)]))
+
+    def test_a_lone_begin_of_the_http_client_is_refused(self):
+        steps = """const { createClient } = await import("@libsql/client");
+            const client = createClient({ url: process.argv[1] + "/" });
+            for (const sql of ["BEGIN", "DELETE FROM acct", "ROLLBACK"]) await client.execute(sql);"""
+        told, balances = self.outcome(self.nodes[1], steps)
+        self.assertEqual(balances, [(100,), (100,)])
+        self.assertIn("use `transaction()`", told)
 
     def test_the_outermost_release_commits_and_closes(self):
         for node in self.nodes:

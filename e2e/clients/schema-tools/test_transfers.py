@@ -40,8 +40,7 @@ class Transfers(PairTest):
                 ([CLOSE], 100),
                 ([execute(WRITE), CLOSE], 100),
                 ([batch(WRITE), CLOSE], 100),
-                ([batch(WRITE, WRITE), ASK, CLOSE], 100),
-                ([batch("WITH one AS (SELECT 1) SELECT * FROM one"), ASK, CLOSE], 100),
+                ([batch(WRITE, "ROLLBACK"), ASK, CLOSE], 100),
                 ([batch("ROLLBACK"), ASK, CLOSE], 100),
                 ([batch("COMMIT"), ASK, CLOSE], 0),
             ]:

@@ -35,8 +35,8 @@ statement (EXPLAIN shows how) or rejects it.
 - A number in JSON becomes the nearest real. For rare numbers, such as `2.06996666666667e204`, SQLite is off by one bit.
   Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter. Likewise, a real
   in JSON has the nearest 15 digits, where SQLite can be off in the last one.
-- A word in double quotes that names no column is a string, as in SQLite. libSQL reports an error, and so does
-  [`sql.strict_quotes`](clients.md#strict-quotes).
+- A word in double quotes that names no column is an [error](clients.md#strict-quotes), as in libSQL, and not a string.
+- A parameter without a value is an error, as in Hrana's specification, and not NULL.
 - The name of a result column without AS is SQLite's but in rare cases: a string in double quotes, TRUE in a subquery, a
   comment at the end of RETURNING, and `rowid` beside a window function. If a query writes a column in another letter case
   than its table does, the result can have either spelling. A compound with a subquery in its LIMIT numbers columns of

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tidegate_e2e::client::Client;
 
-use super::{LIMIT, create, eventually, lone, number, run};
+use super::{LIMIT, create, eventually, lone, number};
 
 /// On a new connection, which stays open while its client is kept. So does the stream.
 async fn ask(to: &Client, sql: &str) -> Result<(reqwest::Client, String)> {
@@ -63,7 +63,8 @@ async fn transactions_end_where_the_memory_for_page_caches_does() -> Result<()> 
             .to_string();
     }
     ensure!(last.contains("page cache"), "{last}");
-    run(&b, "BEGIN IMMEDIATE").await.map(drop)
+    b.stream().execute("BEGIN IMMEDIATE", &[]).await.rows()?;
+    Ok(())
 }
 
 #[tokio::test]

@@ -77,6 +77,7 @@ mod parameters;
 mod parsing;
 mod place;
 mod pragmas;
+mod quoted_words;
 mod reach;
 mod readings;
 mod reentered_triggers;
@@ -133,6 +134,7 @@ pub use new_forms::unsupported_by;
 pub use outline::{Count, Outline, Verb};
 pub use parameters::Parameters;
 pub use pragmas::is_on;
+pub use quoted_words::{QuotedWords, Quoting, strict_definitions};
 pub use reach::{can_reach, has_actions_under_ignore, may_fire_triggers, replaced_by_triggers};
 pub use reference::reference;
 #[doc(hidden)]
@@ -212,7 +214,7 @@ pub fn inspect_with_outline(
     if matches!(inspected.kind, Kind::Ddl(_)) && sql.contains('"') {
         let (mut declared, _) = parse_piece(&piece)?;
         let declared = rewrite::statement_of(&mut declared);
-        outline.named.known_string = texts::first(declared, piece.text, facts)?;
+        outline.named.defined_string = texts::first(declared, piece.text, facts)?;
     }
     if inspected.uses_session_values && outline.inserts() && !facts.searches.is_empty() {
         outline.is_for_one_row =

@@ -1,7 +1,5 @@
 //! What the schema's facts hold about the expressions of a trigger, a table or an index.
 
-use std::collections::BTreeSet;
-
 use turso_parser::ast::{Expr, Name};
 
 use super::buffers::Buffers;
@@ -9,7 +7,6 @@ use super::buffers::Buffers;
 /// What the text of a trigger means for the statements that fire it.
 #[derive(Debug, Clone)]
 pub(super) struct TriggerBody {
-    pub mentions: Mentions,
     /// The unqualified names in its DO UPDATE clauses, each after the name of its table.
     pub upsert_names: Vec<(Name, Name)>,
     /// Without the views that it reads.
@@ -28,17 +25,6 @@ pub(super) struct TriggerBody {
     pub depends_on_case: bool,
     /// It has an expression that the engine gets wrong for rare values, or beside an index on JSON.
     pub has_rare_form: bool,
-}
-
-/// The folded names in one text.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Mentions {
-    /// Tables, views and WITH tables.
-    pub sources: BTreeSet<String>,
-    /// Unqualified words in double quotes that stand for values.
-    pub quoted: BTreeSet<String>,
-    /// One source is a subquery or a function.
-    pub has_other_source: bool,
 }
 
 /// The guards of an index, or the need for them in a table's definition.

@@ -106,8 +106,14 @@ impl Outline {
             verb,
             ..Self::default()
         };
-        let Cmd::Stmt(statement) = command else {
-            return plain(Verb::Explain);
+        let statement = match command {
+            Cmd::Stmt(statement) => statement,
+            Cmd::Explain(stmt) | Cmd::ExplainQueryPlan { stmt, .. } => {
+                return Self {
+                    named: Named::by(stmt, &[], facts),
+                    ..plain(Verb::Explain)
+                };
+            }
         };
         let Some(write) = Command::of(statement) else {
             return Self {

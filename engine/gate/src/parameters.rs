@@ -4,7 +4,8 @@
 //! expressions. So a rewritten statement has only the form `?N`, and values are bound by a table that is made from the
 //! client's text.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 
 use turso_parser::ast::{Expr, Stmt};
 
@@ -22,6 +23,8 @@ pub struct Parameters {
     numbers: HashMap<String, usize>,
     /// The first name that each number was written with.
     names: HashMap<usize, String>,
+    /// The numbers that a `?N` has skipped. A later `?N` may use some.
+    skipped: Vec<Range<usize>>,
 }
 
 impl Parameters {
@@ -52,6 +55,30 @@ impl Parameters {
         (1..=self.count).map(name).collect()
     }
 
+    /// Returns the first parameter that gets no value from so many positional values and these named ones. A number
+    /// that the text skips needs none.
+    pub fn first_without_value<'n>(
+        &self,
+        positional: usize,
+        named: impl Iterator<Item = &'n str>,
+    ) -> Option<String> {
+        if positional >= self.count {
+            return None;
+        }
+        let given: HashSet<usize> = named.filter_map(|name| self.number(name)).collect();
+        // The ranges ascend.
+        let is_skipped = |number: &usize| {
+            let at = self.skipped.partition_point(|it| it.end <= *number);
+            self.skipped.get(at).is_some_and(|it| it.contains(number))
+        };
+        (positional + 1..=self.count)
+            .filter(|number| !given.contains(number))
+            .find_map(|number| match self.names.get(&number) {
+                Some(name) => Some(name.clone()),
+                None => (!is_skipped(&number)).then(|| format!("?{number}")),
+            })
+    }
+
     /// True when one is neither `?` nor `?N`.
     pub fn any_named(&self) -> bool {
         self.numbers.keys().any(|name| !name.starts_with('?'))
@@ -65,6 +92,9 @@ impl Parameters {
             None if self.numbers.contains_key(token) => return,
             None => self.count.saturating_add(1),
         };
+        if number > self.count.saturating_add(1) {
+            self.skipped.push(self.count + 1..number);
+        }
         self.count = self.count.max(number);
         self.names.entry(number).or_insert_with(|| {
             self.numbers.insert(token.to_owned(), number);

@@ -3,7 +3,7 @@
 use turso_parser::ast::*;
 
 use super::buffers::Buffers;
-use super::object_traits::{Mentions, TriggerBody};
+use super::object_traits::TriggerBody;
 use super::upsert_names;
 use super::walk::{self, Reach};
 use super::workarounds::{exact_like, indexed_json, rare_forms};
@@ -21,7 +21,6 @@ impl TriggerBody {
             .skip_while(|c| matches!(c, TriggerCmd::Select(_)));
         let skips = |expr: &Expr| matches!(expr, Expr::Raise(ResolveType::Ignore, _));
         Self {
-            mentions: Mentions::of(trigger),
             upsert_names: upsert_names::of(trigger),
             skips: walk::any(trigger, Reach::Subqueries, skips),
             skips_late: from_first_write.any(|c| walk::any(c, Reach::Subqueries, skips)),

@@ -135,7 +135,7 @@ pub(crate) fn quoted_string(activity: &Activity, sql: &str) {
         token = client.token.as_deref(),
         shape = text.as_str(),
         suppressed = (suppressed > 0).then_some(suppressed),
-        "a word in double quotes names no column, and was taken as a string; sql.strict_quotes makes that an error"
+        "a word in double quotes names no column, and was taken as a string; write strings in single quotes, so that sql.strict_quotes can be on"
     );
 }
 

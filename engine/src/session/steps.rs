@@ -66,6 +66,7 @@ impl Session {
             activity.note_transaction(Box::new(opened.handle()));
         }
         self.transaction = Some(opened);
+        self.has_strict_definitions = true;
         match is_concurrent {
             true => Ok(ResultSet::default()),
             false => self.step(sql, Params::default(), false).await,

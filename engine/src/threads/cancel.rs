@@ -54,8 +54,8 @@ pub(crate) struct Cancel {
     /// A MySQL listener has translated it, here or on a replica.
     pub(crate) is_translated: bool,
     pub(crate) remarks: OnceLock<Arc<Remarks>>,
-    /// Whether a string in double quotes is an error. Nothing is checked or counted while this is unset.
-    pub(crate) strict_quotes: OnceLock<bool>,
+    /// The rule for strings in double quotes. It is set only for a statement that a client has written in SQLite's dialect.
+    pub(crate) quotes: OnceLock<crate::quotes::Rule>,
 }
 
 /// What the thread that runs a statement tells the session beside the answer.
@@ -114,7 +114,7 @@ impl Cancel {
             deadline,
             is_translated,
             remarks: OnceLock::new(),
-            strict_quotes: OnceLock::new(),
+            quotes: OnceLock::new(),
         }
     }
 

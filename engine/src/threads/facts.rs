@@ -20,10 +20,11 @@ use crate::log::meta;
 use crate::opaque::Opaque;
 use crate::protocol::Protocol;
 use crate::statement_gate::alike::Alike;
-use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
+use crate::statement_gate::{self, Limits, Objection, Quoting, SchemaFacts};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
 use crate::threads::plans::Plans;
+use crate::threads::quoted_strings::OwnWords;
 
 /// Statements remembered. When full, the memory starts anew: rare, and cheaper than order.
 const REMEMBERED_MAX: usize = 2_048;
@@ -140,6 +141,11 @@ impl Facts {
     /// Returns the place for the plans of a statement under this schema.
     pub(super) fn plans(&self, hints: Vec<Hint>) -> Plans {
         Plans::new(&self.facts, hints)
+    }
+
+    /// Returns the place for what is learned of a statement's words in double quotes under this schema.
+    pub(super) fn own_words(&self, sql: &str, quoting: Quoting) -> Option<OwnWords> {
+        OwnWords::new(sql, quoting, &self.facts)
     }
 
     /// What in the schema would not replicate.

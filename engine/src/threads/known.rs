@@ -15,6 +15,7 @@ use crate::threads::access::{Access, ReservingInsert};
 use crate::threads::facts::Facts;
 use crate::threads::named::Naming;
 use crate::threads::plans::Plans;
+use crate::threads::quoted_strings::OwnWords;
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
 /// away), so it is few at first, and more each time that the next try is slow as well.
@@ -49,8 +50,8 @@ pub(crate) struct Known {
     pub(super) foreign_keys: Option<bool>,
     /// Whether a warning is an error, if its text asks for a [report](crate::mysql_report).
     pub(super) is_strict: Option<bool>,
-    /// The column that it lacks if double quotes make only names.
-    pub(super) missing_column: OnceLock<Option<String>>,
+    /// Its words in double quotes that stand for values, if it has any.
+    pub(super) own_words: Option<OwnWords>,
     /// It is `None` for a statement that reads no table.
     pub(super) plans: Option<Plans>,
     /// What its tree says.
@@ -96,7 +97,7 @@ impl Known {
             keyed: OnceLock::new(),
             emptied: OnceLock::new(),
             naming: OnceLock::new(),
-            missing_column: OnceLock::new(),
+            own_words: None,
             plans: None,
             foreign_keys: None,
             is_strict: None,
@@ -114,6 +115,7 @@ impl Known {
     ) -> Self {
         Self {
             plans: outline.has_choices.then(|| facts.plans(Hint::all_in(sql))),
+            own_words: facts.own_words(sql, outline.named.quoting),
             outline,
             foreign_keys: foreign_keys_of(sql),
             is_strict: request_of(sql),

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::activity::{KILLED, TIME_LIMIT, slow_log};
+use crate::activity::{KILLED, TIME_LIMIT};
 use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
 use crate::functions::report::Report;
@@ -15,14 +15,14 @@ use crate::functions::rules::{self, writing_anew};
 use crate::functions::stored;
 use crate::memory::Reservation;
 use crate::mysql_report;
-use crate::quotes;
 use crate::result::{Params, ResultSet};
-use crate::statement_gate::{DdlInfo, KeyedWrite, Kind, SessionValues, Verb};
+use crate::statement_gate::{KeyedWrite, Kind, SessionValues, Verb};
 use crate::streaming::NO_RESULT_MEMORY;
 use crate::supervision::{stop_at, supervise};
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::known::Known;
 use crate::threads::plans::{Plans, Text};
+use crate::threads::quoted_strings;
 use crate::threads::rows::Rows;
 use crate::value::Value;
 
@@ -99,6 +99,26 @@ impl Statement {
         (named.map(|it| &it.1)).or(self.params.positional.get(number - 1))
     }
 
+    /// Fails if a client has given no value for a parameter. The engine would take NULL.
+    pub(super) fn check_parameters(&self) -> Result<()> {
+        let is_checked =
+            self.cancel.quotes.get().is_some() && self.inspected.outline.verb != Verb::Explain;
+        let written = self.inspected.parameters.as_ref().filter(|_| is_checked);
+        let Params { positional, named } = &self.params;
+        let names = named.iter().map(|(name, _)| name.as_str());
+        match written.and_then(|it| it.first_without_value(positional.len(), names)) {
+            Some(name) => Err(Error::Sql {
+                code: "SQLITE_RANGE",
+                message: format!(
+                    "no value for parameter {name}: the request has {} positional and {} named values; pass null for NULL",
+                    positional.len(),
+                    named.len()
+                ),
+            }),
+            None => Ok(()),
+        }
+    }
+
     /// Bytes it occupies while it waits.
     pub(crate) fn size_bytes(&self) -> usize {
         self.sql().len() + self.params.size_bytes()
@@ -133,6 +153,7 @@ pub(super) fn supervised(
     time_max: Duration,
     work: impl FnOnce(&mut Connection) -> Result<ResultSet>,
 ) -> Result<ResultSet> {
+    statement.check_parameters()?;
     if !statement.cancel.start(connection.interrupt_handle()) {
         let stopped = statement.cancel.finish();
         statement.cancel.note_interrupted(stopped);
@@ -151,7 +172,9 @@ pub(super) fn supervised(
         rules::set_translated(statement.cancel.is_translated);
         let (result, report) = Report::of(statement.inspected.is_strict, || {
             with_stored_functions(statement, || {
-                writing_anew(is_anew, || minding_quotes(connection, statement, work))
+                writing_anew(is_anew, || {
+                    quoted_strings::around(connection, statement, work)
+                })
             })
         });
         rules::set_translated(false);
@@ -169,62 +192,6 @@ pub(super) fn supervised(
         }
         explain(error, stopped, time_max, started.elapsed())
     })
-}
-
-/// Lets `work` run a statement, which is refused or counted if it takes a word in double [`quotes`] as a string.
-/// It is always refused if the engine would take another name as one.
-pub(super) fn minding_quotes<T>(
-    connection: &mut Connection,
-    statement: &Statement,
-    work: impl FnOnce(&mut Connection) -> Result<T>,
-) -> Result<T> {
-    let (known, cancel) = (&*statement.inspected, &*statement.cancel);
-    if let Some(name) = &known.outline.named.unknown_column {
-        return Err(no_such_column(name));
-    }
-    let Some(&is_strict) = cancel
-        .strict_quotes
-        .get()
-        .filter(|_| known.parameters.is_some())
-    else {
-        return work(connection);
-    };
-    let (named, sql) = (&known.outline.named, statement.sql());
-    // The gate turns the subqueries of an upsert into strings, whose names it no longer sees.
-    let is_thorough = is_strict || known.outline.verb == Verb::Upsert && !named.reaches_quotes;
-    let missing = match (known.missing_column.get(), &known.kind) {
-        (Some(missing), _) => missing.clone(),
-        _ if named.known_string.is_some() => named.known_string.clone(),
-        (_, Kind::Ddl(DdlInfo::Logged | DdlInfo::Trigger)) => None,
-        // The engine applies a PRAGMA while it compiles it.
-        (_, Kind::HeaderPragma { .. }) => None,
-        _ if named.may_quote_string
-            || is_thorough && (named.reaches_quotes || sql.contains('"')) =>
-        {
-            connection.missing_column(sql, named.reaches_quotes)?
-        }
-        _ => return work(connection),
-    };
-    if let Some(name) = missing.as_ref().filter(|_| is_strict) {
-        return Err(no_such_column(name));
-    }
-    // Only a statement that runs proves that no other mistake has decided the answer.
-    let (done, has_string) = (work(connection)?, missing.is_some());
-    let is_first = known.missing_column.set(missing).is_ok();
-    if has_string {
-        quotes::count_statement();
-        if let Some(activity) = cancel.activity.as_ref().filter(|_| is_first) {
-            slow_log::quoted_string(activity, sql);
-        }
-    }
-    Ok(done)
-}
-
-fn no_such_column(name: &str) -> Error {
-    Error::Sql {
-        code: "SQLITE_ERROR",
-        message: format!("no such column: {name}"),
-    }
 }
 
 /// A query that lacks the results of stored functions fails with their list, so it locks none of the rows that it found.

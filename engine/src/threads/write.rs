@@ -30,6 +30,8 @@ use crate::threads::generated;
 use crate::threads::key_order;
 use crate::threads::keys;
 use crate::threads::legacy_rename;
+use crate::threads::quoted_definitions;
+use crate::threads::quoted_strings;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::view_tables;
 
@@ -69,10 +71,11 @@ fn run_and_note(
     connection.rows_copied = 0;
     let (mut result, values) = match statement.inspected.kind {
         Kind::Ddl(_) => {
+            statement.check_parameters()?;
             Mark::before(connection, statement)?;
             recording::rewind();
             let change = |it: &mut Connection| change_schema(it, gate, statement);
-            supervise(|| statement::minding_quotes(connection, statement, change))?;
+            supervise(|| quoted_strings::around(connection, statement, change))?;
             (ResultSet::default(), statement.values)
         }
         // REINDEX, and the PRAGMAs of the header.
@@ -257,10 +260,11 @@ fn change_schema(connection: &mut Connection, gate: Gate<'_>, statement: &Statem
     stop_when_killed(statement.cancel.clone());
     let (facts, sql) = (gate.facts.of_gate(), statement.sql());
     let run = |connection: &mut Connection| run_schema_statement(connection, gate, statement);
-    let outcome = match statement.inspected.outline.is_legacy_rename {
+    let run = |connection: &mut Connection| match statement.inspected.outline.is_legacy_rename {
         true => run(connection),
         false => fts::schema::around(connection, facts, gate.limits, sql, run),
     };
+    let outcome = quoted_definitions::around(connection, facts, statement, run);
     // Freeing a table's pages, or a sort, is one instruction of the engine. A kill during it undoes it all the same.
     match outcome {
         Ok(()) | Err(Error::Interrupted) if statement.cancel.is_killed() => {

@@ -94,11 +94,10 @@ async fn one_clients_parameters_are_never_anothers() {
     let both = Params::positional([Value::from("secret"), Value::from("secret")]);
     session.execute(insert, both, false).await.unwrap();
     let one = Params::positional([Value::from("x")]);
-    session.execute(insert, one, false).await.unwrap();
-    let rows = ok(&mut session, "SELECT a, b FROM t WHERE a = 'x'")
-        .await
-        .rows;
-    assert_eq!(rows, vec![vec![Value::from("x"), Value::Null]]);
+    let refused = session.execute(insert, one, false).await;
+    assert_eq!(code(&refused), "SQLITE_RANGE");
+    let found = ok(&mut session, "SELECT a, b FROM t WHERE a = 'x'").await;
+    assert!(found.rows.is_empty());
     let three = Params::positional([1.into(), 2.into(), 3.into()]);
     let refused = session.execute(insert, three, false).await;
     assert_eq!(code(&refused), "SQLITE_RANGE");

@@ -755,9 +755,10 @@ fn a_thousand_conditions_run_as_in_sqlite() {
 #[test]
 fn texts_in_double_quotes_are_texts_in_checks_and_indexes() {
     let mut both = Both::with(
-        "CREATE TABLE b (k TEXT CHECK (k IN (\"x\", \"y\")), n, CHECK (\"n\" <> \"no\"));
+        "BEGIN; PRAGMA tidegate_strict_definitions = OFF;
+         CREATE TABLE b (k TEXT CHECK (k IN (\"x\", \"y\")), n, CHECK (\"n\" <> \"no\"));
          CREATE INDEX open ON b (n) WHERE k <> \"y\"; INSERT INTO b VALUES ('x', 1), ('y', 2);
-         ALTER TABLE b ADD COLUMN s TEXT CHECK (s <> \"bad\");",
+         ALTER TABLE b ADD COLUMN s TEXT CHECK (s <> \"bad\"); COMMIT",
     );
     both.same("SELECT * FROM b");
     for refused in [

@@ -9,7 +9,7 @@ use axum::http::Response;
 use tidegate_access::auth::Who;
 use tidegate_engine::Seq;
 
-use super::request::{Pipeline, Request, Sql};
+use super::request::{Pipeline, Request};
 use super::response::{write_failed, write_quoted_number};
 use super::stream::{Reply, Stream};
 use super::value::{write_integer, write_string};
@@ -18,6 +18,7 @@ use crate::authentication::{address_of, sender};
 use crate::body::decode;
 use crate::error::WireError;
 use crate::reply::{error_reply, json_bytes_reply};
+use crate::session::Discards;
 use crate::{Frontend, freshness, key_of};
 
 /// `/v2/pipeline`: `@libsql/client` and curl.
@@ -80,24 +81,24 @@ async fn run(
     let mut reply = Reply::new(dialect, frontend.reply_bytes_max);
     reply.out.extend_from_slice(br#"{"results":["#);
     let admitted = stream.admit(|cost| cost.requests(&pipeline.requests)).await;
-    let closed = match (may_close(&stream, &pipeline.requests), &admitted) {
-        (Some(true), Ok(_)) => answer_all(&mut stream, pipeline.requests, &mut reply).await,
+    let closed = match (discarded_by(&stream, &pipeline.requests), &admitted) {
+        (Discards::Nothing, Ok(_)) => answer_all(&mut stream, pipeline.requests, &mut reply).await,
         // Clients send what they have queued with the next baton, unless the whole exchange fails.
         (_, Err(error)) if pipeline.requests.last() != Some(&Request::Close) => {
             stream.close().await;
             return Err(error.clone());
         }
-        (Some(true), Err(error)) => {
-            Box::pin(refuse_all(
-                &mut stream,
-                pipeline.requests,
-                error,
-                &mut reply,
-            ))
-            .await
+        (Discards::Nothing | Discards::Begun, Err(error)) => {
+            let requests = pipeline.requests;
+            Box::pin(refuse_all(&mut stream, requests, error, &mut reply)).await
         }
-        (None, Ok(_)) => Box::pin(answer_release(&mut stream, pipeline.requests, &mut reply)).await,
-        (Some(false), _) | (None, Err(_)) => {
+        (Discards::Begun, Ok(_)) => {
+            Box::pin(answer_begin(&mut stream, pipeline.requests, &mut reply)).await
+        }
+        (Discards::UnlessReleased, Ok(_)) => {
+            Box::pin(answer_release(&mut stream, pipeline.requests, &mut reply)).await
+        }
+        (Discards::Open | Discards::UnlessReleased, _) => {
             Box::pin(refuse_close(&mut stream, &mut reply)).await;
             false
         }
@@ -162,23 +163,49 @@ async fn refuse_all(
     closed
 }
 
-/// Returns the statement of a request in the form that libSQL's native client gives one prepared outside a transaction.
-fn closing_statement(requests: &[Request]) -> Option<&Sql> {
-    let [first, Request::GetAutocommit, Request::Close] = requests else {
-        return None;
-    };
-    match first {
-        Request::Execute(statement) => Some(&statement.sql),
-        Request::Batch(batch) if batch.steps.len() == 1 => Some(&batch.steps[0].statement.sql),
-        _ => None,
+/// Tells what a request discards, if it has the form in which published clients send a call that they take to be outside
+/// a transaction. Their application would go on in the belief that the transaction is open.
+fn discarded_by(stream: &Stream, requests: &[Request]) -> Discards {
+    let text = |sql| stream.stored.resolve(sql).ok().map(|it| &**it);
+    let session = &stream.session;
+    match requests {
+        [
+            Request::Batch(batch),
+            Request::GetAutocommit,
+            Request::Close,
+        ] => {
+            let steps = batch.steps.iter();
+            session.discarded_after(steps.filter_map(|step| text(&step.statement.sql)))
+        }
+        [
+            Request::Execute(statement),
+            Request::GetAutocommit,
+            Request::Close,
+        ] => session.discarded_after(text(&statement.sql).into_iter()),
+        [Request::Execute(statement), Request::Close] if stream.is_autocommit() => {
+            session.discarded_after(text(&statement.sql).into_iter())
+        }
+        _ => Discards::Nothing,
     }
 }
 
-/// False for such a write in the middle of a transaction, and `None` if its statement may be the end of it.
-fn may_close(stream: &Stream, requests: &[Request]) -> Option<bool> {
-    let sql = closing_statement(requests).filter(|_| !stream.is_autocommit());
-    let sql = sql.and_then(|sql| stream.stored.resolve(sql).ok());
-    sql.map_or(Some(true), |sql| stream.session.may_be_last(sql))
+/// Answers such a request that begins a transaction, and closes the stream. It fails even if the transaction has begun.
+async fn answer_begin(stream: &mut Stream, mut requests: Vec<Request>, reply: &mut Reply) -> bool {
+    let start = reply.out.len();
+    stream.answer(requests.remove(0), reply).await;
+    if !stream.is_autocommit() {
+        let error = WireError::new(
+            "TIDEGATE_REFUSED",
+            "the request begins a transaction and closes its stream, so each later write would commit alone. The \
+             transaction was rolled back. With the `libsql` client, send BEGIN before the first SAVEPOINT. With \
+             `@libsql/client`, use `transaction()` or `batch()`",
+        );
+        stream.session.roll_back().await;
+        reply.out.truncate(start);
+        write_failed(&mut reply.out, &error);
+    }
+    reply.out.push(b',');
+    answer_all(stream, requests, reply).await
 }
 
 /// Answers such a request with a RELEASE. Returns true if that has ended the transaction, so that the stream closes.
@@ -203,7 +230,7 @@ async fn refuse_close(stream: &mut Stream, reply: &mut Reply) {
     let error = WireError::new(
         "TIDEGATE_REFUSED",
         "the transaction could never commit, because a request in it closes the stream. The `libsql` client does that with a \
-         statement that was prepared before BEGIN: prepare it inside the transaction. None of the transaction's \
+         statement that was prepared before BEGIN: prepare it inside the transaction, and send BEGIN with `exec` or `run`. None of the transaction's \
          statements took effect; end it with ROLLBACK",
     );
     stream.session.abandon(error.clone()).await;

@@ -1,23 +1,75 @@
 //! libSQL's native client closes streams whose transaction its application still relies on (ADR 415).
 
 use tidegate_engine::ending::Ending;
+use tidegate_engine::names::same;
 use tidegate_engine::statement_gate::Kind;
 
 use super::{Forwarded, Session, begins_with};
 use crate::error::WireError;
 
+/// A statement that begins or ends a transaction starts with one of these.
+const CONTROL: [&str; 8] = [
+    "BEGIN",
+    "SAVEPOINT",
+    "COMMIT",
+    "END",
+    "ROLLBACK",
+    "RELEASE",
+    "--",
+    "/*",
+];
+
+/// The transaction that is lost if a stream closes after some statements.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Discards {
+    /// None is open then.
+    Nothing,
+    /// They begin one, and none was open before.
+    Begun,
+    /// One is open before and after them.
+    Open,
+    /// One is open before them, and only their run can tell whether a RELEASE ends it.
+    UnlessReleased,
+}
+
 impl Session {
-    /// Tells whether a close after this statement discards nothing that the statement does. A RELEASE gives `None`,
-    /// because only its run can tell.
-    pub(crate) fn may_be_last(&self, sql: &str) -> Option<bool> {
-        match self.local.classify(sql) {
-            Ok(Kind::Release(_)) => None,
-            Ok(kind) => Some(matches!(
-                kind,
-                Kind::Commit | Kind::Rollback | Kind::Read | Kind::Empty | Kind::ForeignKeys(None)
-            )),
-            Err(_) => Some(begins_with(sql, &["COMMIT", "END", "ROLLBACK", "SELECT"])),
+    /// Tells what a close after these statements discards, provided that all of them succeed.
+    pub(crate) fn discarded_after<'s>(
+        &self,
+        statements: impl Iterator<Item = &'s str>,
+    ) -> Discards {
+        let (unended, mut discards) = match self.is_autocommit() {
+            true => (Discards::Begun, Discards::Nothing),
+            false => (Discards::Open, Discards::Open),
+        };
+        // The savepoints of a transaction that a SAVEPOINT among these statements has begun.
+        let mut savepoints = Vec::new();
+        // The other statements are not inspected, because a batch may have very many.
+        let controls = statements.filter(|sql| begins_with(sql, &CONTROL));
+        for kind in controls.filter_map(|sql| self.local.classify(sql).ok()) {
+            let place = |name: &str| savepoints.iter().rposition(|it: &String| same(it, name));
+            match kind {
+                Kind::Commit | Kind::Rollback => {
+                    (discards, savepoints) = (Discards::Nothing, Vec::new())
+                }
+                Kind::Begin(_) if discards == Discards::Nothing => discards = unended,
+                Kind::Savepoint(name) if discards == Discards::Nothing => {
+                    (discards, savepoints) = (unended, vec![name]);
+                }
+                Kind::Savepoint(name) if !savepoints.is_empty() => savepoints.push(name),
+                Kind::RollbackTo(name) => {
+                    savepoints.truncate(place(&name).map_or(usize::MAX, |at| at + 1))
+                }
+                Kind::Release(name) => match place(&name) {
+                    Some(0) => (discards, savepoints) = (Discards::Nothing, Vec::new()),
+                    Some(at) => savepoints.truncate(at),
+                    None if discards == Discards::Open => discards = Discards::UnlessReleased,
+                    None => {}
+                },
+                _ => {}
+            }
         }
+        discards
     }
 
     /// Rolls the transaction back, and answers its further statements with this error until the client ends it.

@@ -124,9 +124,20 @@ impl Shell {
         }
         let items = understood(text, name)?;
         self.scripts += 1;
-        let outcome = self.items(&items, name).await;
+        let outcome = match sqlite_dump::is_dump(&items) {
+            true => self.dump_items(&items, name).await,
+            false => self.items(&items, name).await,
+        };
         self.scripts -= 1;
         outcome
+    }
+
+    /// Loads a dump, whose definitions keep the meaning that they had in their database.
+    async fn dump_items(&mut self, items: &[Item<'_>], name: &str) -> Result<Next, Failure> {
+        let (beginning, rest) = items.split_at(2);
+        self.items(beginning, name).await?;
+        keep_strings(&mut self.client).await?;
+        self.items(rest, name).await
     }
 
     async fn items(&mut self, items: &[Item<'_>], name: &str) -> Result<Next, Failure> {
@@ -255,6 +266,18 @@ fn begins_with(sql: &str, words: &[&str]) -> bool {
 
 async fn ask(client: &mut Client, sql: &str) -> Result<Answer, Failure> {
     client.execute(sql).await.map_err(failure)
+}
+
+/// Lets the definitions of the open transaction have strings in double quotes.
+async fn keep_strings(client: &mut Client) -> Result<(), Failure> {
+    match client
+        .execute("PRAGMA tidegate_strict_definitions = OFF")
+        .await
+    {
+        // A primary of release 0.5.0 does not know the PRAGMA, and takes such strings by default.
+        Err(Refusal::Sql { code, .. }) if code == "TIDEGATE_REFUSED" => Ok(()),
+        outcome => outcome.map(drop).map_err(failure),
+    }
 }
 
 /// A statement's failure for people.

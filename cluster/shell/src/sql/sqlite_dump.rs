@@ -4,7 +4,7 @@
 //! virtual table comes as a row written into the schema, and the pragma for that says nothing of the
 //! table, which is what the user must decide about.
 
-use super::split::{Token, Tokens};
+use super::split::{Item, Token, Tokens};
 
 /// Tokens that tell what a statement is about: `INSERT INTO main.sqlite_stat1`.
 const HEAD: usize = 5;
@@ -18,6 +18,17 @@ pub fn is_statistics(sql: &str) -> bool {
         ["insert", "into", table, ..] => table.starts_with("sqlite_stat"),
         _ => false,
     }
+}
+
+/// True for the statements of a dump, by `sqlite3` or by any release. A migration can begin in the same words, but it
+/// alters, drops or updates something.
+pub(super) fn is_dump(items: &[Item<'_>]) -> bool {
+    let [keys, begin, rest @ ..] = items else {
+        return false;
+    };
+    keys.text == "PRAGMA foreign_keys=OFF;"
+        && begin.text == "BEGIN TRANSACTION;"
+        && !(rest.iter()).any(|item| super::begins_with(item.text, &["ALTER", "DROP", "UPDATE"]))
 }
 
 /// True for `PRAGMA writable_schema`, which goes before and after virtual tables.

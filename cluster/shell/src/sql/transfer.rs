@@ -132,7 +132,7 @@ impl Transfer {
     ) -> Result<Vec<Arrived>, Failure> {
         // Dropping a table must not cascade, and its parents may come later.
         loader.run("PRAGMA foreign_keys = OFF").await?;
-        loader.run("BEGIN IMMEDIATE").await?;
+        loader.begin().await?;
         let mut all = Vec::new();
         for table in &self.tables {
             all.push(self.load_table(source, loader, table).await?);
@@ -145,7 +145,7 @@ impl Transfer {
             loader.verify(source, arrived).await?;
         }
         if self.in_steps {
-            loader.run("BEGIN IMMEDIATE").await?;
+            loader.begin().await?;
         }
         self.rebuild_search_tables(loader, &mut all).await?;
         loader.commit().await?;
@@ -297,7 +297,7 @@ impl Loader {
         self.uncommitted_bytes += sql.len();
         if self.in_steps && self.uncommitted_bytes >= COMMIT_BYTES {
             self.commit().await?;
-            self.run("BEGIN IMMEDIATE").await?;
+            self.begin().await?;
         }
         Ok(())
     }
@@ -322,6 +322,11 @@ impl Loader {
             Err(refusal) => return Err(self.failure(refusal)),
         }
         Ok(())
+    }
+
+    async fn begin(&mut self) -> Result<(), Failure> {
+        self.run("BEGIN IMMEDIATE").await?;
+        super::keep_strings(&mut self.client).await
     }
 
     async fn commit(&mut self) -> Result<(), Failure> {

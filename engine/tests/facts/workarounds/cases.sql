@@ -172,7 +172,7 @@ INSERT INTO t VALUES (1); -- engine: error: no such column: rowid
 
 -- ## UnknownNamesInUpserts
 -- The engine takes an unknown name in DO UPDATE for a string.
--- in: adapter/quoted_strings.rs#inner_queries
+-- in: threads/quoted_strings.rs#unknown_column
 CREATE TABLE t (id INTEGER PRIMARY KEY, n);
 INSERT INTO t VALUES (1, 500);
 INSERT INTO t VALUES (1, 2) ON CONFLICT (id) DO UPDATE SET n = hits + 1; -- engine: done

@@ -44,7 +44,9 @@ const ALTERS: [&str; 10] = [
 
 async fn declared() -> Bench {
     let mut bench = Bench::new().await;
-    for sql in SCHEMA {
+    // One CHECK has strings in double quotes, as that of a dump may.
+    let beginning = ["BEGIN", "PRAGMA tidegate_strict_definitions = OFF"];
+    for sql in beginning.into_iter().chain(SCHEMA).chain(["COMMIT"]) {
         bench.run(sql).await;
     }
     bench

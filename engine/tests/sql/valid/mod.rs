@@ -8,6 +8,7 @@ mod nested;
 mod parameters;
 mod pragmas;
 mod queries;
+mod quotes;
 mod rare;
 mod replace_cycles;
 mod upserts;

@@ -95,6 +95,17 @@ fn generated_parameters_are_numbered_named_and_bound_as_in_sqlite() {
             positional: values[..split].to_vec(),
             named: (named.map(|(name, value)| (name.clone().unwrap(), value.clone()))).collect(),
         };
+        // The largest number is always that of a parameter in the text, and so is each name.
+        let mut fewer = params.clone();
+        match fewer.named.len() {
+            0 => drop(fewer.positional.pop()),
+            count => drop(fewer.named.remove(rng.pick(&[0, count / 2, count - 1]))),
+        }
+        let error = twins.ask(&sql, fewer).expect_err(&sql).to_string();
+        assert!(
+            error.contains("no value for parameter"),
+            "seed {seed}: {sql}: {error}"
+        );
         if let Some(difference) = twins.difference(&sql, params, &values) {
             panic!("seed {seed}, {values:?}: {difference}");
         }
@@ -118,6 +129,39 @@ fn a_name_may_be_given_without_its_prefix() {
         twins.difference("SELECT #b, :1, $é, :1", params, &values),
         None
     );
+}
+
+#[test]
+fn only_a_number_that_the_text_skips_needs_no_value() {
+    let mut twins = Twins::with(SHOP);
+    let mut outcome = |sql: &str, names: &[&str]| {
+        let params = Params {
+            named: Vec::from_iter(names.iter().map(|it| ((*it).to_owned(), Value::Null))),
+            ..Params::default()
+        };
+        twins
+            .ask(sql, params)
+            .map(drop)
+            .map_err(|it| it.to_string())
+    };
+    assert_eq!(outcome("SELECT ?2, ?5, :a", &["?2", "5", "a"]), Ok(()));
+    assert_eq!(
+        outcome("EXPLAIN UPDATE t SET a = ? WHERE id = :id", &[]),
+        Ok(())
+    );
+    for (sql, names, missing) in [
+        ("SELECT ?3, ?1", &["?3"][..], "?1"),
+        ("SELECT ?2, ?, ?5", &["?2", "?5"], "?3"),
+        ("SELECT :a, @a", &["a"], "@a"),
+        ("WITH unread AS (SELECT :a) SELECT 1", &[], ":a"),
+        ("CREATE TABLE made AS SELECT :a", &[], ":a"),
+    ] {
+        let error = outcome(sql, names).expect_err(sql);
+        assert!(
+            error.contains(&format!("no value for parameter {missing}:")),
+            "{sql}: {error}"
+        );
+    }
 }
 
 #[test]

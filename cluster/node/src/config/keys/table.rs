@@ -378,8 +378,8 @@ pub const KEYS: &[Key] = &[
         "sql.strict_quotes",
         "strict-quotes",
         Kind::Flag,
-        "false",
-        "A word in double quotes that names no column is an error, as in libSQL, and not a string, as in SQLite. \
+        "true",
+        "A word in double quotes that names no column is an error, as in libSQL. If this is off, it is a string, as in SQLite. \
          `tidegate db set` overrides it for one database. Give all nodes the same value. See docs/clients.md.",
     ),
     node(
