@@ -14,7 +14,8 @@ const MANY: usize = usize::MAX;
 /// The least and the greatest number of arguments of SQLite's functions. Those that take any number are left out.
 #[rustfmt::skip]
 const ARGUMENTS: [(usize, usize, &str); 10] = [
-    (0, 0, "cume_dist dense_rank percent_rank pi random rank row_number sqlite_source_id sqlite_version"),
+    (0, 0, "changes cume_dist dense_rank last_insert_rowid percent_rank pi random rank row_number sqlite_source_id \
+        sqlite_version total_changes"),
     (0, 1, "count"),
     (1, 1, "abs acos acosh asin asinh atan atanh avg ceil ceiling cos cosh degrees exp first_value floor hex json \
         json_error_position json_group_array json_quote jsonb jsonb_group_array last_value length likely ln log10 log2 lower \
@@ -127,7 +128,7 @@ pub(super) fn call(name: &str, args: impl IntoIterator<Item = Expr>) -> Expr {
     }
 }
 
-fn check_arguments(expr: &Expr) -> Result<()> {
+pub(super) fn check_arguments(expr: &Expr) -> Result<()> {
     let Expr::FunctionCall {
         name,
         args,

@@ -10,7 +10,7 @@ use turso_parser::ast::*;
 use super::facts_of::{key_terms, table_facts};
 use super::index_facts::{Indexed, leading, without_nulls};
 use super::index_shapes::Shape;
-use super::object_traits::Guards;
+use super::object_traits::{Guards, IndexedTerm};
 use super::schema_facts::{
     Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, Trait, inputs, key,
 };
@@ -47,16 +47,14 @@ impl Definition {
                 let read = read.filter(|_| *unique);
                 let is_column =
                     |column: &SortedColumn| matches!(*column.expr, Expr::Id(_) | Expr::Name(_));
-                let computed = columns
-                    .iter()
-                    .filter(|it| !is_column(it))
-                    .map(|it| &it.expr)
-                    .chain(where_clause);
+                let expressions = columns.iter().filter(|it| !is_column(it));
+                let expressions = expressions.map(|it| &it.expr);
+                let computed = expressions.clone().chain(where_clause);
                 let facts = Arc::new(IndexFacts {
                     guards: Guards::of(statement),
                     computed_from: computed.flat_map(|expr| inputs(expr)).collect(),
                     table: tbl_name.as_str().to_owned(),
-                    has_expression: !columns.iter().all(is_column),
+                    expressions: expressions.map(|it| IndexedTerm::of(it)).collect(),
                     unique_inputs: read.flat_map(|expr| inputs(expr)).collect(),
                     unique_terms: unique.then(|| (key_terms(columns), where_clause.clone())),
                     vector: where_clause.as_deref().and_then(vectors::stored),

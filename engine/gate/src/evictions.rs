@@ -104,8 +104,9 @@ pub(super) fn check(step: &Step<'_>, facts: &SchemaFacts) -> Result<()> {
     if step.event != Event::Update || !step.evicts(facts) {
         return Ok(());
     }
-    let mut on_expressions = (facts.indexes.iter())
-        .filter(|(_, index)| index.has_expression && names::same(&index.table, &step.table));
+    let mut on_expressions = (facts.indexes.iter()).filter(|(_, index)| {
+        !index.expressions.is_empty() && names::same(&index.table, &step.table)
+    });
     let changed = on_expressions.find(|(_, index)| {
         !index.unique_inputs.is_empty() && step.changes(table, &index.unique_inputs)
     });

@@ -60,7 +60,8 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
                 columns,
                 conflict_clause,
             } => table.note_key(key_inputs(columns), || key_terms(columns), *conflict_clause),
-            TableConstraint::Check { .. } => {
+            TableConstraint::Check { expr, .. } => {
+                table.checks.push((**expr).clone());
                 if let Some(columns) = markers::generated(constraint) {
                     table.computed.push(Generated {
                         name: key(&columns[0]),
@@ -206,6 +207,7 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
                 conflict_clause: FAIL,
                 ..
             } => table.has_on_conflict_fail = true,
+            ColumnConstraint::Check { expr, .. } => table.checks.push((**expr).clone()),
             ColumnConstraint::Generated { expr, .. } => table.generated.push(Generated {
                 name: key(&name),
                 inputs: inputs(expr),

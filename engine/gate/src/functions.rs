@@ -59,6 +59,11 @@ pub(super) fn is_aggregate(name: &str) -> bool {
         .any(|known| known.eq_ignore_ascii_case(name))
 }
 
+/// True for the functions that exist only with OVER.
+pub(super) fn needs_window(name: &str) -> bool {
+    words(WINDOW).any(|known| known.eq_ignore_ascii_case(name))
+}
+
 /// Looks a table-valued function up.
 pub(super) fn is_table_function_allowed(name: &str) -> bool {
     TABLE_FUNCTIONS

@@ -161,7 +161,7 @@ pub use workarounds::{GateWorkaround, Workaround};
 
 use crate::error::Result;
 use crate::parsing::{parse, parse_after, parse_command};
-use crate::workarounds::exact_like;
+use crate::workarounds::{exact_like, validity};
 
 /// Follows a write whose session has `PRAGMA recursive_triggers` on. Earlier releases refuse such a text, as two
 /// statements.
@@ -211,6 +211,14 @@ pub fn inspect_with_outline(
     let mut outline = outline.unwrap_or_default();
     outline.has_choices = (command.as_mut().map(rewrite::statement_of))
         .is_some_and(|it| workarounds::planner::has_choices(it));
+    if command
+        .as_mut()
+        .map(rewrite::statement_of)
+        .is_some_and(|it| validity::is_due(it, facts))
+    {
+        let (mut written, _) = parse_piece(&piece)?;
+        outline.mistake = validity::mistake_in(rewrite::statement_of(&mut written), facts)?;
+    }
     if matches!(inspected.kind, Kind::Ddl(_)) && sql.contains('"') {
         let (mut declared, _) = parse_piece(&piece)?;
         let declared = rewrite::statement_of(&mut declared);

@@ -1,7 +1,8 @@
 //! What becomes of the schema's [rare forms](rare_forms) while one write is compiled. Nothing of it is stored.
 //!
 //! Those of triggers, of the views that they read and of defaults are mended. Those of indexes get guards, as CHECKs,
-//! and so do [keys that replace](replaced_nulls).
+//! and so do [keys that replace](replaced_nulls). Triggers and their views also get the workarounds for indexes on
+//! expressions here, because such an index may be created after them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,13 +14,13 @@ use super::schema_facts::{Event, SchemaFacts, key};
 use super::steps::Step;
 use super::walk::{self, Reach};
 use super::workarounds::indexed_forms::Mender;
-use super::workarounds::rare_forms;
+use super::workarounds::{moved_indexes, rare_forms};
 use crate::error::Result;
 
 /// See the module's head. All names are folded.
 #[derive(Debug, Clone, Default)]
 pub struct Mending {
-    /// The tables with a rare form or a guard that it can write, with their guards.
+    /// The tables with a rare form, a guard or a CHECK of an indexed expression that it can write, with their guards.
     pub tables: BTreeMap<String, Vec<Expr>>,
     /// The views to mend.
     pub views: BTreeSet<String>,
@@ -40,6 +41,9 @@ impl Mending {
             }
         }
         for step in steps {
+            if step.event == Event::Update && checks_indexed_expression(&step.table, facts) {
+                mending.tables.entry(step.table.clone()).or_default();
+            }
             for guard in replaced_nulls::guards(step, facts) {
                 let guards = mending.tables.entry(step.table.clone()).or_default();
                 guards.push(guard);
@@ -48,7 +52,13 @@ impl Mending {
         let (mut open, mut seen) = (Vec::new(), BTreeSet::new());
         for trigger in steps.iter().flat_map(|step| step.triggers(facts)) {
             open.extend(trigger.reads.iter().map(String::as_str));
-            if trigger.body.has_rare_form {
+            if trigger.body.has_rare_form
+                || trigger.body.minds_indexes
+                    && trigger
+                        .reads
+                        .iter()
+                        .any(|it| facts.has_expression_index(it))
+            {
                 mending.triggers.insert(key(&trigger.name));
                 open.extend(trigger.commands.iter().map(|it| it.table.as_str()));
             }
@@ -57,12 +67,14 @@ impl Mending {
             if !seen.insert(name) {
                 continue;
             }
-            if facts.signs_of_view(name).is_some_and(|it| it.has_rare_form) {
+            // A view that was right when the trigger was stored may need a workaround beside a later index.
+            let signs = facts.signs_of_view(name);
+            if signs.is_some_and(|it| it.has_rare_form) || facts.is_written_out(name) {
                 mending.views.insert(key(name));
                 open.extend(facts.read_by_view(name));
             }
         }
-        if facts.has_guards && !mending.is_empty() {
+        if !mending.is_empty() {
             mending.facts = Arc::new(tables_of(facts));
         }
         mending
@@ -75,6 +87,11 @@ impl Mending {
     /// Mends the default of a column.
     pub fn mend_default(value: &mut Expr) {
         walk::each_mut(value, Reach::Own, rare_forms::mend);
+    }
+
+    /// Mends a CHECK or a guard of a table.
+    pub fn mend_check(&self, table: &str, condition: &mut Expr) -> Result<()> {
+        moved_indexes::fix_check(condition, table, &self.facts).map(drop)
     }
 
     /// Mends the SELECT of a view.
@@ -93,6 +110,12 @@ impl Mending {
         }
         commands.iter_mut().try_for_each(|it| mender.command(it))
     }
+}
+
+fn checks_indexed_expression(table: &str, facts: &SchemaFacts) -> bool {
+    let mut checks = facts.table(table).into_iter().flat_map(|it| &it.checks);
+    let is_indexed = |it: &Expr| moved_indexes::fix_check(&mut it.clone(), table, facts);
+    facts.has_expression_index(table) && checks.any(|it| is_indexed(it).unwrap_or(true))
 }
 
 /// These maps are shared, not copied.

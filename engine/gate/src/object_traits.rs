@@ -25,6 +25,8 @@ pub(super) struct TriggerBody {
     pub depends_on_case: bool,
     /// It has an expression that the engine gets wrong for rare values, or beside an index on JSON.
     pub has_rare_form: bool,
+    /// It groups or joins rows, which the engine can get wrong beside an index on an expression.
+    pub minds_indexes: bool,
 }
 
 /// The guards of an index, or the need for them in a table's definition.
@@ -60,3 +62,7 @@ pub(crate) struct Unsteady {
 /// An expression of one row, without parentheses, the names of tables, and the spelling of other names.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Shape(pub Expr);
+
+/// An expression of an index, or one that is compared with those, without what the engine ignores in that comparison.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct IndexedTerm(pub Expr);

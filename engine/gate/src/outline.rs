@@ -13,6 +13,7 @@ use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, cas
 use super::steps::{self, Cause, Step};
 use super::traced::{self, Tracing};
 use super::walk::Tree;
+use super::workarounds::validity::Mistake;
 use super::{Inspected, Kind, names, refusals};
 use crate::error::Error;
 
@@ -63,6 +64,8 @@ pub struct Outline {
     pub has_choices: bool,
     /// Each row after its first would get a wrong `last_insert_rowid()`.
     pub(super) is_for_one_row: bool,
+    /// Why it is invalid as the client wrote it.
+    pub(super) mistake: Option<Mistake>,
     /// What only the MySQL listener could do for it.
     skipped: Option<Skipped>,
 }
@@ -176,6 +179,15 @@ impl Outline {
             .map_or(Ok(()), |it| it.check(is_translated))
     }
 
+    /// Refuses a statement that is invalid as the client wrote it. `is_translated` says that the MySQL listener sent it.
+    ///
+    /// The node that runs the statement asks this, because the schema of a node that forwards it may be behind.
+    pub fn check_validity(&self, is_translated: bool) -> Result<(), Error> {
+        self.mistake
+            .as_ref()
+            .map_or(Ok(()), |it| it.check(is_translated))
+    }
+
     /// True for an INSERT of any kind.
     pub fn inserts(&self) -> bool {
         matches!(self.verb, Verb::Insert | Verb::Upsert)
@@ -227,6 +239,7 @@ impl Outline {
             changes_more,
             may_count_early: fired.iter().any(|t| t.is_before) && steps.iter().any(counts),
             has_choices: false,
+            mistake: None,
             uncounted_deletes: uncounted.into_iter().cloned().collect(),
             may_keep_rows,
             may_miss_orphans: may_miss_orphans(steps, facts),

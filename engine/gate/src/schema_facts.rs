@@ -154,6 +154,8 @@ pub struct TableFacts {
     /// By the folded name of the column.
     pub(super) declared_types: BTreeMap<String, Type>,
     pub(super) generated: Vec<Generated>,
+    /// The conditions of its CHECK constraints.
+    pub(super) checks: Vec<Expr>,
     /// The ordinary columns that the MySQL listener computes.
     pub(super) computed: Vec<Generated>,
     /// One of its keys is declared ON CONFLICT REPLACE.
@@ -211,8 +213,8 @@ pub(super) struct Generated {
 #[derive(Debug, Clone)]
 pub(super) struct IndexFacts {
     pub table: String,
-    /// It holds values of expressions.
-    pub has_expression: bool,
+    /// The expressions whose values it holds.
+    pub expressions: Vec<super::object_traits::IndexedTerm>,
     /// The folded names in those and in its condition.
     pub computed_from: Vec<String>,
     /// Of a unique one: the folded names in its columns and its condition.
@@ -374,7 +376,8 @@ impl SchemaFacts {
 
     /// True for a table with an index on an expression.
     pub(super) fn has_expression_index(&self, table: &str) -> bool {
-        self.indexes_of(table).any(|index| index.has_expression)
+        self.indexes_of(table)
+            .any(|index| !index.expressions.is_empty())
     }
 
     pub(super) fn indexes_of(&self, table: &str) -> impl Iterator<Item = &IndexFacts> {

@@ -36,14 +36,16 @@ pub(super) fn edits(tracing: &Tracing, schema: &Schema) -> Result<Vec<Edit>> {
                 .check_constraints
                 .splice(..0, checks.iter().map(as_check));
         }
-        Some(Edit::table(name, table))
+        let mut checks = table.check_constraints.iter_mut();
+        let mended = checks.try_for_each(|it| mending.mend_check(name, &mut it.expr));
+        Some(mended.map(|()| Edit::table(name, table)))
     });
     let views = mending.views.iter().filter_map(|name| {
         let mut view = schema.get_view(ROOT, name)?;
         let mended = mending.mend_view(&mut Arc::make_mut(&mut view).select_stmt);
         Some(mended.map(|()| Edit::View(name.clone(), view)))
     });
-    tables.map(Ok).chain(views).collect()
+    tables.chain(views).collect()
 }
 
 fn as_check(guard: &Expr) -> CheckConstraint {

@@ -67,13 +67,14 @@ impl OwnWords {
 }
 
 /// Lets `work` run a statement, unless it takes a word of its own as a string and may not. It is always refused if the
-/// engine would take a name without double quotes as one.
+/// engine would take a name without double quotes as one, or if it is invalid as the client wrote it.
 pub(super) fn around<T>(
     connection: &mut Connection,
     statement: &Statement,
     work: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
     let known = &*statement.inspected;
+    (known.outline).check_validity(statement.cancel.is_translated)?;
     if let Some(name) = &known.outline.named.unknown_column {
         return Err(sql_error(format!("no such column: {name}")));
     }

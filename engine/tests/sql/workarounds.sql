@@ -176,6 +176,11 @@ CREATE TABLE a (x, y);
 INSERT INTO a VALUES (NULL, 'z'), (NULL, 'q'), ('b', 'q'), (NULL, 'z');
 SELECT rowid, (x, y) NOT IN (SELECT 'b', 'q') FROM a;
 
+-- ## MirroredEquality
+CREATE TABLE t (n, folded TEXT COLLATE NOCASE, exact TEXT);
+INSERT INTO t VALUES (5, 'a', 'A');
+SELECT n FROM t WHERE (exact = folded AND n = 1) OR (folded = exact AND n = 5);
+
 -- ## LikeEscapes
 CREATE TABLE t (k, v);
 INSERT INTO t VALUES (1, 1), (1, 3), (2, 5);
@@ -291,6 +296,12 @@ SELECT id FROM (SELECT person.id, row_number() OVER (ORDER BY visit.id) FROM per
 CREATE TABLE visit (person, at, room);
 INSERT INTO visit VALUES (1, 1, 'a'), (1, 3, 'b'), (1, 2, 'c');
 SELECT max(at), room FROM visit GROUP BY person;
+
+-- ## MovedIndexes
+CREATE TABLE t (id INTEGER PRIMARY KEY, code TEXT);
+CREATE INDEX folded ON t (lower(code));
+INSERT INTO t VALUES (1, 'IT'), (2, 'DE'), (3, 'FR');
+SELECT id, lower(code) FROM t WHERE lower(code) > '' GROUP BY id, code;
 
 -- ## GroupedOrder
 CREATE TABLE person (id INTEGER PRIMARY KEY, name);

@@ -7,7 +7,7 @@ use super::scope::{self, Found, InScope, Scope};
 use crate::error::Result;
 use crate::functions::is_aggregate;
 use crate::names;
-use crate::walk::{self, Visitor};
+use crate::walk::{self, Reach, Visitor};
 
 /// The aggregates of one SELECT, each once, in the order of its text.
 #[derive(Debug, Default)]
@@ -155,6 +155,14 @@ impl<'f> InScope<'f> for Beside<'_, 'f> {
 /// True when the aggregates of a SELECT decide which row its other columns come from.
 pub(super) fn needs_row(aggregates: &Aggregates, core: &OneSelect) -> bool {
     aggregates.extreme().is_some() || (!aggregates.found.is_empty() && is_one_group(core))
+}
+
+/// True for a SELECT that makes groups of its rows, or one group of them all.
+pub(super) fn has_groups(core: &OneSelect) -> bool {
+    matches!(core, OneSelect::Select { columns, group_by, window_clause, .. }
+        if group_by.is_some()
+            || walk::any(columns, Reach::Own, calls_aggregate)
+            || walk::any(window_clause, Reach::Own, calls_aggregate))
 }
 
 /// True for HAVING without GROUP BY.

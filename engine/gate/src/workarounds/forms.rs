@@ -30,6 +30,22 @@ pub(super) fn bare(expr: &Expr) -> &Expr {
     }
 }
 
+/// Puts `+` before an operand, which changes no value but takes its affinity away.
+pub(super) fn add_plus(operand: &mut Expr) {
+    let inner = Expr::Parenthesized(vec![std::mem::take(operand).into()]);
+    *operand = Expr::unary(UnaryOperator::Positive, inner);
+}
+
+/// The position among the results that a term of GROUP BY or ORDER BY names, counted from 1. It may be out of range.
+pub(super) fn position(term: &Expr) -> Option<i64> {
+    match bare(term) {
+        Expr::Literal(Literal::Numeric(number)) => number.parse::<i32>().ok().map(i64::from),
+        Expr::Unary(UnaryOperator::Positive, inner) => position(inner),
+        Expr::Unary(UnaryOperator::Negative, inner) => position(inner).map(|it| -it),
+        _ => None,
+    }
+}
+
 /// True for a CAST to NUMERIC, which leaves 1.0 a real where a column of that type would store 1.
 pub(super) fn is_numeric_cast(expr: &Expr) -> bool {
     matches!(expr, Expr::Cast { type_name, .. } if is_numeric(type_name.as_ref()))

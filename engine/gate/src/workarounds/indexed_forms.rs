@@ -10,6 +10,7 @@ use super::exact_indexes::{exact_form, may_be_exact};
 use super::forms::{bare, is_column};
 use super::rare_forms::{is_rare_form, mend};
 use super::scope::{self, Alias, InScope, Scope};
+use super::{indexed_expressions, moved_indexes, uncounted_columns};
 use crate::error::Result;
 use crate::names;
 use crate::object_traits::Shape;
@@ -144,7 +145,7 @@ impl Scope<'_> {
     }
 }
 
-/// A walk that mends the rare forms which no index has.
+/// A walk that mends the rare forms which no index has, and what the engine would misread from an index.
 pub(crate) struct Mender<'f>(Scope<'f>);
 
 impl<'f> Mender<'f> {
@@ -187,5 +188,13 @@ impl Visitor for Mender<'_> {
 impl<'f> InScope<'f> for Mender<'f> {
     fn scope(&mut self) -> &mut Scope<'f> {
         &mut self.0
+    }
+
+    /// The index may be younger than the trigger.
+    fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
+        uncounted_columns::fix(core, order_by, &self.0)?;
+        indexed_expressions::fix(core, order_by, &self.0)?;
+        moved_indexes::fix(core, order_by, &self.0)?;
+        Ok(())
     }
 }

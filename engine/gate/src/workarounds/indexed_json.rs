@@ -5,6 +5,7 @@
 
 use turso_parser::ast::*;
 
+use super::forms::add_plus;
 use super::indexed_forms::is_indexed;
 use super::scope::Scope;
 use crate::calls::is_among;
@@ -34,8 +35,8 @@ pub(super) fn fix(expr: &mut Expr, scope: &Scope<'_>) -> bool {
                 _ => None,
             };
             if let Some(operand) = operand {
-                let inner = Expr::Parenthesized(vec![std::mem::take(operand)]);
-                (**operand, has_changed) = (Expr::unary(UnaryOperator::Positive, inner), true);
+                add_plus(operand);
+                has_changed = true;
             }
         });
     }

@@ -24,7 +24,7 @@
 use turso_parser::ast::*;
 
 use super::aggregates::{Aggregates, Beside, calls_aggregate, needs_row, outside_from};
-use super::forms::{alias_of, is_constant};
+use super::forms::{alias_of, bare, is_constant, position};
 use super::right_joins::write_out_stars;
 use super::scope::{Scope, Source, has_row_id};
 use super::{expr_of, select_of};
@@ -48,7 +48,7 @@ pub(super) fn fix(
     if !needs_row(&aggregates, core) {
         return Ok(false);
     }
-    let group = group_of(core, scope);
+    let group = group_of(core, scope)?;
     // What is stored cannot be rewritten like this, and one of equal values will do there.
     let exact: Vec<Expr> = group
         .iter()
@@ -144,35 +144,44 @@ impl Pick {
 }
 
 /// What is grouped by, with numbers and aliases written out.
-fn group_of(core: &OneSelect, scope: &Scope<'_>) -> Vec<Expr> {
+pub(super) fn group_of(core: &OneSelect, scope: &Scope<'_>) -> Result<Vec<Expr>> {
     let OneSelect::Select {
         columns,
         group_by: Some(group),
         ..
     } = core
     else {
-        return Vec::new();
+        return Ok(Vec::new());
     };
-    let result = |at: usize| match columns.get(at) {
-        Some(ResultColumn::Expr(expr, _)) => Some(expr.as_ref().clone()),
-        _ => None,
-    };
-    let meant = |term: &Expr| match term {
-        Expr::Literal(Literal::Numeric(number)) => {
-            result(number.parse::<usize>().ok()?.checked_sub(1)?)
-        }
-        Expr::Id(name) if !scope.is_column_here(term) => result_called(columns, name).cloned(),
-        _ => None,
-    };
-    let terms = group.exprs.iter();
-    terms
-        .map(|term| match meant(term) {
+    let mut columns = columns.clone();
+    if group.exprs.iter().any(|term| position(term).is_some()) {
+        name_stars(&mut columns, scope.sources())?;
+    }
+    let (columns, mut terms) = (&columns, Vec::new());
+    for term in &group.exprs {
+        let mut term = (**term).clone();
+        let place = position(&term).and_then(|it| columns.get(usize::try_from(it - 1).ok()?));
+        let meant = match (place, bare(&term)) {
+            (Some(ResultColumn::Expr(result, _)), _) => Some(&**result),
+            (_, name @ Expr::Id(alias)) if !scope.is_column_here(name) => {
+                result_called(columns, alias)
+            }
+            _ => None,
+        };
+        match meant {
             // As a number it would mean a place among the results.
-            Some(result) if is_constant(&result) => Expr::Literal(Literal::Null),
-            Some(result) => result,
-            None => term.as_ref().clone(),
-        })
-        .collect()
+            Some(result) if is_constant(result) => term = Expr::Literal(Literal::Null),
+            Some(result) => match &mut term {
+                Expr::Collate(inner, _) => {
+                    **inner = Expr::Parenthesized(vec![result.clone().into()])
+                }
+                _ => term = result.clone(),
+            },
+            None => walk::expr(&mut term, &mut WritingOut { columns, scope })?,
+        }
+        terms.push(term);
+    }
+    Ok(terms)
 }
 
 /// True when equal values of a term are the same value. `Bob` and `bob` are not, where the case does not

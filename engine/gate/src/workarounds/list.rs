@@ -103,6 +103,8 @@ workarounds! {
     ExceptBesideIn,
     /// `(a, b) NOT IN (…)` is wrong with NULL in `a`. That case is tested separately.
     Pairs,
+    /// `a = b` is taken for `b = a`, although the columns have different collations. It becomes a BETWEEN.
+    MirroredEquality,
     /// A column as the ESCAPE of a literal pattern panics. The pattern gets parentheses.
     LikeEscapes,
     /// The fraction of a percentile is read from the wrong place. Both arguments are packed into one.
@@ -143,6 +145,8 @@ workarounds! {
     WindowNames,
     /// Columns beside `max()` come from any row. The row is found first, then read.
     Latest,
+    /// An indexed expression is read from a later row after grouping. It gets a form that no index has.
+    MovedIndexes,
     /// Groups are sorted by a subquery of another row. Groups are made, then sorted.
     GroupedOrder,
     /// A WITH table is not found in LIMIT, or in the argument of a table function. The subquery gets the WITH clause.

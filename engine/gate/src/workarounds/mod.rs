@@ -52,6 +52,8 @@ pub(super) mod like_escapes;
 mod list;
 pub(super) mod local_times;
 pub(super) mod many_aggregates;
+mod mirrored_equality;
+pub(super) mod moved_indexes;
 mod nested_names;
 mod no_hash_join;
 mod own_writes;
@@ -82,6 +84,7 @@ pub(super) mod trigger_upserts;
 pub(crate) mod unchecked_rows;
 mod uncounted_columns;
 pub(super) mod upsert_subqueries;
+pub(super) mod validity;
 pub(super) mod views;
 mod volatile_tables;
 mod window_names;
@@ -101,7 +104,7 @@ use scope::{InScope, Scope};
 
 pub use list::GateWorkaround;
 pub use released::Workaround;
-pub(super) use suspects::{Suspects, of_select};
+pub(super) use suspects::{Suspects, minds_indexes, of_select};
 
 /// Refuses a RETURNING clause that would be answered wrongly.
 pub(super) fn check_returning(statement: &Stmt) -> Result<()> {
@@ -241,6 +244,7 @@ struct Pass<'f> {
     /// Bytes of what rewrites have copied.
     copied: usize,
     pairs: pairs::Pairs,
+    equalities: mirrored_equality::Equalities,
 }
 
 impl<'f> Pass<'f> {
@@ -256,6 +260,7 @@ impl<'f> Pass<'f> {
             is_in_conflict_target: false,
             copied: 0,
             pairs: pairs::Pairs::default(),
+            equalities: mirrored_equality::Equalities::default(),
         }
     }
 
@@ -400,6 +405,9 @@ impl Visitor for Pass<'_> {
         self.changed |=
             ExceptBesideIn.apply(|| except_beside_in::fix(expr, scope, &mut self.copied))?;
         self.changed |= Pairs.apply(|| self.pairs.fix(expr, scope))?;
+        if !self.is_in_conflict_target {
+            self.changed |= MirroredEquality.apply(|| Ok(self.equalities.fix(expr, scope)))?;
+        }
         self.changed |= LikeEscapes.apply(|| Ok(like_escapes::fix(expr)))?;
         self.changed |= Percentiles.apply(|| Ok(percentiles::fix(expr, place)))?;
         self.changed |= ArrowOperands.apply(|| {
@@ -519,6 +527,10 @@ impl<'f> InScope<'f> for Pass<'f> {
         }
         self.changed |= WindowNames.apply(|| Ok(window_names::fix(core, scope)))?;
         self.changed |= Latest.apply(|| latest::fix(core, order_by, scope, place))?;
+        // A trigger is mended when it is compiled, for the indexes that exist then.
+        if place == Place::Statement {
+            self.changed |= MovedIndexes.apply(|| moved_indexes::fix(core, order_by, scope))?;
+        }
         self.changed |= GroupedOrder.apply(|| grouped_order::fix(core, order_by, scope))?;
         Ok(())
     }

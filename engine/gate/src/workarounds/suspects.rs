@@ -26,6 +26,8 @@ pub(crate) struct Suspects {
     has_inner_select: bool,
     /// Rows are grouped.
     has_groups: bool,
+    /// An aggregate is called.
+    aggregates: bool,
     /// Tables are joined.
     joins: bool,
     /// A table has an index on an expression.
@@ -47,7 +49,7 @@ impl Suspects {
         self.seen
             || self.has_window && self.encloses_column
             || self.joins && beside_joins
-            || self.has_expression_index && self.names_alias
+            || self.has_expression_index && (self.names_alias || self.aggregates || self.has_groups)
             || (self.has_groups || self.has_window) && self.has_inner_select
     }
 
@@ -66,6 +68,7 @@ impl Suspects {
         self.seen |= super::row_subqueries::is_suspect(expr);
         self.encloses_column |= super::window_names::is_enclosed_column(expr);
         self.has_window |= is_window(expr);
+        self.aggregates = self.aggregates || super::aggregates::calls_aggregate(expr);
         self.may_lose_rows |=
             no_hash_join::is_suspect(expr) || super::stale_row_ids::is_suspect(expr);
         self.seen |= compound_values::is_suspect(expr) || row_values::is_suspect(expr);
@@ -149,6 +152,15 @@ pub(crate) fn of_select(select: &Select, facts: &SchemaFacts) -> Suspects {
         Node::WithTable(_) => suspects.with_table(),
     });
     suspects
+}
+
+/// True for a stored text that groups or joins rows. An index on an expression can make it need a workaround later.
+pub(crate) fn minds_indexes(tree: &impl walk::Tree) -> bool {
+    walk::any_node(tree, Reach::Subqueries, |node| match node {
+        Node::Select(select) => any_core(&select.body, super::aggregates::has_groups),
+        Node::From(clause) => !clause.joins.is_empty(),
+        _ => false,
+    })
 }
 
 /// A term of ORDER BY that can only mean one thing.

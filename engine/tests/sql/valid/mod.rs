@@ -1,7 +1,9 @@
-//! Valid statements that the engine alone rejects, asked through a session and of SQLite itself.
+//! Statements that the engine alone rejects, accepts or answers otherwise than SQLite, asked through a session and of SQLite itself.
 
 mod fulltext;
+mod grouped;
 mod guards;
+mod invalid;
 mod key_order;
 mod like;
 mod nested;
