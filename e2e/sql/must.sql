@@ -82,15 +82,15 @@ INSERT OR FAIL INTO ins(id, a) VALUES (102, 'new');
 INSERT OR ROLLBACK INTO ins(id, a) VALUES (103, 'new');
 
 -- ## INSERT that violates the key
--- expect: error SQLITE_CONSTRAINT_UNIQUE
+-- expect: error SQLITE_CONSTRAINT_PRIMARYKEY
 INSERT INTO ins(id, a) VALUES (100, 'again');
 
 -- ## INSERT of several rows, the last of which fails: none stays
--- expect: error SQLITE_CONSTRAINT_UNIQUE
+-- expect: error SQLITE_CONSTRAINT_PRIMARYKEY
 INSERT INTO ins(id, a) VALUES (200, 'a'), (201, 'b'), (100, 'again');
 
 -- ## INSERT OR FAIL that fails half-way: the first rows stay
--- expect: error SQLITE_CONSTRAINT_UNIQUE
+-- expect: error SQLITE_CONSTRAINT_PRIMARYKEY
 INSERT OR FAIL INTO ins(id, a) VALUES (210, 'a'), (211, 'b'), (100, 'again'), (212, 'c');
 
 -- # Updates
@@ -613,15 +613,19 @@ INSERT INTO gon(v) VALUES (json('{bad'));
 
 -- ## bad JSON after an INSERT of the same transaction
 BEGIN;
-INSERT INTO gon VALUES (4, 'never');
--- expect: gone SQLITE_ERROR
+INSERT INTO gon VALUES (4, 'kept');
+-- expect: error SQLITE_ERROR
 SELECT json('{bad');
+COMMIT;
 
 -- ## integer overflow in abs
 BEGIN;
 INSERT INTO gon VALUES (5, 'never');
--- expect: gone SQLITE_ERROR
+-- expect: error SQLITE_ERROR
 SELECT abs(-9223372036854775808);
+-- expect: error SQLITE_ERROR
+INSERT INTO gon VALUES (6, 'never');
+ROLLBACK;
 
 -- ## integer overflow in sum
 -- only: autocommit

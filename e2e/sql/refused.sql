@@ -377,3 +377,12 @@ SELECT 1 FROM (SELECT id, max(1) FROM (SELECT 1) JOIN wr_plain) JOIN wr_text USI
 CREATE VIEW wr_v AS SELECT max(a) AS a, b FROM wr;
 -- expect: refused view_beside_with
 WITH wr AS (SELECT 1) SELECT * FROM wr_v;
+
+-- ## a column of excluded beside a limited subquery of another type
+CREATE TABLE wr_up(k INT PRIMARY KEY, v);
+-- expect: refused excluded_type
+INSERT INTO wr_up VALUES (1, 1) ON CONFLICT DO UPDATE SET v = excluded.k IN (SELECT id FROM wr_text LIMIT 1);
+
+-- ## RAISE as an operand in WHEN
+-- expect: refused raise_in_when
+CREATE TRIGGER wr_when BEFORE INSERT ON wr WHEN new.a OR RAISE(IGNORE) BEGIN SELECT 1; END;

@@ -46,6 +46,20 @@ pub fn read_script(
     }
 }
 
+/// Reads a script of the shell. If its lines end with CRLF, so that the first does, each CR before an LF is dropped, as
+/// `sqlite3` drops it. A string over several lines then has the same value wherever the file was saved.
+pub(crate) fn read_shell_script(
+    file: &str,
+    encoding: Option<&'static Encoding>,
+    name: &str,
+) -> Result<String, Failure> {
+    let text = read_script(file, encoding, name)?;
+    Ok(match text.split_once('\n') {
+        Some((first, _)) if first.ends_with('\r') => text.replace("\r\n", "\n"),
+        _ => text,
+    })
+}
+
 /// The encoding that the user names, for the command line.
 pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
     Encoding::for_label_no_replacement(name.as_bytes()).ok_or_else(|| {

@@ -56,7 +56,9 @@ statement (EXPLAIN shows how) or rejects it.
   24:00 the day of the year is that of the printed date, and `timediff` counts no day twice. A table's row in
   `sqlite_sequence` also counts the rows that FAIL keeps, and is not created by a trigger that does not fire.
 - SQLite promises that a value counts as JSON only if it comes directly from a JSON function or `->`. Here it no longer does
-  after CAST AS TEXT, or after a subquery in FROM over `json_each`. Pass it to `json()`.
+  after CAST AS TEXT. The `value` of `json_each` still does behind a subquery, view or WITH table that only filters and
+  joins. Behind one that sorts, groups, limits or is a compound, SQLite's answer depends on the plan; pass it to `json()`.
+- The columns of `excluded` compare with the affinity and collation of their table, as in SQLite 3.55. In SQLite 3.53 they have none.
 
 ### Refused
 
@@ -83,6 +85,8 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
   `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.
 - An upsert or INSERT OR IGNORE into a STRICT table fails for a value of the wrong type, also in a row whose id exists.
   SQLite may skip that test. The error undoes the whole statement, also under OR FAIL.
+- DROP COLUMN can fail with `error in trigger` if a trigger has a WITH table that is named like a real table. Give the WITH
+  table another name.
 - Deleting an orphan fails with `datatype mismatch` if its deferred foreign key refers to a row id and holds no integer. Update
   that column first.
 - DO UPDATE checks NOT NULL and CHECK before its BEFORE UPDATE triggers, so it fails also for a row that they would skip.
@@ -92,23 +96,31 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
   `SQLITE_CONSTRAINT`, and its message names only the trigger. So it is with a row that `conflict_clause` refuses there. If a
   trigger starts a foreign key action that fails, the error is that of the foreign key.
 
-### Kept as released
+### Protecting rows
 
-Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tables-and-triggers).
-
-- A PRIMARY KEY violation has the extended code `SQLITE_CONSTRAINT_UNIQUE`.
-- A key of type `INTEGER(11)` is the row id, so it takes only integers and numbers its rows. A file with one cannot be imported.
-- Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
-  `abs` and `sum`, malformed JSON and a bad JSON path. So does any error of a function, if its statement has already
-  changed rows that the engine cannot restore otherwise.
 - While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables, so that a parent can be
   rebuilt ([why](adr/0301-two-differences-stay-as-released.md)).
   COMMIT fails if they are left as orphans. To apply ON DELETE actions, delete the parent's rows first.
+- A few errors roll back the whole transaction, where SQLite undoes only the statement. Examples are an integer overflow in
+  `abs` or `sum`, and the error of a function after a change that the engine cannot undo alone. The message says so, and
+  every later statement fails until ROLLBACK, so that the rest of the transaction cannot commit by itself.
+
+### Required by stored schemas
+
+The rows and indexes of existing databases depend on these, and on the way that
+[generated columns and WITHOUT ROWID tables](#kinds-of-tables-and-triggers) are stored.
+
+- A key of type `INTEGER(11)` is the row id, so it takes only integers and numbers its rows. A file with one cannot be imported.
 - `||` of two blobs gives a blob, which keeps their bytes ([why](adr/0301-two-differences-stay-as-released.md)).
   Cast it to TEXT for SQLite's result.
-- `median` and the percentiles also accept numbers that are stored as text.
 - In a view that an earlier version created, the name of a column without an alias can have added spaces, such as
   `count (*)`, until the view is created again.
+
+### Extensions
+
+SQLite fails for these statements, and Tidegate runs them.
+
+- `median` and the percentiles also accept numbers that are stored as text. Any other text is an error.
 - `BEGIN CONCURRENT` means `BEGIN IMMEDIATE`. `BEGIN READONLY` rejects writes.
 - ADD COLUMN with REFERENCES can have a default other than NULL, if that parent exists.
 - DROP TABLE treats RESTRICT as NO ACTION, so it can drop a table whose rows refer to each other.
@@ -123,7 +135,7 @@ Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tabl
   value, where SQLite may show NULL or a value computed from the row id -1. A string in double quotes stays a string when
   a column of that name is added.
 - **WITHOUT ROWID** tables are [stored with row ids](adr/0228-without-rowid-tables-have-row-ids.md), which `_rowid_`
-  shows, and `restore --file` writes them so. A scan of that table alone is in key order, and so is an UPDATE or
+  shows, and `restore --file` writes them so. In a subquery, qualify that name if an outer table has a row id. A scan of that table alone is in key order, and so is an UPDATE or
   DELETE, unless it can follow an index that it searches.
   Joins, correlated subqueries, equal values of another index, foreign key actions, and an UPDATE or DELETE in a
   trigger may take the order of insertion; as in SQLite, only ORDER BY guarantees one. A trigger's UPDATE of a unique

@@ -449,6 +449,22 @@ async fn stored_control_characters_never_reach_the_terminal() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_string_over_two_lines_has_no_cr_of_a_script_that_was_saved_with_crlf() -> Result<()> {
+    let dir = tidegate_e2e::scratch()?;
+    let node = node(dir.path(), "a").await?;
+    ok(&node, "CREATE TABLE t (a)").await?;
+    let file = dir.path().join("script.sql");
+    for first_line in ["-- Windows\r\n", "-- Unix\n"] {
+        let insert = "INSERT INTO t VALUES ('a\r\nb');\r\n";
+        std::fs::write(&file, [first_line, insert].concat())?;
+        ok(&node, &format!(".read '{}'", file.display())).await?;
+    }
+    let stored = ok(&node, "SELECT group_concat(hex(a)) FROM t").await?;
+    ensure!(stored.trim() == "610A62,610D0A62", "{stored}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_dump_keeps_line_ends_when_the_shell_of_sqlite_reads_it() -> Result<()> {
     let dir = tidegate_e2e::scratch()?;
     let (from, to) = (node(dir.path(), "a").await?, node(dir.path(), "b").await?);

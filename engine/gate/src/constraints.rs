@@ -22,10 +22,15 @@ pub(super) struct Violation<'a> {
 impl<'a> Violation<'a> {
     /// `None` when it is another error, or names what is not there.
     pub fn of(facts: &'a SchemaFacts, error: &'a Error) -> Option<Self> {
-        let message = match error {
-            Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => message,
-            _ => return None,
-        };
+        match error {
+            Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => {
+                Self::named_by(facts, message)
+            }
+            _ => None,
+        }
+    }
+
+    fn named_by(facts: &'a SchemaFacts, message: &'a str) -> Option<Self> {
         let (constraint, place) = message.split_once(" constraint failed: ")?;
         // A name may hold a dot.
         let mut dots = place.match_indices('.');
@@ -70,7 +75,28 @@ impl SchemaFacts {
         {
             (*code, *message) = (own, words.to_owned());
         }
+        if let Error::Sql { code, message } | Error::TransactionGone { code, message } = &mut error
+            && *code == "SQLITE_CONSTRAINT_UNIQUE"
+            && let Some(own) = self.code_of_key(message)
+        {
+            *code = own;
+        }
         error
+    }
+
+    /// Returns the code for a duplicate of the primary key or of the row id. The engine has one code for all keys.
+    fn code_of_key(&self, message: &str) -> Option<&'static str> {
+        let Some(Violation { table, columns, .. }) = Violation::named_by(self, message) else {
+            let name = message.split_once(" failed: ")?.1.strip_suffix(".rowid")?;
+            return self.table(name).map(|_| "SQLITE_CONSTRAINT_ROWID");
+        };
+        let is_violated = |key: &[String]| {
+            key.len() == columns.len() && key.iter().zip(&columns).all(|(a, b)| names::same(a, b))
+        };
+        // SQLite checks the row id first, and then the indexes from the newest to the oldest.
+        let mut indexes = self.indexes_of(&table.name);
+        let is_first = table.row_id.is_some() || !indexes.any(|it| is_violated(&it.unique_inputs));
+        (is_first && is_violated(&table.primary_key)).then_some("SQLITE_CONSTRAINT_PRIMARYKEY")
     }
 }
 

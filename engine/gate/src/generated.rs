@@ -130,7 +130,8 @@ pub(super) fn unconverted<'e>(stored: &'e Expr, type_name: &str) -> &'e Expr {
     }
 }
 
-fn converted(expr: &Expr, type_name: &str) -> Option<String> {
+/// Returns the SQL that converts a value as a column of this type does, unless such a column converts nothing.
+pub(super) fn converted(expr: &Expr, type_name: &str) -> Option<String> {
     let name = type_name.to_ascii_uppercase();
     let e = format!("({expr})");
     let exactly = |to: &str| format!("WHEN {e} = CAST({e} AS {to}) THEN CAST({e} AS {to})");

@@ -472,6 +472,21 @@ pub(crate) const UPSERT_SUBQUERY: Refusal = Refusal {
     instead: "compute the value in the inserted row and read it from excluded, or use an UPDATE and an INSERT",
 };
 
+pub(crate) const EXCLUDED_TYPE: Refusal = Refusal {
+    reason: "excluded_type",
+    what: "a column of `excluded` that is compared with another type: with a subquery that has `*`, GROUP BY, LIMIT, EXCEPT \
+           or INTERSECT, or with random() in BETWEEN, in CASE or in a trigger",
+    why: "the engine would compare the two without converting them",
+    instead: "CAST both sides to the same type",
+};
+
+pub(crate) const RAISE_IN_WHEN: Refusal = Refusal {
+    reason: "raise_in_when",
+    what: "RAISE in the WHEN clause of a trigger, if it is an operand, stands in a subquery or stands beside random()",
+    why: "the engine runs RAISE only in the body of a trigger",
+    instead: "begin the body with SELECT RAISE(...) WHERE condition",
+};
+
 pub(crate) const EVALUATED_TWICE: Refusal = Refusal {
     reason: "evaluated_twice",
     what: "random() and the like: in a row value behind CASE, in a subquery that is compared with a row value that has an \
@@ -608,6 +623,8 @@ static ALL: &[Refusal] = &[
     RIGHT_JOIN_CONDITION,
     UPSERT_RETURNING,
     UPSERT_SUBQUERY,
+    EXCLUDED_TYPE,
+    RAISE_IN_WHEN,
     EVALUATED_TWICE,
     RUNNING_ID,
     ROW_ID_TARGET,

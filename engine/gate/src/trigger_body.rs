@@ -6,7 +6,7 @@ use super::buffers::Buffers;
 use super::object_traits::TriggerBody;
 use super::upsert_names;
 use super::walk::{self, Reach};
-use super::workarounds::{exact_like, indexed_json, minds_indexes, rare_forms};
+use super::workarounds::{exact_like, indexed_json, minds_indexes, rare_forms, stored_listings};
 use crate::names;
 
 impl TriggerBody {
@@ -29,7 +29,9 @@ impl TriggerBody {
             says_fail: commands.iter().any(fails)
                 || has(|expr| matches!(expr, Expr::Raise(ResolveType::Fail, _))),
             depends_on_case: exact_like::depends_on_case(trigger),
-            has_rare_form: has(rare_forms::is_rare_form) || has(indexed_json::is_suspect),
+            has_rare_form: has(rare_forms::is_rare_form)
+                || has(indexed_json::is_suspect)
+                || stored_listings::are_read(trigger),
             minds_indexes: minds_indexes(trigger),
             gives_commands: commands.iter().any(gives_command),
         }

@@ -53,7 +53,7 @@ pub(crate) struct ViewSigns {
     pub aliases: BTreeSet<String>,
     /// A column of it may be made by a subquery or a CAST to NUMERIC, whose types the engine mistakes.
     pub has_odd_type: bool,
-    /// It has an expression that the engine gets wrong for rare values, or beside an index on JSON.
+    /// It has an expression that the engine gets wrong for rare values or beside an index on JSON, or it reads the catalogue.
     pub has_rare_form: bool,
     /// One of its expressions has a subquery.
     pub has_subquery: bool,

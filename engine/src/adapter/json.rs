@@ -122,8 +122,7 @@ pub(super) fn to_value(answer: Answer) -> Value {
 pub(super) fn to_error(error: Error) -> tc::LimboError {
     match error {
         Error::TooBig => tc::LimboError::TooBig,
-        // As the engine's own functions, these end the transaction. Released programs may rely on that.
-        Error::Malformed | Error::Path(_) => tc::LimboError::ParseError(error.to_string()),
+        Error::Malformed | Error::Path(_) => to_function_error(&error.to_string()),
         Error::Argument(message) => to_function_error(message),
     }
 }

@@ -68,7 +68,7 @@ fn those_who_come_late_share_the_commit_and_keep_their_errors() {
     let mut groups = Groups::open(engine.shared(), None).unwrap();
     let mut writer = engine.store().capturing(true).unwrap();
     writer.execute("CREATE TABLE t(a UNIQUE)", &[]).unwrap();
-    let values = ["1", "1", "2", "json('{')"];
+    let values = ["1", "1", "2", "abs(-9223372036854775808)"];
     let jobs = values.map(|value| job(&engine, &format!("INSERT INTO t VALUES ({value})")));
     let (jobs, answers): (Vec<_>, Vec<_>) = jobs.into_iter().unzip();
     let mut jobs = jobs.into_iter();

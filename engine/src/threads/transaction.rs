@@ -757,9 +757,17 @@ impl<'a> Transaction<'a> {
         if self.is_open() || self.connection.is_broken() || !is_about_statement {
             return error;
         }
+        // In SQLite such an error leaves the transaction open, so a program may go on. The MySQL listener stops its own.
+        let is_unexpected = error.code() == "SQLITE_ERROR" && !cancel.is_translated;
+        if is_unexpected {
+            cancel.note_lacked_undo();
+        }
         Error::TransactionGone {
             code: error.code(),
-            message: error.to_string(),
+            message: match is_unexpected {
+                true => format!("{error} (cannot be undone in part; send ROLLBACK)"),
+                false => error.to_string(),
+            },
         }
     }
 }

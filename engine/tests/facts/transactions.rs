@@ -128,7 +128,6 @@ fn read_only_and_concurrent_transactions_are_not_what_they_say() {
 #[test]
 fn some_errors_roll_the_whole_transaction_back_even_from_a_select() {
     for sql in [
-        "SELECT json('{bad')",
         "SELECT abs(-9223372036854775808)",
         "SELECT sum(v) FROM (SELECT 9223372036854775807 AS v UNION ALL SELECT 1)",
     ] {

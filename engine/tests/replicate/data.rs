@@ -187,7 +187,7 @@ fn an_error_that_ends_the_transaction_leaves_nothing() {
         "CREATE TABLE t(id INTEGER PRIMARY KEY, v)
          BEGIN
          INSERT INTO t VALUES (1, 'a')
-         !INSERT INTO t VALUES (2, json('{bad'))
+         !INSERT INTO t VALUES (2, abs(-9223372036854775808))
          INSERT INTO t VALUES (3, 'after')
          !INSERT OR ROLLBACK INTO t VALUES (3, 'again')
          BEGIN

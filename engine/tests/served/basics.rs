@@ -168,6 +168,27 @@ async fn an_interactive_transaction_commits_and_another_rolls_back() {
 }
 
 #[tokio::test]
+async fn a_duplicate_has_the_code_of_its_kind_of_key() {
+    let node = Node::start();
+    let mut session = node.session();
+    for (at, (table, columns, kind)) in [
+        ("(Id INTEGER PRIMARY KEY, v)", "id, v", "PRIMARYKEY"),
+        ("(a, b, PRIMARY KEY (b, a))", "a, b", "PRIMARYKEY"),
+        ("(a PRIMARY KEY, b) WITHOUT ROWID", "a, b", "PRIMARYKEY"),
+        ("(id INTEGER PRIMARY KEY, a UNIQUE, b)", "a, b", "UNIQUE"),
+        ("(a, b)", "rowid, b", "ROWID"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        ok(&mut session, &format!("CREATE TABLE T{at} {table}")).await;
+        let twice = format!("INSERT INTO t{at} ({columns}) VALUES (1, 1), (1, 1)");
+        let expected = format!("SQLITE_CONSTRAINT_{kind}");
+        assert_eq!(code(&run(&mut session, &twice).await), expected, "{table}");
+    }
+}
+
+#[tokio::test]
 async fn a_failing_statement_fails_alone() {
     let node = Node::start();
     let mut session = node.session();

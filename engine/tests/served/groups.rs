@@ -80,7 +80,7 @@ async fn an_error_that_ends_the_transaction_ends_nobody_elses_statement() {
     let node = Node::start();
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)").await;
-    let killer = "INSERT INTO t(v) VALUES (json('{bad'))";
+    let killer = "INSERT INTO t(v) VALUES (abs(-9223372036854775808))";
     let good = "INSERT INTO t(v) VALUES (1)";
     let outcomes = node
         .run_together(&[good, killer, good, killer, good, killer, good])

@@ -195,13 +195,43 @@ async fn an_error_that_ends_the_transaction_is_told_as_such_even_from_a_read() {
     ok(&mut session, "CREATE TABLE t(a)").await;
     ok(&mut session, "BEGIN").await;
     ok(&mut session, "INSERT INTO t VALUES (1)").await;
-    let gone = run(&mut session, "SELECT json('{bad')").await;
+    let gone = run(&mut session, "SELECT abs(-9223372036854775808)").await;
     assert!(
         matches!(gone, Err(Error::TransactionGone { .. })),
         "{gone:?}"
     );
+    // A program that goes on, as it may in SQLite, must not commit the second half alone.
+    let later = run(&mut session, "INSERT INTO t VALUES (2)").await;
+    assert!(later.unwrap_err().to_string().contains("send ROLLBACK"));
+    run(&mut session, "COMMIT").await.unwrap_err();
     assert!(session.is_autocommit());
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
+}
+
+#[tokio::test]
+async fn malformed_json_and_a_bad_path_undo_only_their_statement() {
+    let node = Node::start();
+    let mut session = node.session();
+    ok(&mut session, "CREATE TABLE t(a)").await;
+    ok(&mut session, "BEGIN").await;
+    ok(&mut session, "INSERT INTO t VALUES ('[1]'), ('{bad')").await;
+    for sql in [
+        "SELECT json(a) FROM t",
+        "SELECT a ->> 0 FROM t",
+        "SELECT value FROM t, json_each(a)",
+        "SELECT json_extract('[]', 'no path')",
+        "INSERT INTO t VALUES (json('{'))",
+        "UPDATE OR FAIL t SET a = json_set(a, '$[0]', 2)",
+    ] {
+        let failed = run(&mut session, sql).await;
+        assert!(
+            matches!(failed, Err(Error::Sql { .. })),
+            "{sql}: {failed:?}"
+        );
+    }
+    ok(&mut session, "COMMIT").await;
+    let kept = "SELECT count(*) FROM t WHERE a IN ('[1]', '{bad')";
+    assert_eq!(integer(&mut session, kept).await, 2);
 }
 
 #[tokio::test]

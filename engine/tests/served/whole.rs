@@ -35,6 +35,7 @@ async fn whole_transactions_share_a_commit_and_one_that_fails_leaves_nothing() {
         "INSERT OR FAIL INTO t VALUES (500), (1)",
         "INSERT OR ROLLBACK INTO t VALUES (1)",
         "SELECT json('{')",
+        "SELECT abs(-9223372036854775808)",
     ] {
         let node = start();
         let mut holder = node.session();

@@ -15,6 +15,8 @@ use tidegate_engine::{Engine, Error, Store, Value};
 const CASES: &str = include_str!("workarounds.sql");
 /// Follows the statements that only a session can run, such as those that fill an FTS5 table.
 const SERVED: &str = "-- so far through a session";
+/// Precedes a query for the right rows, where a later SQLite than the linked one has changed its answer.
+const NEWER: &str = "-- SQLite 3.55 answers as: ";
 
 type Rows = Vec<Vec<Value>>;
 
@@ -38,7 +40,11 @@ fn problem(workaround: GateWorkaround) -> Option<String> {
     };
     let mut script: Vec<&str> = rest.lines().take_while(|line| !line.is_empty()).collect();
     let refusal = script.pop_if(|line| line.starts_with("-- refused: "));
-    let right = of_sqlite(&script);
+    let newer = script.pop_if(|line| line.starts_with(NEWER));
+    let right = match newer {
+        Some(line) => of_sqlite(&[&line[NEWER.len()..]]),
+        None => of_sqlite(&script),
+    };
     match of_engine(&script) {
         Ok(rows) if rows == right && refusal.is_none() => {}
         Err(Error::Refused { reason, .. }) if refusal.is_some_and(|it| it.ends_with(reason)) => {}

@@ -10,6 +10,26 @@ INSERT INTO t VALUES (1, 1), (2, 2);
 INSERT INTO t VALUES (1, 9) ON CONFLICT DO UPDATE SET v = 2 RETURNING (SELECT k);
 -- refused: upsert_returning
 
+-- ## ExcludedTypes
+CREATE TABLE t (k INT PRIMARY KEY, v);
+INSERT INTO t VALUES (1, 1);
+INSERT INTO t VALUES (1, 9) ON CONFLICT DO UPDATE SET v = excluded.k = '1' RETURNING v;
+-- SQLite 3.55 answers as: SELECT 1
+
+-- ## RaisingConditions
+CREATE TABLE t (a);
+CREATE TRIGGER g BEFORE INSERT ON t WHEN new.a = 2 AND RAISE(IGNORE) BEGIN SELECT 1; END;
+INSERT INTO t VALUES (1), (2);
+SELECT * FROM t;
+
+-- ## StoredListings
+CREATE TABLE t (a varchar(10));
+CREATE VIEW v AS SELECT type FROM pragma_table_info('t');
+SELECT * FROM v;
+
+-- ## JsonValues
+SELECT json_group_array(value) FROM (SELECT value FROM json_each('[[1], "a"]'));
+
 -- ## TriggerUpserts
 CREATE TABLE t (k INT PRIMARY KEY, v);
 INSERT INTO t VALUES (1, 1), (2, 2);

@@ -104,7 +104,7 @@ impl Shell {
 
     async fn read(&mut self, args: &ReadArgs) -> Result<Next, Failure> {
         let name = format!("{}:", args.file);
-        let text = text::read_script(&args.file, args.encoding, &name)?;
+        let text = text::read_shell_script(&args.file, args.encoding, &name)?;
         Box::pin(self.script(&text, &name)).await
     }
 

@@ -105,7 +105,7 @@ pub async fn run(args: SqlArgs, output: Output) -> Result<Exit, Failure> {
             .map(drop),
         None if terminal => interactive::run(&mut shell).await,
         None => {
-            let text = text::read_script("-", args.encoding, "line ")?;
+            let text = text::read_shell_script("-", args.encoding, "line ")?;
             shell.script(&text, "line ").await.map(drop)
         }
     };

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use turso_parser::ast::*;
 
-use super::aggregates::may_pick;
+use super::aggregates::{calls_aggregate, may_pick};
 use super::forms::{arm_alone, bare, is_numeric_cast};
 use super::scope::{Scope, Source, has_row_id};
 use crate::error::Result;
@@ -32,6 +32,8 @@ pub(crate) struct Column {
     pub is_numeric_cast: bool,
     /// It passes on the hidden column of an FTS5 table.
     pub is_search_table: bool,
+    /// It is the `value` of `json_each` or `json_tree`, also behind SELECTs that only filter and join.
+    pub is_json_value: bool,
 }
 
 impl Scope<'_> {
@@ -71,7 +73,11 @@ impl Scope<'_> {
         }
         self.forget(mark);
         let arms: Option<Vec<_>> = arms.into_iter().collect();
-        arms.map(|arms| combined(&arms))
+        let columns = arms.map(|arms| combined(&arms));
+        match has_json_values(&columns) && !only_filters(select) {
+            true => without_json_values(columns),
+            false => columns,
+        }
     }
 
     fn results(&mut self, core: &OneSelect, order_by: &[SortedColumn]) -> Option<Vec<ResultOf>> {
@@ -124,6 +130,9 @@ impl Scope<'_> {
                             is_forgotten,
                             is_numeric_cast,
                             is_search_table: self.is_search_table(expr),
+                            is_json_value: self
+                                .column(expr)
+                                .is_some_and(|c| c.column.is_json_value),
                         },
                     });
                 }
@@ -284,6 +293,27 @@ fn combined(arms: &[Vec<ResultOf>]) -> Rc<[Column]> {
     columns.collect()
 }
 
+fn has_json_values(columns: &Columns) -> bool {
+    (columns.as_deref().unwrap_or_default().iter()).any(|it| it.is_json_value)
+}
+
+/// Returns the columns of a table through which JSON passes as plain text.
+pub(super) fn without_json_values(mut columns: Columns) -> Columns {
+    if has_json_values(&columns) {
+        let all = columns.iter_mut().flat_map(Rc::make_mut);
+        all.for_each(|it| it.is_json_value = false);
+    }
+    columns
+}
+
+fn only_filters(select: &Select) -> bool {
+    matches!(&select.body.select, OneSelect::Select { distinctness: None, group_by: None, columns, .. }
+        if !walk::any(columns, walk::Reach::Own, calls_aggregate))
+        && select.body.compounds.is_empty()
+        && select.order_by.is_empty()
+        && select.limit.is_none()
+}
+
 fn strip(results: &[ResultOf]) -> Rc<[Column]> {
     results.iter().map(|result| result.column.clone()).collect()
 }
@@ -346,6 +376,7 @@ pub(super) fn known_function(name: &str) -> Columns {
             affinity,
             ..ColumnType::default()
         },
+        is_json_value: name == "value" && affinity == Affinity::Blob,
         ..Column::default()
     });
     Some(columns.collect())

@@ -56,7 +56,7 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Resul
             lhs, start, end, ..
         } => {
             let said = say_collation(lhs, start, scope) | say_collation(lhs, end, scope);
-            Ok(between(expr, scope, place)? | said)
+            Ok(between(expr, |left, right| sides(left, right, scope, place))? | said)
         }
         Expr::InList { lhs, rhs, .. } if is_forgotten(lhs, scope) => {
             let mut changed = false;
@@ -77,14 +77,17 @@ pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Resul
             let whens = when_then_pairs.iter_mut().map(|(when, _)| when);
             let said = whens.fold(false, |said, when| say_collation(base, when, scope) | said);
             let is_split = is_forgotten(base, scope) || converts_base(when_then_pairs);
-            Ok((is_split && case(expr, scope, place)?) | said)
+            Ok((is_split && case(expr, |left, right| sides(left, right, scope, place))?) | said)
         }
         _ => Ok(false),
     }
 }
 
 /// Each end may need the value converted in another way, so they become two comparisons.
-fn between(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
+pub(super) fn between(
+    expr: &mut Expr,
+    mut sides: impl FnMut(&mut Expr, &mut Expr) -> Result<bool>,
+) -> Result<bool> {
     let Expr::Between {
         lhs,
         not,
@@ -96,8 +99,7 @@ fn between(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool>
     };
     let (mut low, mut high) = (lhs.clone(), lhs.clone());
     let (mut start, mut end) = (start.clone(), end.clone());
-    let changed =
-        sides(&mut low, &mut start, scope, place)? | sides(&mut high, &mut end, scope, place)?;
+    let changed = sides(&mut low, &mut start)? | sides(&mut high, &mut end)?;
     if changed {
         let low = Expr::binary(*low, Operator::GreaterEquals, *start);
         let high = Expr::binary(*high, Operator::LessEquals, *end);
@@ -113,7 +115,10 @@ fn between(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool>
 }
 
 /// Each WHEN may need the value converted in another way, so they become comparisons.
-fn case(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
+pub(super) fn case(
+    expr: &mut Expr,
+    mut sides: impl FnMut(&mut Expr, &mut Expr) -> Result<bool>,
+) -> Result<bool> {
     let Expr::Case {
         base,
         when_then_pairs,
@@ -130,7 +135,7 @@ fn case(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
     for (when, _) in when_then_pairs.iter() {
         let mut left = value.clone();
         let mut right = Expr::Parenthesized(vec![when.clone()]);
-        changed |= sides(&mut left, &mut right, scope, place)?;
+        changed |= sides(&mut left, &mut right)?;
         conditions.push(Expr::binary(left, Operator::Equals, right));
     }
     if changed {

@@ -171,6 +171,11 @@ impl Visitor for Mender<'_> {
         Ok(())
     }
 
+    fn leave_from(&mut self, clause: &mut FromClause) -> Result<()> {
+        super::stored_listings::fix(clause);
+        Ok(())
+    }
+
     /// It is never computed, and was spelled as its index when the trigger was stored.
     fn conflict_target(&mut self, _: &mut UpsertIndex) -> Result<()> {
         Ok(())

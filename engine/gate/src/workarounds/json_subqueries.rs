@@ -49,7 +49,7 @@ pub(super) fn fix(core: &mut OneSelect) -> Result<bool> {
 }
 
 /// The first argument that a function puts into a document, and the distance to the next.
-fn places_of_values(function: &str) -> Option<(usize, usize)> {
+pub(super) fn places_of_values(function: &str) -> Option<(usize, usize)> {
     match function
         .to_ascii_lowercase()
         .strip_prefix("json")?
@@ -64,52 +64,50 @@ fn places_of_values(function: &str) -> Option<(usize, usize)> {
 
 /// Rewrites the subqueries whose result can become this value. One that is compared on its way may not be quoted.
 fn keep_json(value: &mut Expr, may_quote: bool) -> Result<bool> {
-    let (parts, may_quote): (Vec<_>, _) = match value {
-        Expr::Subquery(select) => {
-            let Some(result) =
-                result_of(select).filter(|it| walk::any(*it, Reach::Subqueries, may_be_json))
-            else {
-                return Ok(false);
-            };
-            *value = if is_json(result)
-                && select.order_by.is_empty()
-                && select.body.compounds.is_empty()
-            {
-                call("json", [std::mem::take(value)])
-            } else if may_quote {
-                expr_of(&format!(
-                    "json((SELECT nullif(json_quote({value}), 'null')))"
-                ))?
-            } else {
-                return Ok(false);
-            };
-            return Ok(true);
-        }
-        Expr::Parenthesized(parts) => (parts.iter_mut().collect(), may_quote),
-        Expr::Unary(UnaryOperator::Positive, part) => (vec![part], may_quote),
+    let Expr::Subquery(select) = value else {
+        let (parts, is_unread) = passed_on(value);
+        return parts.into_iter().try_fold(false, |changed, part| {
+            Ok(keep_json(part, may_quote && is_unread)? || changed)
+        });
+    };
+    let Some(result) =
+        result_of(select).filter(|it| walk::any(*it, Reach::Subqueries, may_be_json))
+    else {
+        return Ok(false);
+    };
+    *value = if is_json(result) && select.order_by.is_empty() && select.body.compounds.is_empty() {
+        call("json", [std::mem::take(value)])
+    } else if may_quote {
+        expr_of(&format!(
+            "json((SELECT nullif(json_quote({value}), 'null')))"
+        ))?
+    } else {
+        return Ok(false);
+    };
+    Ok(true)
+}
+
+/// Returns the parts that can become the value of an expression, and true if none of them is compared on its way.
+pub(super) fn passed_on(value: &mut Expr) -> (Vec<&mut Box<Expr>>, bool) {
+    match value {
+        Expr::Parenthesized(parts) => (parts.iter_mut().collect(), true),
+        Expr::Unary(UnaryOperator::Positive, part) => (vec![part], true),
         Expr::Case {
             when_then_pairs,
             else_expr,
             ..
-        } => (
-            when_then_pairs
-                .iter_mut()
-                .map(|(_, then)| then)
-                .chain(else_expr)
-                .collect(),
-            may_quote,
-        ),
+        } => {
+            let results = when_then_pairs.iter_mut().map(|(_, then)| then);
+            (results.chain(else_expr).collect(), true)
+        }
         Expr::FunctionCall { name, args, .. } => match &*name.as_str().to_ascii_lowercase() {
-            "coalesce" | "ifnull" => (args.iter_mut().collect(), may_quote),
-            "if" | "iif" if args.len() <= 3 => (args.iter_mut().skip(1).collect(), may_quote),
+            "coalesce" | "ifnull" => (args.iter_mut().collect(), true),
+            "if" | "iif" if args.len() <= 3 => (args.iter_mut().skip(1).collect(), true),
             "if" | "iif" | "max" | "min" | "nullif" => (args.iter_mut().collect(), false),
-            _ => return Ok(false),
+            _ => (Vec::new(), false),
         },
-        _ => return Ok(false),
-    };
-    parts.into_iter().try_fold(false, |changed, part| {
-        Ok(keep_json(part, may_quote)? || changed)
-    })
+        _ => (Vec::new(), false),
+    }
 }
 
 fn result_of(select: &Select) -> Option<&Expr> {

@@ -2,7 +2,7 @@
 //!
 //! SQLite scans such a table in the order of its key, and applications rely on that without an ORDER BY. So a plain
 //! scan goes through the key's index, also in a view that is read alone. `rowid` and `oid` are no columns of it;
-//! `_rowid_` stays, for tools that page.
+//! `_rowid_` stays, for tools that page, except where SQLite would take it for the row id of an outer query's table.
 //!
 //! A trigger gets an ORDER BY instead, because the index takes another name when its table does.
 
@@ -103,11 +103,17 @@ impl<'f> Pass<'f> {
         table.filter(|table| table.is_without_rowid)
     }
 
+    fn has_outer_row_id(&self) -> bool {
+        let frames = 0..self.scope.depth().saturating_sub(1);
+        let mut sources = frames.flat_map(|frame| self.scope.sources_in(frame));
+        sources.any(|source| source.table.is_some() && self.table(source).is_none())
+    }
+
     fn check(&self, qualifier: Option<&Name>, name: &Name) -> Result<()> {
         let column = name.as_str();
         if !names::is_rowid_alias(column)
             || self.is_stored
-            || column.starts_with('_')
+            || column.starts_with('_') && (qualifier.is_some() || !self.has_outer_row_id())
             || self.aliases.contains(&key(column))
         {
             return Ok(());

@@ -29,8 +29,12 @@ workarounds! {
     Spellings,
     /// An upsert skips the subqueries of RETURNING for a row that it updates. It is refused.
     ReturnedSubqueries,
+    /// The columns of `excluded` have no affinity or collation. Their comparisons convert and collate explicitly.
+    ExcludedTypes,
     /// A subquery in DO UPDATE is rejected. In a trigger, an UPDATE before the INSERT does its work.
     TriggerUpserts,
+    /// RAISE in the WHEN clause of a trigger is rejected. It moves into the body.
+    RaisingConditions,
     /// A trigger updates a WITHOUT ROWID table in the order of insertion. It fails where that decides a conflict.
     TriggerKeyOrder,
     /// `(a)` and `a COLLATE x` in a subquery are not named `a`. They get an alias. In a result, `(a)` loses its parentheses.
@@ -43,6 +47,8 @@ workarounds! {
     OwnWrites,
     /// A subquery in DO UPDATE is rejected. A function runs it.
     UpsertSubqueries,
+    /// The `value` of `json_each` is no JSON behind a subquery in FROM. The subquery also selects it quoted.
+    JsonValues,
 
     // A SELECT, before its parts.
     /// Each reader of a WITH table calls its `random()` anew. The calls get a table that is computed once.
@@ -71,6 +77,8 @@ workarounds! {
     // A FROM clause.
     /// The engine reads a view as it is stored. A SELECT that needs a workaround takes the place of the view's name.
     Views,
+    /// `pragma_table_info` in a view or a trigger shows the stored schema. Our listing takes its place when it is read.
+    StoredListings,
     /// `generate_series` and `strftime` misread some types, and `'utc'` and `timediff` some hours. The arguments make up for that.
     Arguments,
     /// A table function joined with several tables can give no rows. It moves into a subquery.

@@ -32,6 +32,7 @@ mod enclosed_terms;
 pub(super) mod exact_indexes;
 pub(super) mod exact_like;
 mod except_beside_in;
+mod excluded_types;
 mod forms;
 mod grouped_order;
 mod grouped_subqueries;
@@ -43,6 +44,7 @@ mod indexed_expressions;
 pub(super) mod indexed_forms;
 pub(super) mod indexed_json;
 mod json_subqueries;
+mod json_values;
 mod key_order;
 mod keys;
 pub(super) mod latest;
@@ -61,6 +63,7 @@ mod pairs;
 pub(super) mod parsed;
 mod percentiles;
 pub(super) mod planner;
+mod raising_conditions;
 pub(super) mod rare_forms;
 mod rare_values;
 mod read_twice;
@@ -75,6 +78,7 @@ pub(super) mod row_values;
 pub(super) mod scope;
 mod spellings;
 mod stale_row_ids;
+pub(super) mod stored_listings;
 mod subqueries_beside_in;
 mod suspects;
 mod table_functions;
@@ -135,6 +139,7 @@ pub(super) fn fix_always(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bo
     let mut changed = fix_inner_names(statement)?;
     changed |= KeyOrder.apply(|| key_order::fix(statement, facts))?;
     changed |= OwnWrites.apply(|| own_writes::fix(statement, facts))?;
+    changed |= ExcludedTypes.apply(|| excluded_types::fix(statement, facts))?;
     changed |= UpsertSubqueries.apply(|| upsert_subqueries::fix(statement, facts))?;
     Ok(changed)
 }
@@ -182,9 +187,19 @@ pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bo
                     && columns.is_empty()
                     && column_names::are_respelled(select))
         }
-        Stmt::CreateTrigger { commands, .. } => {
-            let mut changed = TriggerUpserts.apply(|| trigger_upserts::fix(commands, facts))?;
-
+        Stmt::CreateTrigger { .. } => {
+            // The next rewrite can replace `excluded` by its values.
+            let mut changed = ExcludedTypes.apply(|| excluded_types::fix(statement, facts))?;
+            if let Stmt::CreateTrigger {
+                when_clause,
+                commands,
+                ..
+            } = statement
+            {
+                changed |= TriggerUpserts.apply(|| trigger_upserts::fix(commands, facts))?;
+                changed |=
+                    RaisingConditions.apply(|| raising_conditions::fix(when_clause, commands))?;
+            }
             trigger_upserts::check_beside(statement, facts)?;
             changed |= fix_always(statement, facts)?;
             changed |= fix(statement, facts, Place::Schema)?;
@@ -279,12 +294,16 @@ impl<'f> Pass<'f> {
     }
 
     fn query(&mut self, select: &mut Select) -> Result<()> {
+        self.changed |=
+            JsonValues.apply(|| json_values::fix(Reader::Select(select), self.scope.facts))?;
         self.separate_names(Reader::Select(select))?;
         walk::select(select, self)?;
         self.separate_names(Reader::Select(select))
     }
 
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
+        self.changed |=
+            JsonValues.apply(|| json_values::fix(Reader::Change(statement), self.scope.facts))?;
         self.separate_names(Reader::Change(statement))?;
         self.changed |= VolatileTables
             .apply(|| volatile_tables::fix(Reader::Change(statement), &mut self.scope))?;
@@ -352,9 +371,7 @@ impl<'f> Pass<'f> {
         when: &mut Option<Box<Expr>>,
         commands: &mut [TriggerCmd],
     ) -> Result<()> {
-        let rows = ["new", "old"].map(|row| Name::exact(row.to_owned()));
-        let rows = rows.map(|row| self.scope.trigger_row(table, &row));
-        self.scope.push(rows.into());
+        self.scope.push_trigger_rows(table);
         walk::optional(when, self)?;
         for command in commands {
             self.scope.push_command(command);

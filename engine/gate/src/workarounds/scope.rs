@@ -10,7 +10,9 @@ use std::rc::Rc;
 
 use turso_parser::ast::*;
 
-use super::columns::{Column, Columns, forget_compared_casts, known_function, renamed};
+use super::columns::{
+    Column, Columns, forget_compared_casts, known_function, renamed, without_json_values,
+};
 use crate::error::Result;
 use crate::names;
 use crate::schema_facts::{SchemaFacts, key};
@@ -99,6 +101,12 @@ impl<'f> Scope<'f> {
     /// Goes down into a FROM clause, or into the target of a statement that writes.
     pub fn push(&mut self, sources: Vec<Source>) {
         self.frames.push(sources);
+    }
+
+    /// Goes down into a trigger of this table, where NEW and OLD can be named.
+    pub fn push_trigger_rows(&mut self, table: &Name) {
+        let rows = ["new", "old"].map(|row| self.trigger_row(table, &Name::exact(row.to_owned())));
+        self.push(rows.into());
     }
 
     /// Goes down into a statement of a trigger.
@@ -295,7 +303,11 @@ impl<'f> Scope<'f> {
     pub fn target(&mut self, name: &Name, alias: Option<&Name>) -> Source {
         let table = QualifiedName::single(name.clone());
         let alias = alias.map(|alias| As::As(alias.clone()));
-        self.table(&table, alias.as_ref())
+        let source = self.table(&table, alias.as_ref());
+        Source {
+            columns: without_json_values(source.columns),
+            ..source
+        }
     }
 
     /// The row that sets off a trigger, under the name it has there. Its columns have no type, but the
@@ -354,7 +366,7 @@ impl<'f> Scope<'f> {
                 let inner = self.sources_of(from);
                 let columns = Self::star(&inner)
                     .map(|columns| columns.into_iter().map(|(_, c)| c.clone()).collect());
-                vec![named(alias.as_ref(), columns)]
+                vec![named(alias.as_ref(), without_json_values(columns))]
             }
         }
     }

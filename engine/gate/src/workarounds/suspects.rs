@@ -40,6 +40,10 @@ pub(crate) struct Suspects {
     encloses_column: bool,
     /// A join by hash may lose rows.
     may_lose_rows: bool,
+    /// A column is put into a JSON document.
+    embeds_column: bool,
+    /// A view or a table function is read.
+    reads_derived: bool,
 }
 
 impl Suspects {
@@ -48,6 +52,7 @@ impl Suspects {
         let beside_joins = self.has_expression_index || self.has_window || self.may_lose_rows;
         self.seen
             || self.has_window && self.encloses_column
+            || self.embeds_column && self.reads_derived
             || self.joins && beside_joins
             || self.has_expression_index && (self.names_alias || self.aggregates || self.has_groups)
             || (self.has_groups || self.has_window) && self.has_inner_select
@@ -69,6 +74,7 @@ impl Suspects {
         self.encloses_column |= super::window_names::is_enclosed_column(expr);
         self.has_window |= is_window(expr);
         self.aggregates = self.aggregates || super::aggregates::calls_aggregate(expr);
+        self.embeds_column |= super::json_values::is_suspect(expr);
         self.may_lose_rows |=
             no_hash_join::is_suspect(expr) || super::stale_row_ids::is_suspect(expr);
         self.seen |= compound_values::is_suspect(expr) || row_values::is_suspect(expr);
@@ -126,6 +132,9 @@ impl Suspects {
     /// A FROM clause.
     pub fn from(&mut self, clause: &FromClause) {
         self.joins |= !clause.joins.is_empty();
+        let mut sources =
+            std::iter::once(&clause.select).chain(clause.joins.iter().map(|it| &it.table));
+        self.reads_derived |= sources.any(|it| matches!(**it, SelectTable::TableCall(..)));
         self.seen = self.seen
             || super::arguments::has_series(clause)
             || table_functions::is_suspect(clause)
@@ -136,6 +145,7 @@ impl Suspects {
     /// A table that is read.
     pub fn table(&mut self, name: &str, facts: &SchemaFacts) {
         self.seen |= facts.is_suspect_view(name);
+        self.reads_derived = self.reads_derived || facts.is_view(name);
         self.has_expression_index |= facts.has_expression_index(name);
     }
 }

@@ -217,7 +217,7 @@ impl<'a> Row<'a> {
         Ok(value)
     }
 
-    /// A column of `excluded` is converted as it would be stored, and then has neither affinity nor collation.
+    /// A column of `excluded` is converted as it would be stored. Its comparisons already state its affinity and collation.
     fn replace_excluded(&self, expr: &mut Expr) -> Result<()> {
         let Some(column) = excluded(expr).map(Name::as_str) else {
             return Ok(());

@@ -2,7 +2,7 @@
 //!
 //! Each value that has one becomes `query('SELECT value FROM t WHERE rowid = ?1', t.rowid, excluded.a)`. That function
 //! runs inside the statement, and sees the rows that it has written so far. The columns of the conflicting row keep their
-//! types; those of `excluded` have none in SQLite either.
+//! types. Those of `excluded` become parameters, after [their comparisons](super::excluded_types) were rewritten.
 
 use std::collections::BTreeSet;
 

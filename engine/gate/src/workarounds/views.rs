@@ -11,8 +11,8 @@ use super::forms::is_numeric_cast;
 use super::hidden_aliases::named_elsewhere;
 use super::rare_forms::is_rare_form;
 use super::scope::Scope;
-use super::select_of;
 use super::subqueries_beside_in::gives_any_subquery;
+use super::{select_of, stored_listings};
 use crate::error::Result;
 use crate::names;
 use crate::refusals;
@@ -23,7 +23,10 @@ use crate::walk::{self, Node, Reach};
 impl ViewSigns {
     /// Of a view's SELECT.
     pub fn of(select: &Select) -> Self {
-        let mut signs = Self::default();
+        let mut signs = Self {
+            has_rare_form: stored_listings::are_read(select),
+            ..Self::default()
+        };
         walk::each_node(select, Reach::Subqueries, |node| match node {
             Node::Expr(expr) => {
                 signs.has_odd_type |= is_numeric_cast(expr);
@@ -135,6 +138,7 @@ pub(crate) fn definition(text: &str, scope: &Scope<'_>, has_to_be: bool) -> Resu
     // A column that is named by its text keeps that name when its expression is rewritten.
     let mut select = select.clone();
     rewrite::name_columns_of(&mut select)?;
+    stored_listings::fix_select(&mut select)?;
     if columns.is_empty() {
         return Ok(Some(select));
     }

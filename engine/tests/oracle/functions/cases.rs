@@ -39,6 +39,8 @@ fn queries_views_and_triggers_give_sqlites_answers() {
         "json_insert(doc, '$[#]', NULL, '$[#]', 2, '$[#]', '') FROM t",
         "jsonb_insert(doc, '$[#]', 2) FROM t",
         "json_group_object(key, value) FROM t, json_each(doc)",
+        "json_group_array(value) FROM (SELECT value FROM t, json_each(doc))",
+        "json_array(coalesce(v, 0)) FROM (SELECT * FROM (SELECT n, value AS v FROM t, json_tree(doc)) WHERE n > 1)",
         "json || root FROM t, json_tree(doc, '$[1]')",
         "json_array(doc -> '[1]', doc ->> '[1]', doc -> step, doc ->> step) FROM t",
         "json_group_array(doc -> step) FROM t GROUP BY part",

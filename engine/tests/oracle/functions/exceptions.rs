@@ -18,7 +18,7 @@ pub fn cause(trial: &Trial, ours: &Outcome, theirs: &Outcome) -> Option<&'static
         .or_else(|| case.open())
         .or_else(|| {
             case.joins_blobs()
-                .then_some("as released: two blobs are joined to a blob")
+                .then_some("stored schemas: two blobs are joined to a blob")
         })
 }
 

@@ -197,7 +197,13 @@ impl Generator {
         };
         let rows = Vec::from_iter((0..rows).map(row)).join(", ");
         // SQLite has not yet converted the other columns when the row id conflicts.
-        fields.extend(self.fields_under("excluded", &table).into_iter().take(1));
+        let proposed = self.fields_under("excluded", &table).into_iter().take(1);
+        // Only SQLite 3.55 gives `excluded` the table's types, so `sql/valid/excluded.rs` compares those.
+        fields.extend(proposed.map(|field| Field {
+            text: format!("coalesce({}, NULL)", field.text),
+            affinity: None,
+            ..field
+        }));
         let (_, column) = self.plain_column(&table);
         let ((value, _), filter) = (self.scalar(&fields, 1), self.condition(&fields, 1));
         let (id, column) = (

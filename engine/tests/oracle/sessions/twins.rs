@@ -460,10 +460,11 @@ fn compare_errors(ours: &Error, theirs: &rusqlite::Error) -> Result<&'static str
     let message = theirs.to_string();
     let code = match theirs.sqlite_error().map_or(1, |error| error.extended_code) {
         // The one of FTS5 has no extended code.
-        ffi::SQLITE_CONSTRAINT
-        | ffi::SQLITE_CONSTRAINT_PRIMARYKEY
-        | ffi::SQLITE_CONSTRAINT_ROWID
-        | ffi::SQLITE_CONSTRAINT_UNIQUE => "SQLITE_CONSTRAINT_UNIQUE",
+        ffi::SQLITE_CONSTRAINT | ffi::SQLITE_CONSTRAINT_PRIMARYKEY => {
+            "SQLITE_CONSTRAINT_PRIMARYKEY"
+        }
+        ffi::SQLITE_CONSTRAINT_ROWID => "SQLITE_CONSTRAINT_ROWID",
+        ffi::SQLITE_CONSTRAINT_UNIQUE => "SQLITE_CONSTRAINT_UNIQUE",
         // SQLite implements RESTRICT as a trigger.
         _ if message.starts_with("FOREIGN KEY") => "SQLITE_CONSTRAINT_FOREIGNKEY",
         ffi::SQLITE_CONSTRAINT_NOTNULL => "SQLITE_CONSTRAINT_NOTNULL",

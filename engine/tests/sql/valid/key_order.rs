@@ -204,3 +204,14 @@ fn an_update_follows_the_index_that_it_searches() {
         );
     }
 }
+
+#[test]
+fn the_hidden_row_id_does_not_take_the_place_of_an_outer_one() {
+    let mut twins = Twins::with(SLOTS);
+    twins.fail_with(
+        "no such column: _rowid_",
+        "SELECT (SELECT _rowid_ FROM slot) FROM log
+         DELETE FROM log WHERE _rowid_ IN (SELECT _rowid_ FROM slot)",
+    );
+    twins.same("SELECT (SELECT log._rowid_ FROM slot) FROM log");
+}

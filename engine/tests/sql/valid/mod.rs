@@ -1,9 +1,11 @@
 //! Statements that the engine alone rejects, accepts or answers otherwise than SQLite, asked through a session and of SQLite itself.
 
+mod excluded;
 mod fulltext;
 mod grouped;
 mod guards;
 mod invalid;
+mod json_values;
 mod key_order;
 mod like;
 mod nested;
@@ -13,6 +15,7 @@ mod queries;
 mod quotes;
 mod rare;
 mod replace_cycles;
+mod triggers;
 mod upserts;
 
 use std::sync::Arc;
