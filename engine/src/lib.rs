@@ -9,7 +9,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `engine`, `session`, `ending`, `rights`, `options`, `result`, `error`, `cause`, `stats` | the public interface |
+//! | `engine`, `session`, `ending`, `rights`, `options`, `statement_options`, `result`, `error`, `cause`, `stats` | the public interface |
 //! | `statement_gate`, `preflight`, `quotes` | which statements may run, and how they are rewritten |
 //! | `threads`, `pool` | the threads that run them: one writer, readers, one for each open transaction |
 //! | `locking` | isolation levels, the lock table, and waits for locks |
@@ -55,8 +55,6 @@ pub mod engine;
 #[doc(hidden)]
 pub mod exits;
 pub mod fence;
-#[doc(hidden)]
-pub mod foreign_key_switch;
 pub mod freshness;
 pub mod gate;
 mod known_names;
@@ -68,9 +66,6 @@ pub mod memory;
 pub mod metering;
 #[doc(hidden)]
 pub mod mirror;
-
-#[doc(hidden)]
-pub mod mysql_report;
 #[doc(hidden)]
 pub mod oldest_release;
 mod opaque;
@@ -126,7 +121,7 @@ pub use tidegate_sql::markers::with_defaults;
 use tidegate_sql::stored_text;
 #[doc(hidden)]
 pub use tidegate_sql::stored_text::carried::declared as declared_sql;
-pub use tidegate_sql::{ddl, error, names, value};
+pub use tidegate_sql::{ddl, error, names, statement_options, value};
 
 pub use batch::Batch;
 pub use batch::apply::{Applied, Applier};
@@ -147,6 +142,7 @@ pub use options::Options;
 pub use result::{Column, Described, Head, Params, ResultSet};
 pub use rights::Rights;
 pub use session::Session;
+pub use statement_options::StatementOptions;
 pub use stats::Stats;
 pub use store::Store;
 pub use threads::shared::{Role, STACK_BYTES};

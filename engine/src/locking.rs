@@ -1,7 +1,7 @@
 //! Concurrent transactions and locks, as the crates above ask for them.
 //!
-//! Each request is an SQL text with parameters, so it reaches the primary as any statement does. A primary of an
-//! earlier version runs the transactions serially and refuses the [`LockCommand`]s.
+//! The locks of a read are [options](crate::statement_options) of its statement. Each other request is a statement of its
+//! own, with parameters, so it reaches the primary as any statement does.
 //!
 //! Locks turn conflicts into waits, and a lock that was granted excludes others until its holder has ended. Apart from
 //! that a suspended transaction goes on only if its replay gives the same rows. Decision 160 has the reasons.
@@ -20,6 +20,7 @@ use turso_parser::token::TokenType;
 
 use crate::error::{Error, Result};
 use crate::result::Params;
+pub use crate::statement_options::{Extent, LockMode, OnLocked, ReadLocks};
 use crate::stored_text::words;
 use crate::value::Value;
 
@@ -35,10 +36,6 @@ pub const LOCK_NOWAIT: &str = "TIDEGATE_LOCK_NOWAIT";
 /// Begins a transaction that cannot commit once a schema statement has failed. So those need no savepoint, for which the
 /// engine would copy its schema. To an earlier primary it is a plain BEGIN IMMEDIATE.
 pub const BEGIN_WHOLE: &str = "BEGIN IMMEDIATE TRANSACTION tidegate_whole";
-
-/// Frees the transaction of a MySQL session from the node's time limits: it stands for one schema statement.
-#[doc(hidden)]
-pub const UNTIMED: &str = "SELECT 1 /*tidegate:untimed*/";
 
 /// This ends the errors of those who wait for the turn, and of those who lose it.
 pub(crate) const TURN_ADVICE: &str = "; serial transactions take turns, but concurrent ones wait only for the rows \
@@ -56,25 +53,6 @@ const LOCK_TABLES: &str = "PRAGMA tidegate_lock_tables";
 const LOCK_WRITES: &str = "PRAGMA tidegate_lock_writes";
 const UNLOCK_TABLES: &str = "PRAGMA tidegate_lock_release_tables";
 
-const LOCKING_READS: [(&str, LockMode, OnLocked); 6] = {
-    use {LockMode::*, OnLocked::*};
-    [
-        ("/*tidegate:update*/", Exclusive, Wait),
-        ("/*tidegate:update nowait*/", Exclusive, Fail),
-        ("/*tidegate:update skip*/", Exclusive, Skip),
-        ("/*tidegate:share*/", Shared, Wait),
-        ("/*tidegate:share nowait*/", Shared, Fail),
-        ("/*tidegate:share skip*/", Shared, Skip),
-    ]
-};
-
-/// These follow the comment of a locking read, and mean nothing to an earlier primary.
-const EXTENTS: [(&str, Extent); 3] = [
-    ("/*tidegate:tables*/", Extent::WholeTables),
-    ("/*tidegate:outer*/", Extent::OuterQuery),
-    ("/*tidegate:ids*/", Extent::NextIds),
-];
-
 /// How a transaction that may write relates to others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -89,40 +67,6 @@ pub enum Isolation {
     ReadCommitted,
     /// The same, and its writes and locking reads stand for the rows that they found, whatever they would find now.
     RowsOnly,
-}
-
-/// What a locking read locks of that which it reads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Extent {
-    /// All of it.
-    Everything,
-    /// Its tables, as a schema statement would.
-    WholeTables,
-    /// Nothing of its subqueries.
-    OuterQuery,
-    /// No rows, but the next row ids of its tables: nobody else inserts there.
-    NextIds,
-}
-
-/// Whether others may hold the same lock.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LockMode {
-    /// Other readers may.
-    Shared,
-    /// Nobody may.
-    Exclusive,
-}
-
-/// What a locking read does about a row that another transaction has locked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OnLocked {
-    /// It waits.
-    Wait,
-    /// `NOWAIT`
-    Fail,
-    /// `SKIP LOCKED`
-    Skip,
 }
 
 /// A request about locks that belong to the session and outlast its transactions.
@@ -240,27 +184,6 @@ impl Isolation {
     }
 }
 
-impl OnLocked {
-    /// The values for a BEGIN that takes the turn on behalf of such a read. An earlier primary ignores them, and waits.
-    #[doc(hidden)]
-    pub fn begin_values(self) -> Vec<Value> {
-        match self {
-            Self::Wait => Vec::new(),
-            Self::Fail => vec!["nowait".into()],
-            Self::Skip => vec!["skip".into()],
-        }
-    }
-
-    /// The reverse of [`Self::begin_values`].
-    pub(crate) fn of_begin(params: &Params) -> Self {
-        match params.positional.first().and_then(Value::as_text) {
-            Some("nowait") => Self::Fail,
-            Some("skip") => Self::Skip,
-            _ => Self::Wait,
-        }
-    }
-}
-
 /// Returns how often a statement of this process has waited 100 ms or longer for the turn, or has failed without it.
 #[doc(hidden)]
 pub fn turn_waits() -> u64 {
@@ -346,40 +269,4 @@ pub fn is_lock_command(sql: &str) -> bool {
 pub fn may_be_concurrent(sql: &str) -> bool {
     Isolation::named_by(sql, &Params::default()).is_none()
         && !words(sql).any(|(kind, _)| kind == TokenType::TK_EXCLUSIVE)
-}
-
-/// A SELECT that locks what it reads until its transaction ends. A write locks all its tables.
-pub fn locking_read(select: &str, mode: LockMode, on_locked: OnLocked) -> String {
-    let mut all = LOCKING_READS.iter();
-    let found = all.find(|(_, m, o)| (*m, *o) == (mode, on_locked));
-    let (comment, ..) = found.expect("each combination is listed");
-    format!("{comment}{select}")
-}
-
-/// The same for a part of what it reads.
-pub fn locking_read_of(
-    extent: Extent,
-    select: &str,
-    mode: LockMode,
-    on_locked: OnLocked,
-) -> String {
-    let found = EXTENTS.iter().find(|(_, known)| *known == extent);
-    let comment = found.map_or("", |(comment, _)| comment);
-    locking_read(&format!("{comment}{select}"), mode, on_locked)
-}
-
-/// What a locking read locks.
-pub(crate) fn extent_of_read(sql: &str) -> Extent {
-    let rest = sql.split_once("*/").map_or("", |(_, rest)| rest);
-    let found = EXTENTS
-        .iter()
-        .find(|(comment, _)| rest.starts_with(comment));
-    found.map_or(Extent::Everything, |(_, extent)| *extent)
-}
-
-/// How a text made by [`locking_read`] locks.
-pub fn locks_of_read(sql: &str) -> Option<(LockMode, OnLocked)> {
-    let mut all = LOCKING_READS.iter();
-    let (_, mode, on_locked) = all.find(|(comment, ..)| sql.starts_with(comment))?;
-    Some((*mode, *on_locked))
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 pub use crate::adapter::Column;
 use crate::adapter::Description;
 use crate::change::Seq;
+use crate::functions::report::Report;
 use crate::statement_gate::{Inspected, Kind, Verb};
 use crate::value::Value;
 
@@ -40,6 +41,8 @@ pub struct ResultSet {
     pub replayed: bool,
     /// From the moment the session handed the statement over to its answer.
     pub elapsed: Duration,
+    /// MySQL's warnings and counts, if the statement has asked for them and they add something to the result.
+    pub report: Option<Box<Report>>,
 }
 
 /// What a statement looks like, without running it.
@@ -113,6 +116,18 @@ impl ResultSet {
             rows: vec![vec![Value::Integer(i64::from(on))]],
             rows_read: 1,
             ..Self::default()
+        }
+    }
+
+    /// Returns a copy of the report, or an empty one.
+    pub fn report(&self) -> Report {
+        self.report.as_deref().cloned().unwrap_or_default()
+    }
+
+    /// Keeps a report, unless it adds nothing to the result.
+    pub(crate) fn set_report(&mut self, report: Report) {
+        if !report.is_needless(self.changes) {
+            self.report = Some(Box::new(report));
         }
     }
 

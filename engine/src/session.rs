@@ -40,8 +40,8 @@ use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
 use crate::statement_gate::search::WORDS_PREFIX;
 use crate::statement_gate::{self, BeginKind, Kind, SessionValues, Settings};
+use crate::statement_options::{OnWarning, Piece, PlanOptions, StatementOptions};
 use crate::stats::{Asked, Family};
-use crate::streaming;
 use crate::threads::cancel::{Cancel, CancelOnDrop, Remarks};
 use crate::threads::describing;
 use crate::threads::facts::Facts;
@@ -199,28 +199,39 @@ impl Session {
     }
 
     /// Runs one statement. Without `want_rows` rows are counted but not kept.
-    pub async fn execute(
+    pub fn execute(
         &mut self,
         sql: &str,
+        params: Params,
+        want_rows: bool,
+    ) -> impl Future<Output = Result<ResultSet>> {
+        self.execute_with(sql, StatementOptions::NONE, params, want_rows)
+    }
+
+    /// Runs one statement that has options.
+    pub async fn execute_with(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
         params: Params,
         want_rows: bool,
     ) -> Result<ResultSet> {
         let started = Instant::now();
         self.result_memory = Reservation::default();
         self.remarks.forget_causes();
-        if sql != streaming::NEXT {
+        if options.piece != Some(Piece::Next) {
             self.abandon_rows();
         }
         let _inspection = match parsing::is_large(sql.len()) {
-            true => Box::pin(self.inspect_ahead(sql)).await,
+            true => Box::pin(self.inspect_ahead(sql, &options.plan)).await,
             false => None,
         };
         let (asked, outcome) = match self.freshness {
-            Freshness::Any => self.dispatch(sql, params, want_rows).await,
-            _ => Box::pin(self.dispatch_fresh(sql, params, want_rows)).await,
+            Freshness::Any => self.dispatch(sql, options, params, want_rows).await,
+            _ => Box::pin(self.dispatch_fresh(sql, options, params, want_rows)).await,
         };
         self.schema_read_at = None;
-        self.note_outcome(sql, &outcome);
+        self.note_outcome(sql, options, &outcome);
         let took = started.elapsed();
         let counters = &self.shared().counters;
         counters.answered(asked, outcome.is_ok(), took);
@@ -335,8 +346,10 @@ impl Session {
         if is_lock_command(sql) {
             return Ok(Kind::Read);
         }
-        let inspected = self.known(&self.shared().facts.get(), sql)?;
-        Ok(inspected.kind.clone())
+        Ok(self
+            .known_anyhow(&self.shared().facts.get(), sql)?
+            .kind
+            .clone())
     }
 
     /// The statements of a script, one by one.
@@ -372,6 +385,7 @@ impl Session {
     async fn dispatch_fresh(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         want_rows: bool,
     ) -> (Asked, Result<ResultSet>) {
@@ -386,7 +400,7 @@ impl Session {
             self.key = None;
             return (Asked::Read, Err(error));
         }
-        let (asked, outcome) = self.dispatch(sql, params, want_rows).await;
+        let (asked, outcome) = self.dispatch(sql, options, params, want_rows).await;
         // An error of the statement itself can tell of rows and tables too.
         let position = match &outcome {
             _ if !reads || self.freshness != Freshness::Linearizable => return (asked, outcome),
@@ -405,6 +419,7 @@ impl Session {
     async fn dispatch(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         want_rows: bool,
     ) -> (Asked, Result<ResultSet>) {
@@ -452,7 +467,7 @@ impl Session {
             {
                 self.ending.note(&kind);
             }
-            let outcome = self.step(sql, params, want_rows).await;
+            let outcome = self.step(sql, options, params, want_rows).await;
             if let Err(why) = &outcome
                 && is_not_its_own_doing(why, &self.remarks)
                 && self.transaction.is_none()
@@ -463,7 +478,7 @@ impl Session {
             return (Asked::Transaction, outcome);
         }
         let facts = self.shared().facts.get();
-        let inspected = match self.inspect(&facts, sql) {
+        let inspected = match self.inspect(&facts, sql, &options.plan) {
             Ok(inspected) => inspected,
             Err(error) => return (Asked::Read, Err(error)),
         };
@@ -479,18 +494,18 @@ impl Session {
         match &inspected.kind {
             Kind::Empty => (Asked::Read, Ok(ResultSet::default())),
             Kind::Read if inspected.sql.contains(WORDS_PREFIX) => {
-                let search = self.search(facts, sql, params, want_rows);
+                let search = self.search(facts, sql, options, params, want_rows);
                 (Asked::Read, Box::pin(search).await)
             }
             Kind::Read => {
-                let outcome = match self.statement(inspected, params, want_rows) {
+                let outcome = match self.statement(inspected, options.report, params, want_rows) {
                     Ok(statement) => self.read(statement).await,
                     Err(error) => Err(error),
                 };
                 (Asked::Read, outcome)
             }
             Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. } => {
-                let outcome = match self.statement(inspected, params, want_rows) {
+                let outcome = match self.statement(inspected, options.report, params, want_rows) {
                     Ok(statement) => self.write(statement, facts, sql, key).await,
                     Err(error) => Err(error),
                 };
@@ -574,9 +589,9 @@ impl Session {
         cancel
     }
 
-    fn inspect(&self, facts: &Facts, sql: &str) -> Result<Arc<Known>> {
+    fn inspect(&self, facts: &Facts, sql: &str, options: &PlanOptions) -> Result<Arc<Known>> {
         let shared = self.shared();
-        self.known(facts, sql).inspect_err(|error| {
+        self.known(facts, sql, options).inspect_err(|error| {
             if let Error::Refused { reason, .. } = error {
                 shared.counters.count(Family::Refused, reason);
             }
@@ -586,6 +601,7 @@ impl Session {
     fn statement(
         &self,
         inspected: Arc<Known>,
+        report: Option<OnWarning>,
         params: Params,
         want_rows: bool,
     ) -> Result<Statement> {
@@ -603,6 +619,7 @@ impl Session {
         Ok(Statement {
             inspected,
             rewritten,
+            report,
             params,
             want_rows,
             values: self.values,
@@ -622,7 +639,7 @@ impl Session {
             uses_session_values: false,
             touches_session_triggers: false,
         });
-        let statement = self.statement(Arc::new(known), Params::positional(values), true)?;
+        let statement = self.statement(Arc::new(known), None, Params::positional(values), true)?;
         self.read(statement).await
     }
 
@@ -651,6 +668,7 @@ impl Session {
         &mut self,
         mut facts: Arc<Facts>,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         want_rows: bool,
     ) -> Result<ResultSet> {
@@ -658,8 +676,8 @@ impl Session {
         const FACTS_MAX: Duration = Duration::from_secs(5);
         let deadline = Instant::now() + FACTS_MAX;
         loop {
-            let statement =
-                self.statement(self.inspect(&facts, sql)?, params.clone(), want_rows)?;
+            let inspected = self.inspect(&facts, sql, &options.plan)?;
+            let statement = self.statement(inspected, options.report, params.clone(), want_rows)?;
             let outcome = self.read(statement).await;
             let has_lost_index = matches!(&outcome, Err(Error::Sql { message, .. })
                 if message.contains("no such table") && message.contains(WORDS_PREFIX) && !sql.contains(WORDS_PREFIX));
@@ -695,7 +713,7 @@ impl Session {
         let _unanswered = self.shared().admit()?;
         let once = key.map(|key| Once::new(key, sql, &statement)).transpose()?;
         let (inspected, want_rows) = (statement.inspected.clone(), statement.want_rows);
-        let mut waits = None;
+        let (report, mut waits) = (statement.report, None);
         let outcome = loop {
             let (cancel, once) = (statement.cancel.clone(), once.clone().map(Box::new));
             let outcome = self
@@ -712,7 +730,7 @@ impl Session {
             };
             let waits = waits.get_or_insert_with(|| self.waits());
             Box::pin(self.wait_for(waits, claim, sql.len() + params.size_bytes())).await?;
-            statement = self.statement(inspected.clone(), params, want_rows)?;
+            statement = self.statement(inspected.clone(), report, params, want_rows)?;
         };
         drop(waits);
         let position = self.position_of(&outcome);
@@ -820,7 +838,7 @@ impl Session {
             }),
             None => sql.into(),
         };
-        let inspected = self.inspect(&self.shared().facts.get(), &sql)?;
+        let inspected = self.inspect(&self.shared().facts.get(), &sql, &PlanOptions::PLAIN)?;
         if let Some(description) = describing::without_compiling(&inspected.kind) {
             return Ok((description, inspected));
         }

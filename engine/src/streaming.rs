@@ -1,21 +1,14 @@
 //! Results that are sent as their client takes them, and snapshots that outlast writers (ADR 380).
 //!
-//! A read that begins with [`FIRST`] stays on the thread of its transaction, and is answered with the columns and a piece
-//! of its rows. Each [`NEXT`] returns another piece. A piece without rows is the end, and carries what is known only
-//! then. Any other statement abandons the result. The requests are comments, so a replica forwards them like any
-//! statement, and an earlier primary ignores them.
+//! A read that asks for its first [`Piece`](crate::statement_options::Piece) stays on the thread of its transaction, and is
+//! answered with the columns and some of its rows. Each request for the next piece returns more. A piece without rows is
+//! the end, and carries what is known only then. Any other statement abandons the result. The requests are options of
+//! a statement, so a replica forwards them like any statement.
 
 use std::sync::{PoisonError, RwLock};
 use std::time::Duration;
 
 use crate::error::Error;
-
-/// Precedes a read in a transaction that has not written.
-pub const FIRST: &str = "/*tidegate:stream*/";
-/// Asks for the next piece.
-pub const NEXT: &str = "/*tidegate:next*/";
-/// As the first read of a MySQL session's transaction, takes a snapshot that checkpoints wait for.
-pub const LASTING_SNAPSHOT: &str = "SELECT 1 /*tidegate:lasting*/";
 
 /// How the error of a result above its limit begins.
 const TOO_LARGE: &str = "the result is larger than";

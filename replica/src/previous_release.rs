@@ -3,6 +3,8 @@
 //! That release announces no [`Protocol`]. It learns what a peer supports from the signals below, and tells some errors by
 //! their words, so none of these values may change. A peer that announces its protocol need not send them.
 
+pub(crate) mod comments;
+
 use serde::{Serialize, Serializer};
 use tidegate_engine::protocol::Protocol;
 use tidegate_proto::peer::v1 as pb;

@@ -53,14 +53,14 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::activity::{Activity, Outcome};
 use tidegate_engine::ending::Ending;
-use tidegate_engine::locking::{LockCommand, UNTIMED, is_lock_command};
+use tidegate_engine::locking::{LockCommand, is_lock_command};
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::parsing;
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
 use tidegate_engine::session::{Inspection, SessionState};
 use tidegate_engine::statement_gate::{BeginKind, Kind};
-use tidegate_engine::{Cause, Rights, Seq, Session as EngineSession};
+use tidegate_engine::{Cause, Rights, Seq, Session as EngineSession, StatementOptions};
 use tidegate_node::config::Transactions;
 use tidegate_replica::sessions::activity::describe;
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
@@ -234,9 +234,20 @@ impl Session {
     }
 
     /// Runs one statement.
-    pub async fn execute(
+    pub fn execute(
         &mut self,
         sql: &str,
+        params: Params,
+        wants_rows: bool,
+    ) -> impl Future<Output = Result<ResultSet, WireError>> {
+        self.execute_with(sql, StatementOptions::NONE, params, wants_rows)
+    }
+
+    /// Runs one statement that has options. The session adds the PRAGMAs that its client has switched on.
+    pub async fn execute_with(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
         params: Params,
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
@@ -245,13 +256,13 @@ impl Session {
             self.abandon_rows().await;
         }
         self.require_database()?;
-        let marked = self.marked(sql);
-        let sql = marked.as_deref().unwrap_or(sql);
+        let switched = self.with_switches(sql, options);
+        let options = switched.as_deref().unwrap_or(options);
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql);
         }
         let _inspection = match parsing::is_large(sql.len()) {
-            true => Box::pin(self.inspect_ahead(sql)).await,
+            true => Box::pin(self.inspect_ahead(sql, options)).await,
             false => None,
         };
         self.settle_freshness(Some(sql)).await?;
@@ -261,7 +272,7 @@ impl Session {
                 local.set_key(key);
                 local.expect_schema(self.schema_read_at);
                 let before = local.rows_scanned();
-                let outcome = local.execute(sql, params, wants_rows).await;
+                let outcome = local.execute_with(sql, options, params, wants_rows).await;
                 if let (Ok(_), Some(rows)) = (&outcome, &mut self.rows_scanned) {
                     *rows += local.rows_scanned() - before;
                 }
@@ -282,6 +293,7 @@ impl Session {
         }
         let call = Call::Execute {
             sql: sql.to_owned(),
+            options: options.clone(),
             params,
             wants_rows,
             key,
@@ -298,9 +310,13 @@ impl Session {
     }
 
     /// While the result is held, questions about this large statement need no parsing.
-    async fn inspect_ahead(&mut self, sql: &str) -> Option<Arc<Inspection>> {
+    async fn inspect_ahead(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
+    ) -> Option<Arc<Inspection>> {
         let local = self.local.open().ok()?;
-        local.inspect_ahead(sql).await
+        local.inspect_ahead(sql, &options.plan).await
     }
 
     /// Runs the first of these statements at once, where the session [runs ahead](Self::runs_ahead): each when the
@@ -611,7 +627,8 @@ impl Session {
         let level = Some(self.wish.level()).filter(|level| !level.is_any());
         remote.extension_mut().freshness = level.map(|level| level.to_string());
         self.is_untimed = inside
-            && (self.is_untimed || matches!(&call, Call::Execute { sql, .. } if sql == UNTIMED));
+            && (self.is_untimed
+                || matches!(&call, Call::Execute { options, .. } if options.is_untimed));
         let deadline = match &call {
             _ if self.is_untimed => UNTIMED_DEADLINE,
             Call::Script(_) | Call::Batch(_) => forwarder.limits.script_deadline,
@@ -694,13 +711,16 @@ impl Session {
         inside: bool,
     ) -> WireError {
         match error {
-            CallError::TooLarge(..) => {
+            CallError::TooLarge(..) | CallError::Refused(_) => {
                 if inside {
                     self.keep_open(remote);
                 } else if self.holds_locks() {
                     self.locks.remote = Some(Box::new(remote));
                 }
-                WireError::new("TIDEGATE_TOO_LARGE", format!("{error}. Nothing was run"))
+                match error {
+                    CallError::Refused(failure) => wire(failure),
+                    _ => WireError::new("TIDEGATE_TOO_LARGE", format!("{error}. Nothing was run")),
+                }
             }
             CallError::Lost(_) if remote.1.lacked_memory() => {
                 if stake == Stake::Commit {

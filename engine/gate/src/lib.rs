@@ -117,6 +117,7 @@ mod workarounds;
 
 use std::borrow::Cow;
 
+use tidegate_sql::statement_options::Switches;
 use tidegate_sql::{builtins, defaults, error, names, shape, stored_text};
 use turso_parser::ast::{Cmd, Stmt};
 
@@ -163,33 +164,18 @@ use crate::error::Result;
 use crate::parsing::{parse, parse_after, parse_command};
 use crate::workarounds::{exact_like, validity};
 
-/// Follows a write whose session has `PRAGMA recursive_triggers` on. Earlier releases refuse such a text, as two
-/// statements.
-pub const RECURSIVE_TRIGGERS: &str = "\n;PRAGMA recursive_triggers=on/*tidegate*/";
-
-/// The same for `PRAGMA legacy_alter_table`. Where both are on, this one comes first.
-pub const LEGACY_ALTER_TABLE: &str = "\n;PRAGMA legacy_alter_table=on/*tidegate*/";
-
-/// The same for `PRAGMA case_sensitive_like`, also behind a read. It comes last.
-pub const CASE_SENSITIVE_LIKE: &str = "\n;PRAGMA case_sensitive_like=on/*tidegate*/";
-
 /// Judges exactly one statement. A trailing semicolon and comments are allowed.
 pub fn inspect(sql: &str, facts: &SchemaFacts, limits: &Limits) -> Result<Inspected> {
-    inspect_with_outline(sql, facts, limits).map(|(inspected, _)| inspected)
+    inspect_with_outline(sql, Switches::OFF, facts, limits).map(|(inspected, _)| inspected)
 }
 
 /// The same for a statement that is to run.
 pub fn inspect_with_outline(
     sql: &str,
+    switches: Switches,
     facts: &SchemaFacts,
     limits: &Limits,
 ) -> Result<(Inspected, Outline)> {
-    let exact = sql.strip_suffix(CASE_SENSITIVE_LIKE);
-    let sql = exact.unwrap_or(sql);
-    let recursive = sql.strip_suffix(RECURSIVE_TRIGGERS);
-    let sql = recursive.unwrap_or(sql);
-    let legacy = sql.strip_suffix(LEGACY_ALTER_TABLE);
-    let sql = legacy.unwrap_or(sql);
     check_length(sql, limits.sql_bytes_max, "sql.sql_bytes_max")?;
     let mut pieces = scan::pieces(sql, limits)?.into_iter();
     let Some(piece) = pieces.next() else {
@@ -203,9 +189,9 @@ pub fn inspect_with_outline(
             "the text holds more than one statement".into(),
         ));
     }
-    let (inspected, mut command) = match exact {
-        Some(_) => inspect_with_exact_like(&piece, facts, limits)?,
-        None => inspect_piece(&piece, facts, limits)?,
+    let (inspected, mut command) = match switches.case_sensitive_like {
+        true => inspect_with_exact_like(&piece, facts, limits)?,
+        false => inspect_piece(&piece, facts, limits)?,
     };
     let outline = command.as_ref().map(|c| Outline::of(c, &inspected, facts));
     let mut outline = outline.unwrap_or_default();
@@ -231,10 +217,10 @@ pub fn inspect_with_outline(
     if let (Some(tracing), Some(Cmd::Stmt(statement))) = (&outline.tracing, &command) {
         last_row_id::check(statement, tracing)?;
     }
-    if let (Some(_), Some(Cmd::Stmt(statement))) = (legacy, &command) {
+    if let (true, Some(Cmd::Stmt(statement))) = (switches.legacy_alter_table, &command) {
         outline.is_legacy_rename = legacy_renames::check(statement, facts)?;
     }
-    if let (Some(_), Some(Cmd::Stmt(statement))) = (recursive, command)
+    if let (true, Some(Cmd::Stmt(statement))) = (switches.recursive_triggers, command)
         && let Some(write) = schema_facts::Command::of(&statement)
     {
         evictions::check_recursive(&write, facts)?;

@@ -1,10 +1,8 @@
 //! What the engine tells the MySQL server about a statement beside its result: warnings, and rows that it does not count.
 
-use std::fmt::Write;
-
 use crate::errors::Code;
 use crate::value::Value;
-use crate::warnings::{Collector, KEPT_MAX, Level, Warnings, under, warn, with_current};
+use crate::warnings::{Collector, Warnings, under, warn, with_current};
 use crate::{Function, MANY, deferred, error_text, function};
 
 /// The function around an UPDATE's test whether a row changes, which is its second argument.
@@ -110,73 +108,22 @@ impl Report {
         };
         self.warnings.count == 0 && self.counts.rows <= changes && others == Counts::default()
     }
-
-    /// A line of numbers, to which later releases may add. Then for each warning such a line and its message.
-    pub fn print(&self) -> String {
-        let Counts {
-            rows,
-            unchanged,
-            updated,
-            replaced,
-        } = self.counts;
-        let Warnings { count, notes, kept } = &self.warnings;
-        let mut text = format!("{count} {notes} {rows} {unchanged} {updated} {replaced}\n");
-        for (level, code, message) in kept {
-            let (is_note, number) = (u8::from(*level == Level::Note), code.number());
-            write!(text, "{is_note} {number} {}\n{message}", message.len()).ok();
-        }
-        text
-    }
-
-    /// Reads what [`Self::print`] wrote.
-    pub fn parse(mut text: &str) -> Option<Self> {
-        let [count, notes, rows, unchanged, updated, replaced] = numbers(&mut text)?;
-        let mut kept = Vec::new();
-        while !text.is_empty() && kept.len() < KEPT_MAX {
-            let [is_note, number, bytes] = numbers(&mut text)?;
-            let (message, rest) = text.split_at_checked(bytes.try_into().ok()?)?;
-            let level = if is_note == 1 {
-                Level::Note
-            } else {
-                Level::Warning
-            };
-            kept.push((level, Code::of(number.try_into().ok()?), message.to_owned()));
-            text = rest;
-        }
-        Some(Self {
-            warnings: Warnings { count, notes, kept },
-            counts: Counts {
-                rows,
-                unchanged,
-                updated,
-                replaced,
-            },
-        })
-    }
-}
-
-fn numbers<const N: usize>(text: &mut &str) -> Option<[u64; N]> {
-    let (line, rest) = text.split_once('\n')?;
-    *text = rest;
-    let all = line.split(' ').take(N).map_while(|it| it.parse().ok());
-    Vec::from_iter(all).try_into().ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::errors::DATA_TRUNCATED;
-    use crate::warnings::note;
+    use crate::warnings::{KEPT_MAX, note};
 
     #[test]
-    fn a_report_is_bounded_and_read_as_it_was_printed() {
+    fn a_report_is_bounded() {
         let ((), report) = Report::of(Some(false), || {
             note(DATA_TRUNCATED, || "1 2\n".into());
             (0..100).for_each(|_| warn(DATA_TRUNCATED, || "€".repeat(1_000)));
         });
-        let text = report.print();
-        assert!(report.warnings.count == 101 && text.len() < KEPT_MAX * 530);
-        assert_eq!(Report::parse(&text), Some(report));
+        let bytes: usize = report.warnings.kept.iter().map(|it| it.2.len()).sum();
+        assert!(report.warnings.count == 101 && bytes < KEPT_MAX * 520);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | [`value`], [`error`] | what statements take and return |
+//! | [`value`], [`statement_options`], [`error`] | what statements take and return |
 //! | [`names`], [`builtins`] | quoting, and the names that Tidegate reserves |
 //! | [`shape`], [`columns`], [`rules`], [`defaults`], [`forms`], [`markers`] | a table as its CREATE TABLE describes it |
 //! | [`affinity`], [`volatility`] | what the names of types and of functions imply |
@@ -21,8 +21,6 @@ pub mod defaults;
 pub mod duties;
 pub mod error;
 pub mod forms;
-#[doc(hidden)]
-pub mod hints;
 pub mod markers;
 pub mod names;
 pub mod rules;
@@ -30,6 +28,7 @@ pub mod rules;
 pub mod schema_rows;
 pub mod shape;
 pub mod shared_map;
+pub mod statement_options;
 pub mod stored_text;
 pub mod value;
 pub mod volatility;

@@ -8,7 +8,7 @@ use crate::error::{Error, Result};
 use crate::metering::{Meter, PROBE, SUSPENDED};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
-use crate::streaming;
+use crate::statement_options::{Piece, StatementOptions};
 
 const READ_ONLY: &str =
     "this database is suspended for writes: an operator can lift that with `tidegate db resume`";
@@ -54,7 +54,12 @@ impl Session {
         }
     }
 
-    pub(super) fn note_outcome(&mut self, sql: &str, outcome: &Result<ResultSet>) {
+    pub(super) fn note_outcome(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
+        outcome: &Result<ResultSet>,
+    ) {
         let wrote = match outcome {
             Ok(result) => result.last_insert_rowid.is_some(),
             // OR FAIL keeps the rows before the violation.
@@ -74,7 +79,7 @@ impl Session {
             activity.note_scanned(scanned);
         }
         if let Some(meter) = self.meter().filter(|_| !result.replayed && sql != PROBE) {
-            meter.count(sql != streaming::NEXT, scanned, result);
+            meter.count(options.piece != Some(Piece::Next), scanned, result);
         }
     }
 

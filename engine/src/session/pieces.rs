@@ -8,6 +8,7 @@ use super::Session;
 use crate::activity::Activity;
 use crate::error::{Error, Result};
 use crate::result::{Params, ResultSet};
+use crate::statement_options::StatementOptions;
 use crate::streaming;
 use crate::threads::cancel::{CancelOnDrop, Reason};
 use crate::threads::outlet::Ask;
@@ -31,7 +32,12 @@ impl Session {
     }
 
     /// Begins a read, and returns its first piece.
-    pub(super) async fn first_piece(&mut self, sql: &str, params: Params) -> Result<ResultSet> {
+    pub(super) async fn first_piece(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
+        params: Params,
+    ) -> Result<ResultSet> {
         let whole_max = self.shared().options.result_bytes_max as u64;
         let is_off = (streaming::limits().bytes_max).is_some_and(|max| max <= whole_max);
         let transaction = (self.transaction.as_ref())
@@ -43,6 +49,7 @@ impl Session {
         let ((asks, asked), (respond, end)) = (mpsc::channel(), oneshot::channel());
         let request = Request {
             sql: sql.to_owned(),
+            options: options.clone(),
             params,
             want_rows: true,
             values: self.values,

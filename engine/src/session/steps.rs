@@ -11,10 +11,10 @@ use super::Session;
 use crate::activity::Phase;
 use crate::error::{Error, Result};
 use crate::locking::table::TURN;
-use crate::locking::{Isolation, OnLocked, locks_of_read};
+use crate::locking::{Isolation, OnLocked};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
-use crate::streaming;
+use crate::statement_options::{Piece, StatementOptions};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::inline_reads;
 use crate::threads::shared::Role;
@@ -50,7 +50,7 @@ impl Session {
         let is_concurrent = named.is_some_and(|isolation| isolation != Isolation::Serial);
         self.introduce();
         let mut waits = self.waits();
-        waits.on_locked = OnLocked::of_begin(params);
+        waits.on_locked = OnLocked::of_begin(&params.positional);
         if kind == BeginKind::Immediate {
             self.shared().check_writable()?;
             self.shared().check_replicas()?;
@@ -69,7 +69,10 @@ impl Session {
         self.has_strict_definitions = true;
         match is_concurrent {
             true => Ok(ResultSet::default()),
-            false => self.step(sql, Params::default(), false).await,
+            false => {
+                self.step(sql, StatementOptions::NONE, Params::default(), false)
+                    .await
+            }
         }
     }
 
@@ -77,33 +80,35 @@ impl Session {
     pub(super) async fn step(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         mut params: Params,
         want_rows: bool,
     ) -> Result<ResultSet> {
         let _unanswered = self.shared().unanswered.clone();
-        let (mut waits, locks) = (self.waits(), locks_of_read(sql));
-        waits.on_locked = locks.map_or(OnLocked::Wait, |(_, on_locked)| on_locked);
+        let mut waits = self.waits();
+        waits.on_locked = options.on_locked();
         if let Err(why) = self.shared().locks.begin_statement(self.locks.owner) {
             self.transaction = None;
             return Err(why);
         }
-        if sql == streaming::NEXT {
-            return Box::pin(self.next_piece()).await;
+        match options.piece {
+            Some(Piece::First) => return Box::pin(self.first_piece(sql, options, params)).await,
+            Some(Piece::Next) => return Box::pin(self.next_piece()).await,
+            None => {}
         }
-        if let Some(sql) = sql.strip_prefix(streaming::FIRST) {
-            return Box::pin(self.first_piece(sql, params)).await;
-        }
-        if let Some(shortcut) = self.shortcut(sql) {
-            return self.take_shortcut(shortcut, sql, params, want_rows).await;
+        if let Some(shortcut) = self.shortcut(sql, options) {
+            return self
+                .take_shortcut(shortcut, sql, options, params, want_rows)
+                .await;
         }
         let reply = loop {
             let cancel = self.new_cancel();
-            if let Some(reply) = self.read_here(sql, &mut params, want_rows, &cancel) {
+            if let Some(reply) = self.read_here(sql, options, &mut params, want_rows, &cancel) {
                 consume_budget().await;
                 break reply;
             }
             let reply = self
-                .send_step(sql, params, want_rows, cancel.clone())
+                .send_step(sql, options, params, want_rows, cancel.clone())
                 .await?;
             let Some((claim, returned)) = cancel.take_blocked(&reply.outcome) else {
                 self.keep_after_error(&reply.outcome, &cancel);
@@ -113,7 +118,7 @@ impl Session {
             let bytes = sql.len() + params.size_bytes();
             Box::pin(self.wait_for(&mut waits, claim, bytes)).await?;
         };
-        if locks.is_some() && reply.outcome.is_ok() {
+        if options.locks.is_some() && reply.outcome.is_ok() {
             self.shared().locks.note_locked(self.locks.owner);
         }
         drop(waits);
@@ -134,17 +139,22 @@ impl Session {
     fn read_here(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: &mut Params,
         want_rows: bool,
         cancel: &Arc<Cancel>,
     ) -> Option<StepReply> {
+        // These two options concern the transaction's thread.
+        if options.is_lasting || options.is_untimed {
+            return None;
+        }
         let (shared, loan) = (self.shared(), self.transaction.as_ref()?.loan());
         let limits = RunLimits {
             time_max: shared.statement_time(inline_reads::TIME_MAX),
             result_bytes_max: shared.options.result_bytes_max,
         };
         let result = loan.read(
-            (sql, params, want_rows),
+            (sql, options, params, want_rows),
             cancel,
             limits,
             shared.options.reads_here,
@@ -162,6 +172,7 @@ impl Session {
     async fn send_step(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         want_rows: bool,
         cancel: Arc<Cancel>,
@@ -178,6 +189,7 @@ impl Session {
         let (respond, answer) = oneshot::channel();
         let request = Request {
             sql: sql.to_owned(),
+            options: options.clone(),
             params,
             want_rows,
             values: self.values,
@@ -215,15 +227,17 @@ impl Session {
         Ok(reply)
     }
 
-    fn shortcut(&self, sql: &str) -> Option<Shortcut> {
+    fn shortcut(&self, sql: &str, options: &StatementOptions) -> Option<Shortcut> {
         let transaction = self.transaction.as_ref()?;
         let (isolation, has_written, is_unchecked) =
             transaction.when_suspended(|j| (j.isolation, j.has_written, j.is_unchecked))?;
-        let known = self.known(&self.shared().facts.get(), sql).ok()?;
+        let known = self
+            .known(&self.shared().facts.get(), sql, &options.plan)
+            .ok()?;
         match known.kind {
             Kind::Rollback => Some(Shortcut::Rollback),
             Kind::Commit if !has_written && !is_unchecked => Some(Shortcut::Commit),
-            Kind::Read if isolation.reads_committed() && locks_of_read(sql).is_none() => {
+            Kind::Read if isolation.reads_committed() && options.locks.is_none() => {
                 // The writer has looked its tables up if it has run it in such a transaction before.
                 let access = known.access[usize::from(self.foreign_keys)].get();
                 let is_apart =
@@ -238,14 +252,15 @@ impl Session {
         &mut self,
         shortcut: Shortcut,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         want_rows: bool,
     ) -> Result<ResultSet> {
         let position = match shortcut {
             Shortcut::Read => {
-                let inspected = self.inspect(&self.shared().facts.get(), sql)?;
+                let inspected = self.inspect(&self.shared().facts.get(), sql, &options.plan)?;
                 let result = self
-                    .read(self.statement(inspected, params, want_rows)?)
+                    .read(self.statement(inspected, options.report, params, want_rows)?)
                     .await?;
                 return Ok(ResultSet {
                     position: None,

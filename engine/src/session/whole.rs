@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use super::Session;
 use crate::activity::Activity;
 use crate::error::{Error, Result};
-use crate::foreign_key_switch::foreign_keys_of;
-use crate::locking::{LOCK_TIMEOUT, is_lock_command, locks_of_read};
+use crate::locking::{LOCK_TIMEOUT, is_lock_command};
 use crate::parsing;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind, Verb, search};
+use crate::statement_options::StatementOptions;
 use crate::stats::Asked;
 use crate::threads::facts::Facts;
 use crate::threads::jobs::Whole;
@@ -22,8 +22,8 @@ use crate::threads::writer;
 /// A transaction may have so many statements between its BEGIN and its COMMIT.
 const STATEMENTS_MAX: usize = 1_000;
 
-/// A text, its parameters, and whether its rows are wanted.
-type Step<'a> = (&'a str, &'a Params, bool);
+/// A text, its options, its parameters, and whether its rows are wanted.
+type Step<'a> = (&'a str, &'a StatementOptions, &'a Params, bool);
 
 impl Session {
     /// True if these statements are worth a call of [`Self::execute_whole`], on this node or on its primary.
@@ -74,7 +74,7 @@ impl Session {
     }
 
     fn inspect_steps(&self, facts: &Facts, steps: &[Step<'_>]) -> Option<Vec<Arc<Known>>> {
-        let [(begin, ..), body @ .., (commit, ..)] = steps else {
+        let [begin, body @ .., commit] = steps else {
             return None;
         };
         let is_plain =
@@ -86,8 +86,8 @@ impl Session {
         {
             return None;
         }
-        let inspect = |sql: &str| {
-            self.known(facts, sql)
+        let inspect = |(sql, options, ..): &Step<'_>| {
+            self.known(facts, sql, &options.plan)
                 .ok()
                 .filter(|it| self.check_rights(&it.kind).is_ok())
         };
@@ -100,7 +100,7 @@ impl Session {
         let commit = inspect(commit).filter(|it| it.kind == Kind::Commit);
         let body = body
             .iter()
-            .map(|(sql, ..)| inspect(sql).filter(|known| self.is_ordinary(sql, known)));
+            .map(|step| inspect(step).filter(|known| self.is_ordinary(step, known)));
         let all: Vec<_> = body.chain([commit]).collect::<Option<_>>()?;
         all.iter()
             .any(|it| matches!(it.kind, Kind::Write(_)))
@@ -108,15 +108,15 @@ impl Session {
     }
 
     /// True for a read or a write to which an interactive transaction adds nothing.
-    fn is_ordinary(&self, sql: &str, known: &Known) -> bool {
+    fn is_ordinary(&self, (sql, options, ..): &Step<'_>, known: &Known) -> bool {
         if known.kind == Kind::Read {
             return !(is_lock_command(sql) || known.sql.contains(search::FUNCTION))
-                && locks_of_read(sql).is_none()
+                && options.locks.is_none()
                 && Wish::of(sql, &self.shared().options.limits).is_none();
         }
         writer::may_share(known, self.foreign_keys)
             && known.outline.verb != Verb::Other
-            && foreign_keys_of(sql).is_none_or(|checks| checks == self.foreign_keys)
+            && (options.plan.foreign_keys).is_none_or(|checks| checks == self.foreign_keys)
     }
 
     async fn commit_whole(
@@ -149,10 +149,11 @@ impl Session {
         let mut waits = self.waits();
         loop {
             let (cancel, mut statements) = (self.new_cancel(), Vec::with_capacity(known.len()));
-            for (known, &(_, params, want_rows)) in known.iter().zip(steps) {
+            for (known, &(_, options, params, want_rows)) in known.iter().zip(steps) {
                 statements.push(Statement {
                     inspected: known.clone(),
                     rewritten: None,
+                    report: options.report,
                     params: params.clone(),
                     want_rows,
                     values: self.values,

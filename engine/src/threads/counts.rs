@@ -9,7 +9,6 @@ use crate::adapter::{Connection, Counted, trace};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::{DELETE_RECORD, logged};
-use crate::mysql_report;
 use crate::names;
 use crate::result::ResultSet;
 use crate::statement_gate::{Count, Kind, Outline, SchemaFacts, SessionValues, Verb};
@@ -41,8 +40,8 @@ impl Mark {
         }
         let rowid = connection.last_insert_rowid();
         let head = outline.changes_more.then(|| logged::head(connection));
-        let counts_replaced = outline.resolution == Some(ResolveType::Replace)
-            && statement.inspected.is_strict.is_some();
+        let counts_replaced =
+            outline.resolution == Some(ResolveType::Replace) && statement.report.is_some();
         Ok(Self {
             last_insert_rowid: rowid,
             head: head.transpose()?,
@@ -63,10 +62,10 @@ impl Mark {
         mut result: ResultSet,
     ) -> Result<ResultSet> {
         if let (Some(head), Kind::Write(info)) = (self.replaced_from, &statement.inspected.kind) {
-            let mut report = mysql_report::read(&result);
+            let mut report = result.report();
             report.counts.replaced =
                 deletes_since(connection, head, std::slice::from_ref(&info.table))?.unsigned_abs();
-            mysql_report::attach(&mut result, &report);
+            result.set_report(report);
         }
         Ok(result)
     }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
-use tidegate_sql::hints::Hint;
+use tidegate_sql::duties::Marker;
 use tidegate_sql::shared_map::SharedMap;
 use tokio::sync::watch;
 
@@ -21,6 +21,7 @@ use crate::opaque::Opaque;
 use crate::protocol::Protocol;
 use crate::statement_gate::alike::Alike;
 use crate::statement_gate::{self, Limits, Objection, Quoting, SchemaFacts};
+use crate::statement_options::{Hint, PlanOptions};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
 use crate::threads::plans::Plans;
@@ -46,16 +47,45 @@ pub(crate) struct Facts {
     names: SharedMap<String, i64>,
 }
 
+type Texts = FxHashMap<String, Arc<Known>>;
+
 #[derive(Default)]
 struct Remembered {
-    texts: FxHashMap<String, Arc<Known>>,
+    /// Nearly all statements have no options, and are found by their text alone.
+    plain: Texts,
+    with_options: FxHashMap<PlanOptions, Texts>,
+    count: usize,
     bytes: usize,
     share: PlanShare,
 }
 
 impl Remembered {
-    fn memory_with(&self, sql: &str) -> usize {
-        (self.bytes + sql.len()) * KNOWN_BYTES_PER_BYTE + (self.texts.len() + 1) * KNOWN_BYTES
+    fn get(&self, sql: &str, options: &PlanOptions) -> Option<&Arc<Known>> {
+        match options.is_plain() {
+            true => self.plain.get(sql),
+            false => self.with_options.get(options)?.get(sql),
+        }
+    }
+
+    fn insert(&mut self, sql: &str, known: Arc<Known>) {
+        let bytes = sql.len() + known.options.size_bytes();
+        if self.count >= REMEMBERED_MAX
+            || self.bytes >= REMEMBERED_BYTES_MAX
+            || !self.share.allows(self.memory_with(bytes))
+        {
+            (self.plain, self.with_options, self.count, self.bytes) = Default::default();
+        }
+        self.share.set(self.memory_with(bytes));
+        (self.count, self.bytes) = (self.count + 1, self.bytes + bytes);
+        let texts = match known.options.is_plain() {
+            true => &mut self.plain,
+            false => self.with_options.entry(known.options.clone()).or_default(),
+        };
+        texts.insert(sql.to_owned(), known);
+    }
+
+    fn memory_with(&self, bytes: usize) -> usize {
+        (self.bytes + bytes) * KNOWN_BYTES_PER_BYTE + (self.count + 1) * KNOWN_BYTES
     }
 }
 
@@ -159,34 +189,34 @@ impl Facts {
         refusal.unwrap_or_else(|| self.facts.explain(error))
     }
 
-    /// Inspects one statement.
+    /// Inspects one statement that has no options.
     pub(crate) fn inspect(&self, sql: &str, limits: &Limits) -> Result<Arc<Known>> {
-        if sql.len() > REMEMBERED_SQL_BYTES_MAX {
-            return statement_gate::inspect_with_outline(sql, &self.facts, limits)
-                .map(|inspected| Arc::new(Known::of_text(inspected, sql, self)));
-        }
-        if let Some(known) = self.remembered(sql) {
+        self.inspect_with(sql, &PlanOptions::PLAIN, limits)
+    }
+
+    /// Inspects one statement under its options.
+    pub(crate) fn inspect_with(
+        &self,
+        sql: &str,
+        options: &PlanOptions,
+        limits: &Limits,
+    ) -> Result<Arc<Known>> {
+        let is_kept = sql.len() <= REMEMBERED_SQL_BYTES_MAX;
+        if is_kept && let Some(known) = self.remembered(sql, options) {
             return Ok(known);
         }
-        let inspected = statement_gate::inspect_with_outline(sql, &self.facts, limits)?;
-        let known = Arc::new(Known::of_text(inspected, sql, self));
-        let mut remembered = self.lock();
-        if remembered.texts.len() >= REMEMBERED_MAX
-            || remembered.bytes >= REMEMBERED_BYTES_MAX
-            || !remembered.share.allows(remembered.memory_with(sql))
-        {
-            (remembered.texts, remembered.bytes) = Default::default();
+        let inspected =
+            statement_gate::inspect_with_outline(sql, options.switches, &self.facts, limits)?;
+        let known = Arc::new(Known::of_text(inspected, sql, options, self));
+        if is_kept {
+            self.lock().insert(sql, known.clone());
         }
-        let memory = remembered.memory_with(sql);
-        remembered.share.set(memory);
-        remembered.bytes += sql.len();
-        remembered.texts.insert(sql.to_owned(), known.clone());
         Ok(known)
     }
 
-    /// The same for a statement that was inspected before.
-    pub(crate) fn remembered(&self, sql: &str) -> Option<Arc<Known>> {
-        let known = self.lock().texts.get(sql).cloned()?;
+    /// Returns a statement that was inspected before under these options.
+    pub(crate) fn remembered(&self, sql: &str, options: &PlanOptions) -> Option<Arc<Known>> {
+        let known = self.lock().get(sql, options).cloned()?;
         known.note_again(|inspected| statement_gate::is_light(inspected, &self.facts));
         Some(known)
     }

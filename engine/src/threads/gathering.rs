@@ -67,7 +67,11 @@ fn may_pass(shared: &Shared, job: &WriterJob) -> bool {
         return false;
     };
     start.journal.cost <= shared.options.group_time_max
-        && (shared.facts.get().remembered(&step.request.sql)).is_some_and(|known| {
+        && (shared
+            .facts
+            .get()
+            .remembered(&step.request.sql, &step.request.options.plan))
+        .is_some_and(|known| {
             let access = known.access[usize::from(start.inbox.foreign_keys)].get();
             matches!(known.kind, Kind::Read | Kind::Write(_))
                 && access.is_none_or(|it| it.pin.is_none())

@@ -442,7 +442,10 @@ fn admit(shared: &Shared, jobs: Vec<WriteJob>) -> Vec<WriteJob> {
         if !Arc::ptr_eq(&job.facts, &facts) {
             let inspected = match job.whole {
                 Some(_) => Err(DECLINED),
-                None => facts.inspect(&job.original_sql, &shared.options.limits),
+                None => {
+                    let options = &job.statement.inspected.options;
+                    facts.inspect_with(&job.original_sql, options, &shared.options.limits)
+                }
             };
             match inspected {
                 Ok(inspected) => job.statement.inspected = inspected,

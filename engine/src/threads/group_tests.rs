@@ -32,6 +32,7 @@ fn job(engine: &Engine, sql: &str) -> (WriteJob, oneshot::Receiver<Result<Reply>
         statement: Statement {
             inspected: Arc::new(known),
             rewritten: None,
+            report: None,
             params: Params::default(),
             want_rows: false,
             values: SessionValues::default(),

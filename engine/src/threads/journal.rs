@@ -46,7 +46,7 @@ pub(crate) struct Journal {
     pub(crate) may_yield: bool,
     pub(crate) is_suspended: bool,
     pub(crate) has_written: bool,
-    /// See [`UNTIMED`](crate::locking::UNTIMED).
+    /// One of its statements has freed it from the time limits.
     pub(crate) is_untimed: bool,
     /// A locking read has run after a partial replay, so the earlier ones may not have been true at its time.
     pub(crate) is_unchecked: bool,

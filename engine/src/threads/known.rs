@@ -5,12 +5,9 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tidegate_sql::hints::Hint;
-
 use crate::adapter::Interval;
-use crate::foreign_key_switch::foreign_keys_of;
-use crate::mysql_report::request_of;
 use crate::statement_gate::{Inspected, KeyedWrite, Outline, Parameters};
+use crate::statement_options::PlanOptions;
 use crate::threads::access::{Access, ReservingInsert};
 use crate::threads::facts::Facts;
 use crate::threads::named::Naming;
@@ -46,10 +43,8 @@ pub(crate) struct Known {
     pub(super) keyed: OnceLock<Option<KeyedWrite>>,
     /// The table whose rows it deletes without a condition.
     pub(super) emptied: OnceLock<Option<String>>,
-    /// Its text switches foreign keys on or off for itself.
-    pub(super) foreign_keys: Option<bool>,
-    /// Whether a warning is an error, if its text asks for a [report](crate::mysql_report).
-    pub(super) is_strict: Option<bool>,
+    /// The options under which it was inspected.
+    pub(super) options: PlanOptions,
     /// Its words in double quotes that stand for values, if it has any.
     pub(super) own_words: Option<OwnWords>,
     /// It is `None` for a statement that reads no table.
@@ -99,26 +94,27 @@ impl Known {
             naming: OnceLock::new(),
             own_words: None,
             plans: None,
-            foreign_keys: None,
-            is_strict: None,
+            options: PlanOptions::PLAIN,
             parameters: None,
             outline: Outline::default(),
             class: AtomicU8::new(Class::Long as u8),
         }
     }
 
-    /// The same with what the client's own text says beside the statement.
+    /// Makes one for a client's text and its options.
     pub(super) fn of_text(
         (inspected, outline): (Inspected, Outline),
         sql: &str,
+        options: &PlanOptions,
         facts: &Facts,
     ) -> Self {
         Self {
-            plans: outline.has_choices.then(|| facts.plans(Hint::all_in(sql))),
+            plans: outline
+                .has_choices
+                .then(|| facts.plans(options.hints().to_vec())),
             own_words: facts.own_words(sql, outline.named.quoting),
             outline,
-            foreign_keys: foreign_keys_of(sql),
-            is_strict: request_of(sql),
+            options: options.clone(),
             parameters: Some(Parameters::of(sql)),
             ..Self::new(inspected)
         }

@@ -14,6 +14,7 @@ use crate::adapter::{Connection, sparing};
 use crate::error::Error;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::SessionValues;
+use crate::statement_options::StatementOptions;
 use crate::threads::cancel::Cancel;
 use crate::threads::facts::Facts;
 use crate::threads::inline_reads::PARAMETER_BYTES_MAX;
@@ -64,7 +65,7 @@ impl Loan {
     /// The answer, unless the statement has to be sent to the thread. The runtime can miss `spared` threads.
     pub(crate) fn read(
         &self,
-        (sql, params, want_rows): (&str, &mut Params, bool),
+        (sql, options, params, want_rows): (&str, &StatementOptions, &mut Params, bool),
         cancel: &Arc<Cancel>,
         limits: RunLimits,
         spared: usize,
@@ -77,10 +78,11 @@ impl Loan {
         {
             return None;
         }
-        let known = lent.facts.remembered(sql);
+        let known = lent.facts.remembered(sql, &options.plan);
         let statement = Statement {
             inspected: known.filter(|it| !it.uses_session_values && it.may_run_here())?,
             rewritten: None,
+            report: options.report,
             params: std::mem::take(params),
             want_rows,
             values: SessionValues::default(),

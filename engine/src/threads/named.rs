@@ -168,6 +168,7 @@ impl Asking<'_> {
         let statement = Statement {
             inspected: probe.known.clone(),
             rewritten: None,
+            report: None,
             params: Params::positional(Vec::from_iter(values.cloned())),
             want_rows: true,
             values: SessionValues::default(),

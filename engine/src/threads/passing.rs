@@ -114,9 +114,9 @@ fn asking<'a>(
     job: &'a WriteJob,
     limits: RunLimits,
 ) -> Asking<'a> {
-    let of_text = job.statement.inspected.foreign_keys;
+    let own = job.statement.inspected.options.foreign_keys;
     Asking {
-        checks_foreign_keys: of_text.unwrap_or(job.foreign_keys),
+        checks_foreign_keys: own.unwrap_or(job.foreign_keys),
         connection,
         locks: &shared.locks,
         owner: job.owner,

@@ -7,13 +7,13 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tidegate_sql::hints::Hint;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::adapter::{Connection, recording};
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{Plan, SchemaFacts, ValueOf};
+use crate::statement_options::Hint;
 use crate::value::Value;
 
 /// A statement earns one row of credit for so many that it scans, and can save up for so many new plans.

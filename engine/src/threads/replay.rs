@@ -8,6 +8,7 @@ use crate::error::{Error, Result};
 use crate::locking::table::Name;
 use crate::log::logged;
 use crate::result::Params;
+use crate::statement_options::StatementOptions;
 use crate::threads::cancel::Cancel;
 use crate::threads::journal::{
     Effect, Entry, Journal, LockedRows, Recorded, Written, digest_of, is_repeatable,
@@ -114,6 +115,8 @@ impl Journal {
                 images.write(|sql, values| {
                     let request = Request {
                         sql,
+                        options: StatementOptions::default()
+                            .with_foreign_keys(request.options.plan.foreign_keys),
                         params: Params::positional(values),
                         cancel: request.cancel.clone(),
                         reserves_ids: false,

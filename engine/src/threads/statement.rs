@@ -14,9 +14,9 @@ use crate::functions::report::Report;
 use crate::functions::rules::{self, writing_anew};
 use crate::functions::stored;
 use crate::memory::Reservation;
-use crate::mysql_report;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{KeyedWrite, Kind, SessionValues, Verb};
+use crate::statement_options::OnWarning;
 use crate::streaming::NO_RESULT_MEMORY;
 use crate::supervision::{stop_at, supervise};
 use crate::threads::cancel::{Cancel, Reason};
@@ -38,6 +38,8 @@ pub(crate) struct Statement {
     pub(crate) inspected: Arc<Known>,
     /// The text to run, when it differs from the gate's (session values put in).
     pub(crate) rewritten: Option<String>,
+    /// It is set if the result is to carry a report.
+    pub(crate) report: Option<OnWarning>,
     /// Values of its parameters.
     pub(crate) params: Params,
     /// False when only the number of changes is of interest.
@@ -170,7 +172,8 @@ pub(super) fn supervised(
     let outcome = supervise(|| {
         stop_at(deadline, statement.cancel.clone());
         rules::set_translated(statement.cancel.is_translated);
-        let (result, report) = Report::of(statement.inspected.is_strict, || {
+        let is_strict = statement.report.map(|it| it == OnWarning::Fail);
+        let (result, report) = Report::of(is_strict, || {
             with_stored_functions(statement, || {
                 writing_anew(is_anew, || {
                     quoted_strings::around(connection, statement, work)
@@ -179,7 +182,7 @@ pub(super) fn supervised(
         });
         rules::set_translated(false);
         result.map(|mut result| {
-            mysql_report::attach(&mut result, &report);
+            result.set_report(report);
             result
         })
     });
@@ -199,8 +202,7 @@ fn with_stored_functions(
     statement: &Statement,
     work: impl FnOnce() -> Result<ResultSet>,
 ) -> Result<ResultSet> {
-    let may_call =
-        statement.inspected.is_strict.is_some() && matches!(statement.inspected.kind, Kind::Read);
+    let may_call = statement.report.is_some() && matches!(statement.inspected.kind, Kind::Read);
     let first = statement.params.positional.first().filter(|_| may_call);
     match stored::with_results(first, work) {
         (Ok(_) | Err(Error::Sql { .. } | Error::TooLarge(_)), Some(message)) => Err(Error::Sql {

@@ -9,6 +9,7 @@ use crate::change::Seq;
 use crate::error::Result;
 use crate::result::Params;
 use crate::statement_gate::SessionValues;
+use crate::statement_options::StatementOptions;
 use crate::threads::cancel::Cancel;
 use crate::threads::known::Known;
 use crate::threads::outlet::Ask;
@@ -46,6 +47,7 @@ pub(crate) struct RunStep {
 /// A statement for a transaction, not yet inspected: its schema may differ from everybody's.
 pub(crate) struct Request {
     pub(crate) sql: String,
+    pub(crate) options: StatementOptions,
     pub(crate) params: Params,
     pub(crate) want_rows: bool,
     pub(crate) values: SessionValues,
@@ -61,6 +63,7 @@ impl Request {
     pub(crate) fn take(&mut self) -> Self {
         Self {
             sql: std::mem::take(&mut self.sql),
+            options: self.options.clone(),
             params: std::mem::take(&mut self.params),
             cancel: self.cancel.clone(),
             ..*self

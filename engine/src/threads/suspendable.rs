@@ -28,7 +28,7 @@ use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Holder, LOCK_BYTES};
 use crate::locking::table::{Claim, Resource, Scope, TURN, YieldsTo};
-use crate::locking::{CONFLICT, Isolation, OnLocked, UNTIMED, locks_of_read};
+use crate::locking::{CONFLICT, Isolation, OnLocked};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
 use crate::threads::access::Pin;
@@ -175,11 +175,8 @@ impl<'a> Suspendable<'a> {
 
     /// Runs a statement, which must not take longer than `time_left`. A suspended transaction must be on the writer.
     pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
-        self.is_impatient = matches!(
-            locks_of_read(&request.sql),
-            Some((_, OnLocked::Fail | OnLocked::Skip))
-        );
-        self.journal.is_untimed |= request.cancel.is_translated && request.sql == UNTIMED;
+        self.is_impatient = request.options.on_locked() != OnLocked::Wait;
+        self.journal.is_untimed |= request.options.is_untimed;
         let chosen = self.entries_for(&request);
         // A locking read changes these.
         let asked = (chosen.is_some()).then(|| (request.sql.clone(), request.want_rows));
@@ -207,9 +204,9 @@ impl<'a> Suspendable<'a> {
     }
 
     /// True for a plain read that no writer would have to wait for.
-    pub(crate) fn can_stream(&mut self, sql: &str) -> bool {
-        !(self.is_writing() || self.journal.is_suspended || locks_of_read(sql).is_some())
-            && (self.transaction.known(sql)).is_ok_and(|known| known.kind == Kind::Read)
+    pub(crate) fn can_stream(&mut self, request: &Request) -> bool {
+        !(self.is_writing() || self.journal.is_suspended || request.options.locks.is_some())
+            && (self.transaction.known(request)).is_ok_and(|known| known.kind == Kind::Read)
     }
 
     /// Runs such a read. No replay could compare its rows.
@@ -241,7 +238,11 @@ impl<'a> Suspendable<'a> {
     ) -> Result<Reply, Stop> {
         if self.journal.is_suspended {
             let limits = &self.shared.options.limits;
-            let known = self.shared.facts.get().inspect(&request.sql, limits);
+            let known =
+                self.shared
+                    .facts
+                    .get()
+                    .inspect_with(&request.sql, &request.options.plan, limits);
             let kind = known.as_ref().map(|known| &known.kind);
             if let Ok(Kind::RollbackTo(name)) = kind
                 && self.undo_to(name)
@@ -386,6 +387,7 @@ impl<'a> Suspendable<'a> {
     fn charge(&mut self, request: &Request, ran: &Ran, locks: usize) -> Result<usize, Pin> {
         let bytes = 2 * size_of::<Recorded>()
             + request.sql.len()
+            + request.options.plan.size_bytes()
             + request.params.size_bytes()
             + size_of_val(request.params.positional.as_slice())
             + size_of_val(request.params.named.as_slice())

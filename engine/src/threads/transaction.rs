@@ -26,7 +26,6 @@ use crate::adapter::{Connection, Description, table_exists};
 use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
-use crate::foreign_key_switch::foreign_keys_of;
 use crate::gate::Pass;
 use crate::locking::{BEGIN_WHOLE, CONFLICT};
 use crate::log::logged::Ledger;
@@ -35,6 +34,7 @@ use crate::names;
 use crate::result::ResultSet;
 use crate::search;
 use crate::statement_gate::{self, BeginKind, Kind};
+use crate::statement_options::PlanOptions;
 use crate::stats::Family;
 use crate::threads::access::Table;
 use crate::threads::cancel::Cancel;
@@ -222,8 +222,9 @@ impl<'a> Transaction<'a> {
     }
 
     /// Inspects a statement as [`Self::run`] would.
-    pub(crate) fn known(&mut self, sql: &str) -> Result<Arc<Known>> {
-        self.inspect_text(&Wish::sql_for(sql, &self.shared.options.limits))
+    pub(crate) fn known(&mut self, request: &Request) -> Result<Arc<Known>> {
+        let sql = Wish::sql_for(&request.sql, &self.shared.options.limits);
+        self.inspect_text(&sql, &request.options.plan)
     }
 
     /// Begins anew on the writer, for a replay.
@@ -329,7 +330,7 @@ impl<'a> Transaction<'a> {
             }
             Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. } => {
                 let usual = self.connection.has_foreign_keys();
-                let checks = foreign_keys_of(&step.sql).filter(|checks| *checks != usual);
+                let checks = (step.options.plan.foreign_keys).filter(|checks| *checks != usual);
                 if let Some(on) = checks {
                     self.connection.enforce_foreign_keys(on);
                 }
@@ -401,9 +402,10 @@ impl<'a> Transaction<'a> {
         (self.connection.0, self.state.failure) = (Some(lent.connection), lent.failure);
     }
 
-    fn inspect_text(&mut self, sql: &str) -> Result<Arc<Known>> {
+    /// Inspects a text as it stands.
+    pub(crate) fn inspect_text(&mut self, sql: &str, options: &PlanOptions) -> Result<Arc<Known>> {
         let facts = self.facts()?;
-        let inspected = facts.inspect(sql, &self.shared.options.limits);
+        let inspected = facts.inspect_with(sql, options, &self.shared.options.limits);
         inspected.inspect_err(|error| {
             if let Error::Refused { reason, .. } = error {
                 self.shared.counters.count(Family::Refused, reason);
@@ -412,7 +414,7 @@ impl<'a> Transaction<'a> {
     }
 
     fn inspect(&mut self, step: &Request, sql: &str) -> Result<Statement> {
-        let inspected = self.inspect_text(sql)?;
+        let inspected = self.inspect_text(sql, &step.options.plan)?;
         self.last_known = Some(inspected.clone());
         let mut rewritten = inspected
             .uses_session_values
@@ -426,6 +428,7 @@ impl<'a> Transaction<'a> {
         Ok(Statement {
             inspected,
             rewritten,
+            report: step.options.report,
             params: step.params.clone(),
             want_rows: step.want_rows,
             values: step.values,

@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::stats::Family;
-use crate::streaming::{self, LASTING_SNAPSHOT};
+use crate::streaming;
 use crate::threads::jobs::WriterJob;
 use crate::threads::lasting::Term;
 use crate::threads::outlet::{Ask, Outlet};
@@ -187,7 +187,7 @@ impl Life<'_, '_> {
             request, respond, ..
         } = step;
         let (transactions, id) = (&self.shared.transactions, self.inbox.holder.id);
-        if request.cancel.is_translated && request.sql == LASTING_SNAPSHOT && self.dump.is_none() {
+        if request.options.is_lasting && self.dump.is_none() {
             self.dump = (self.shared.lasting).begin(id, streaming::limits().snapshot_time_max);
         }
         transactions.set_running(id, Some(request.cancel.clone()));
@@ -207,7 +207,7 @@ impl Life<'_, '_> {
         } = step;
         let (shared, inbox) = (self.shared, self.inbox);
         let (outlet, id) = (Outlet::new(asks, &inbox.link.loan), inbox.holder.id);
-        if !self.transaction.can_stream(&request.sql) {
+        if !self.transaction.can_stream(&request) {
             return self.reply(
                 respond,
                 Err(streaming::impossible()),

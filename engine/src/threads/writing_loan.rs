@@ -106,12 +106,17 @@ impl Loan {
 impl LentWriting {
     fn may_run(&self, shared: &Shared, request: &Request) -> bool {
         let is_quick = || {
-            let known = self.transaction.facts().remembered(&request.sql);
+            let known = self
+                .transaction
+                .facts()
+                .remembered(&request.sql, &request.options.plan);
             known.is_some_and(|it| matches!(it.kind, Kind::Read | Kind::Write(_)) && it.was_quick())
         };
         let has_threads = |it: Handle| it.runtime_flavor() == RuntimeFlavor::MultiThread;
         self.unsettled.is_none()
-            && !(self.journal.is_untimed || request.cancel.has_deadline())
+            && !(self.journal.is_untimed
+                || request.options.is_untimed
+                || request.cancel.has_deadline())
             && request.params.size_bytes() <= PARAMETER_BYTES_MAX
             && shared.writes.len() == 0
             && is_quick()

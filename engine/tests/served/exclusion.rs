@@ -5,19 +5,18 @@ use std::time::Duration;
 use tidegate_engine::Session;
 use tidegate_engine::locking::{
     CONFLICT, DEADLOCK, Isolation, LOCK_NOWAIT, LOCK_TIMEOUT, LockCommand, LockMode, OnLocked,
-    locking_read,
 };
 
 use crate::locks::{begun, command, concurrent, is_blocked, node, passes};
-use crate::support::{integer, ok, run};
+use crate::support::{Sql, WithOptions, integer, locking_read, ok, run};
 
 const PINS: &str = "INSERT INTO other VALUES (uuid4_str())";
 
-fn for_update(select: &str, on_locked: OnLocked) -> String {
+fn for_update(select: &str, on_locked: OnLocked) -> WithOptions {
     locking_read(select, LockMode::Exclusive, on_locked)
 }
 
-async fn failure(session: &mut Session, sql: &str) -> &'static str {
+async fn failure(session: &mut Session, sql: &(impl Sql + ?Sized)) -> &'static str {
     run(session, sql).await.unwrap_err().code()
 }
 

@@ -9,10 +9,8 @@
 use std::time::Duration;
 
 use rusqlite::types::Value as Sqlite;
-use tidegate_engine::locking::{
-    CONFLICT, Isolation, LOCK_TIMEOUT, LockMode, OnLocked, locking_read,
-};
-use tidegate_engine::{Error, Session, Value};
+use tidegate_engine::locking::{CONFLICT, Extent, Isolation, LOCK_TIMEOUT, LockMode, OnLocked};
+use tidegate_engine::{Error, Params, Session, StatementOptions, Value};
 use tidegate_testing::sizes::{count, seeds, sized};
 
 use crate::support::{Node, ok, run};
@@ -56,6 +54,7 @@ enum Role {
 
 struct Statement {
     sql: String,
+    options: StatementOptions,
     /// For C SQLite, where ids, time and random values are generated: the answer's values are its parameters.
     mirror: Option<String>,
     role: Role,
@@ -86,11 +85,13 @@ impl Choices {
         let (k, job) = (1 + self.below(12), 1 + self.below(8));
         let plain = |role, sql: String| Statement {
             sql,
+            options: StatementOptions::default(),
             mirror: None,
             role,
         };
         let generating = |sql: String, mirror: String| Statement {
             sql,
+            options: StatementOptions::default(),
             mirror: Some(mirror),
             role: Role::Write,
         };
@@ -153,7 +154,10 @@ impl Choices {
             15 => {
                 let select = format!("SELECT n FROM u WHERE id = {k}");
                 let mode = [LockMode::Shared, LockMode::Exclusive][job % 2];
-                plain(Role::Compared, locking_read(&select, mode, OnLocked::Wait))
+                Statement {
+                    options: StatementOptions::locking(Extent::Everything, mode, OnLocked::Wait),
+                    ..plain(Role::Compared, select)
+                }
             }
             16..=18 => plain(
                 Role::Compared,
@@ -178,9 +182,15 @@ fn for_sqlite(value: &Value) -> Sqlite {
     }
 }
 
-async fn ask(session: &mut Session, sql: &str) -> Result<Answer, Error> {
+async fn ask(
+    session: &mut Session,
+    Statement { sql, options, .. }: &Statement,
+) -> Result<Answer, Error> {
     let described = session.describe(sql).await;
-    match run(session, sql).await {
+    match session
+        .execute_with(sql, options, Params::default(), true)
+        .await
+    {
         Ok(result) => {
             assert_eq!(
                 described.expect(sql).columns.len(),
@@ -224,7 +234,7 @@ fn ask_sqlite(sqlite: &rusqlite::Connection, sql: &str, role: Role, values: &[Sq
 impl Transaction {
     /// Runs one more statement. False when the transaction has ended without a commit.
     async fn step(&mut self, session: &mut Session, statement: Statement, step: usize) -> bool {
-        let answer = match ask(session, &statement.sql).await {
+        let answer = match ask(session, &statement).await {
             Ok(answer) => answer,
             Err(error) if error.code() == LOCK_TIMEOUT => return true,
             Err(error) => {

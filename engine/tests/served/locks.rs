@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use tidegate_engine::locking::{
     CONFLICT, DEADLOCK, Isolation, LOCK_NOWAIT, LOCK_TIMEOUT, LockCommand, LockMode, OnLocked,
-    locking_read,
 };
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
 use tidegate_engine::{Options, Result, ResultSet, Session, Value};
 use tokio::task::{JoinHandle, JoinSet};
 
-use crate::support::{Node, code, eventually, integer, ok, promptly, run};
+use crate::support::{Node, Sql, code, eventually, integer, locking_read, ok, promptly, run};
 
 pub(crate) const LONG: Duration = Duration::from_secs(600);
 
@@ -27,15 +26,15 @@ pub(crate) async fn node() -> Node {
     node_with(|_| {}).await
 }
 
-pub(crate) async fn begun(node: &Node, isolation: Isolation, sql: &str) -> Session {
+pub(crate) async fn begun(node: &Node, isolation: Isolation, sql: &(impl Sql + ?Sized)) -> Session {
     let mut session = node.session();
     let begin = session.execute(isolation.begin_sql(), isolation.begin_params(), false);
     begin.await.unwrap();
-    promptly(sql, ok(&mut session, sql)).await;
+    promptly(sql.text(), ok(&mut session, sql)).await;
     session
 }
 
-pub(crate) async fn concurrent(node: &Node, sql: &str) -> Session {
+pub(crate) async fn concurrent(node: &Node, sql: &(impl Sql + ?Sized)) -> Session {
     begun(node, Isolation::ReadCommitted, sql).await
 }
 

@@ -2,13 +2,28 @@
 
 use std::time::{Duration, Instant};
 
-use tidegate_engine::streaming::{FIRST, NEXT};
-use tidegate_engine::{Lease, Session};
+use tidegate_engine::statement_options::Piece;
+use tidegate_engine::{Lease, Session, StatementOptions};
 
-use crate::support::{Node, code, eventually, integer, ok, run};
+use crate::support::{Node, WithOptions, code, eventually, integer, ok, run};
 
-fn endless() -> String {
-    format!("{FIRST}SELECT zeroblob(100000) FROM generate_series(1, 1000000000)")
+fn asking(sql: &str, piece: Piece) -> WithOptions {
+    let options = StatementOptions {
+        piece: Some(piece),
+        ..StatementOptions::default()
+    };
+    WithOptions(sql.into(), options)
+}
+
+fn endless() -> WithOptions {
+    asking(
+        "SELECT zeroblob(100000) FROM generate_series(1, 1000000000)",
+        Piece::First,
+    )
+}
+
+fn next() -> WithOptions {
+    asking("", Piece::Next)
 }
 
 async fn streaming(node: &Node) -> Session {
@@ -24,10 +39,10 @@ async fn no_piece_of_a_result_leaves_after_the_lease() {
     lease.set(Instant::now() + Duration::from_secs(600));
     let node = Node::start_with(|options| options.lease = lease.clone());
     let mut session = streaming(&node).await;
-    assert!(!ok(&mut session, NEXT).await.rows.is_empty());
+    assert!(!ok(&mut session, &next()).await.rows.is_empty());
     lease.end();
     for _ in 0..2 {
-        assert_eq!(code(&run(&mut session, NEXT).await), "TIDEGATE_FENCED");
+        assert_eq!(code(&run(&mut session, &next()).await), "TIDEGATE_FENCED");
     }
 }
 
@@ -38,7 +53,7 @@ async fn an_abandoned_result_leaves_its_snapshot_and_never_ends_well() {
     let mut session = streaming(&node).await;
     ok(&mut node.session(), "INSERT INTO t VALUES (1)").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
-    assert_eq!(code(&run(&mut session, NEXT).await), "TIDEGATE_REFUSED");
+    assert_eq!(code(&run(&mut session, &next()).await), "TIDEGATE_REFUSED");
 }
 
 #[tokio::test]

@@ -3,8 +3,9 @@
 use std::future::Future;
 use std::sync::Arc;
 
+use tidegate_engine::locking::{Extent, LockMode, OnLocked};
 use tidegate_engine::testing::{Copies, patient_options};
-use tidegate_engine::{Engine, Options, Params, Result, ResultSet, Session};
+use tidegate_engine::{Engine, Options, Params, Result, ResultSet, Session, StatementOptions};
 use tidegate_testing::waiting::{Wait, in_time};
 
 /// An engine that takes writes, in a directory of its own.
@@ -36,14 +37,52 @@ impl Node {
     }
 }
 
-pub async fn run(session: &mut Session, sql: &str) -> Result<ResultSet> {
-    session.execute(sql, Params::default(), true).await
+/// A statement: a bare text, or [`WithOptions`].
+pub trait Sql {
+    fn text(&self) -> &str;
+
+    fn options(&self) -> &StatementOptions {
+        StatementOptions::NONE
+    }
 }
 
-pub async fn ok(session: &mut Session, sql: &str) -> ResultSet {
+pub struct WithOptions(pub String, pub StatementOptions);
+
+impl<T: AsRef<str> + ?Sized> Sql for T {
+    fn text(&self) -> &str {
+        self.as_ref()
+    }
+}
+
+impl Sql for WithOptions {
+    fn text(&self) -> &str {
+        &self.0
+    }
+
+    fn options(&self) -> &StatementOptions {
+        &self.1
+    }
+}
+
+impl From<&str> for WithOptions {
+    fn from(sql: &str) -> Self {
+        Self(sql.into(), StatementOptions::default())
+    }
+}
+
+pub fn locking_read(select: &str, mode: LockMode, on_locked: OnLocked) -> WithOptions {
+    let options = StatementOptions::locking(Extent::Everything, mode, on_locked);
+    WithOptions(select.into(), options)
+}
+
+pub async fn run(session: &mut Session, sql: &(impl Sql + ?Sized)) -> Result<ResultSet> {
+    (session.execute_with(sql.text(), sql.options(), Params::default(), true)).await
+}
+
+pub async fn ok(session: &mut Session, sql: &(impl Sql + ?Sized)) -> ResultSet {
     run(session, sql)
         .await
-        .unwrap_or_else(|error| panic!("{sql}: {error}"))
+        .unwrap_or_else(|error| panic!("{}: {error}", sql.text()))
 }
 
 pub async fn integer(session: &mut Session, sql: &str) -> i64 {

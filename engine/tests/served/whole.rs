@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tidegate_engine::{Params, Result, ResultSet};
+use tidegate_engine::{Params, Result, ResultSet, StatementOptions};
 use tokio::task::JoinHandle;
 
 use crate::support::{Node, eventually, integer, ok};
@@ -13,7 +13,11 @@ async fn send(node: &Node, body: &str) -> JoinHandle<Vec<Result<ResultSet>>> {
     let waiting = node.engine.stats().write_queue_depth;
     let task = tokio::spawn(async move {
         let none = Params::default();
-        let steps = Vec::from_iter(script.split(';').map(|sql| (sql, &none, true)));
+        let steps = Vec::from_iter(
+            script
+                .split(';')
+                .map(|sql| (sql, StatementOptions::NONE, &none, true)),
+        );
         session.execute_whole(&steps).await
     });
     eventually("it waits", || {

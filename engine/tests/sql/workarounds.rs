@@ -96,7 +96,8 @@ fn serve(dir: &Path, script: &str) {
 }
 
 fn run(connection: &mut Connection, sql: &str, facts: &SchemaFacts) -> Result<Rows, Error> {
-    let (inspected, outline) = inspect_with_outline(sql, facts, &Limits::default())?;
+    let (inspected, outline) =
+        inspect_with_outline(sql, Default::default(), facts, &Limits::default())?;
     if let Some(tracing) = &outline.tracing {
         let sql = &inspected.sql;
         return connection.with_tracing(sql, tracing, |it| it.query_all(sql, &[]));

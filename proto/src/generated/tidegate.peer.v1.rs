@@ -1159,6 +1159,62 @@ pub struct SessionExecute {
     /// Without it rows are counted but not sent.
     #[prost(bool, tag = "5")]
     pub wants_rows: bool,
+    /// Absent for an ordinary statement. Release 0.5.0 has comments in `sql` instead.
+    #[prost(message, optional, tag = "6")]
+    pub options: ::core::option::Option<SessionOptions>,
+}
+/// How a statement runs. A call with an unknown value of an enumeration ends the stream.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SessionOptions {
+    /// The client has switched these PRAGMAs on.
+    #[prost(bool, tag = "1")]
+    pub legacy_alter_table: bool,
+    #[prost(bool, tag = "2")]
+    pub recursive_triggers: bool,
+    #[prost(bool, tag = "3")]
+    pub case_sensitive_like: bool,
+    /// Whether this write enforces foreign keys, whatever its transaction began with.
+    #[prost(bool, optional, tag = "4")]
+    pub foreign_keys: ::core::option::Option<bool>,
+    #[prost(message, repeated, tag = "5")]
+    pub index_hints: ::prost::alloc::vec::Vec<SessionIndexHint>,
+    /// If this is specified, the result carries a report.
+    #[prost(enumeration = "SessionOnWarning", tag = "6")]
+    pub report: i32,
+    /// If this is specified, the statement locks what it reads. The next two fields then apply.
+    #[prost(enumeration = "SessionExtent", tag = "7")]
+    pub locks: i32,
+    #[prost(bool, tag = "8")]
+    pub locks_exclusively: bool,
+    #[prost(enumeration = "SessionOnLocked", tag = "9")]
+    pub on_locked: i32,
+    /// If this is specified, the result is streamed.
+    #[prost(enumeration = "SessionPiece", tag = "10")]
+    pub piece: i32,
+    /// The first read of a transaction takes a snapshot that checkpoints wait for.
+    #[prost(bool, tag = "11")]
+    pub is_lasting: bool,
+    /// The statement frees its transaction from the time limits.
+    #[prost(bool, tag = "12")]
+    pub is_untimed: bool,
+}
+/// MySQL's USE, FORCE or IGNORE INDEX for one table.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SessionIndexHint {
+    /// The name of the table in the statement.
+    #[prost(string, tag = "1")]
+    pub alias: ::prost::alloc::string::String,
+    /// If true, the keys must not be used. Otherwise no others should be.
+    #[prost(bool, tag = "2")]
+    pub excludes: bool,
+    #[prost(message, repeated, tag = "3")]
+    pub keys: ::prost::alloc::vec::Vec<SessionKey>,
+}
+/// A key of a table.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SessionKey {
+    #[prost(string, repeated, tag = "1")]
+    pub columns: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Runs one statement, unless it was run before under this key.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1246,6 +1302,44 @@ pub struct SessionResult {
     /// The answer was given before; nothing was run.
     #[prost(bool, tag = "8")]
     pub replayed: bool,
+    /// Present if the statement asked for it and it is not empty. Release 0.5.0 has it in the first `decltype` instead.
+    #[prost(message, optional, tag = "9")]
+    pub report: ::core::option::Option<SessionReport>,
+}
+/// MySQL's warnings and counts for one statement.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SessionReport {
+    /// The number of all warnings, and of the notes among them.
+    #[prost(uint64, tag = "1")]
+    pub warning_count: u64,
+    #[prost(uint64, tag = "2")]
+    pub note_count: u64,
+    /// The first of them.
+    #[prost(message, repeated, tag = "3")]
+    pub warnings: ::prost::alloc::vec::Vec<SessionWarning>,
+    /// The rows that the write has matched or was offered.
+    #[prost(uint64, tag = "4")]
+    pub rows: u64,
+    /// The rows that had their new values already.
+    #[prost(uint64, tag = "5")]
+    pub unchanged: u64,
+    /// The rows that an upsert has changed.
+    #[prost(uint64, tag = "6")]
+    pub updated: u64,
+    /// The rows that a REPLACE has deleted.
+    #[prost(uint64, tag = "7")]
+    pub replaced: u64,
+}
+/// One warning or note.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SessionWarning {
+    #[prost(bool, tag = "1")]
+    pub is_note: bool,
+    /// MySQL's error number.
+    #[prost(uint32, tag = "2")]
+    pub number: u32,
+    #[prost(string, tag = "3")]
+    pub message: ::prost::alloc::string::String,
 }
 /// The answers to the first statements of a batch. If one failed, it is the next. The rest was not run.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1380,6 +1474,141 @@ impl SessionRights {
             "SESSION_RIGHTS_UNSPECIFIED" => Some(Self::Unspecified),
             "SESSION_RIGHTS_READ" => Some(Self::Read),
             "SESSION_RIGHTS_WRITE" => Some(Self::Write),
+            _ => None,
+        }
+    }
+}
+/// What a warning does to its statement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SessionOnWarning {
+    Unspecified = 0,
+    /// The statement goes on.
+    Continue = 1,
+    /// The warning is the statement's error.
+    Fail = 2,
+}
+impl SessionOnWarning {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "SESSION_ON_WARNING_UNSPECIFIED",
+            Self::Continue => "SESSION_ON_WARNING_CONTINUE",
+            Self::Fail => "SESSION_ON_WARNING_FAIL",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SESSION_ON_WARNING_UNSPECIFIED" => Some(Self::Unspecified),
+            "SESSION_ON_WARNING_CONTINUE" => Some(Self::Continue),
+            "SESSION_ON_WARNING_FAIL" => Some(Self::Fail),
+            _ => None,
+        }
+    }
+}
+/// What a locking read locks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SessionExtent {
+    Unspecified = 0,
+    /// All that it reads.
+    Everything = 1,
+    /// Its whole tables.
+    WholeTables = 2,
+    /// Nothing of its subqueries.
+    OuterQuery = 3,
+    /// The next row ids of its tables.
+    NextIds = 4,
+}
+impl SessionExtent {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "SESSION_EXTENT_UNSPECIFIED",
+            Self::Everything => "SESSION_EXTENT_EVERYTHING",
+            Self::WholeTables => "SESSION_EXTENT_WHOLE_TABLES",
+            Self::OuterQuery => "SESSION_EXTENT_OUTER_QUERY",
+            Self::NextIds => "SESSION_EXTENT_NEXT_IDS",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SESSION_EXTENT_UNSPECIFIED" => Some(Self::Unspecified),
+            "SESSION_EXTENT_EVERYTHING" => Some(Self::Everything),
+            "SESSION_EXTENT_WHOLE_TABLES" => Some(Self::WholeTables),
+            "SESSION_EXTENT_OUTER_QUERY" => Some(Self::OuterQuery),
+            "SESSION_EXTENT_NEXT_IDS" => Some(Self::NextIds),
+            _ => None,
+        }
+    }
+}
+/// What a locking read does about a locked row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SessionOnLocked {
+    /// It waits.
+    Unspecified = 0,
+    Fail = 1,
+    Skip = 2,
+}
+impl SessionOnLocked {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "SESSION_ON_LOCKED_UNSPECIFIED",
+            Self::Fail => "SESSION_ON_LOCKED_FAIL",
+            Self::Skip => "SESSION_ON_LOCKED_SKIP",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SESSION_ON_LOCKED_UNSPECIFIED" => Some(Self::Unspecified),
+            "SESSION_ON_LOCKED_FAIL" => Some(Self::Fail),
+            "SESSION_ON_LOCKED_SKIP" => Some(Self::Skip),
+            _ => None,
+        }
+    }
+}
+/// A piece of a streamed result. A piece without rows is the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SessionPiece {
+    Unspecified = 0,
+    /// The statement is a read, and is answered with its first rows.
+    First = 1,
+    /// The statement has no text, and is answered with the next rows.
+    Next = 2,
+}
+impl SessionPiece {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "SESSION_PIECE_UNSPECIFIED",
+            Self::First => "SESSION_PIECE_FIRST",
+            Self::Next => "SESSION_PIECE_NEXT",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SESSION_PIECE_UNSPECIFIED" => Some(Self::Unspecified),
+            "SESSION_PIECE_FIRST" => Some(Self::First),
+            "SESSION_PIECE_NEXT" => Some(Self::Next),
             _ => None,
         }
     }

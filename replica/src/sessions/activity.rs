@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::activity::{self, Activity, Client, Origin, Outcome, Protocol, Scope};
-use tidegate_engine::{Params, Result, ResultSet, Rights, Session};
+use tidegate_engine::{Params, Result, ResultSet, Rights, Session, StatementOptions};
 use tidegate_proto::peer::v1 as pb;
 
 use crate::wire::Step;
@@ -88,11 +88,14 @@ impl Served {
         &self,
         session: &mut Session,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         wants_rows: bool,
     ) -> Result<ResultSet> {
-        let running = self.begin(session, sql);
-        let result = session.execute(sql, params, wants_rows).await;
+        // An empty statement only carries a kill, unless it asks for a piece of a result.
+        let is_listed = !sql.is_empty() || options.piece.is_some();
+        let running = is_listed.then(|| self.begin(session, sql)).flatten();
+        let result = session.execute_with(sql, options, params, wants_rows).await;
         end(running, session, result.as_ref().map(Outcome::of_result));
         result
     }
@@ -145,10 +148,6 @@ impl Served {
 
     fn begin(&self, session: &Session, sql: &str) -> Option<activity::Running> {
         let (activity, client) = (self.activity.as_ref()?, &self.client);
-        // An empty statement only carries a kill.
-        if sql.is_empty() {
-            return None;
-        }
         let running = activity.begin(sql, &|name| session.has_name(name));
         if client.statement != 0 {
             activity.renumber(client.statement);

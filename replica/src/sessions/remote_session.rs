@@ -23,7 +23,7 @@ use super::causes;
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::parts::{self, Joiner};
-use crate::previous_release::{self, UNANNOUNCED};
+use crate::previous_release::{self, UNANNOUNCED, comments};
 use crate::settings::Settings;
 use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall};
 
@@ -64,6 +64,9 @@ pub enum CallError {
     /// It is larger than it may be. Nothing was sent, and the session is as it was.
     #[error("the request has {0} bytes; at most {1} can be forwarded")]
     TooLarge(usize, usize),
+    /// The other side cannot run it. Nothing was sent, and the session is as it was.
+    #[error("{}", .0.message)]
+    Refused(Failure),
     /// It may or may not have been carried out.
     #[error("{0}")]
     Lost(Error),
@@ -219,16 +222,20 @@ impl RemoteSession {
     pub async fn ask(
         &mut self,
         state: Option<SessionState>,
-        call: Call,
+        mut call: Call,
         deadline: Duration,
     ) -> Result<SessionAnswer, CallError> {
+        let extension = std::mem::take(&mut self.extension);
+        if self.protocol() < Protocol::V6 {
+            comments::write_options(&mut call).map_err(CallError::Refused)?;
+        }
         let rights = self.rights;
         let request = SessionCall {
             state,
             rights,
             call,
         };
-        let (request, extension) = (request.encode(), std::mem::take(&mut self.extension));
+        let request = request.encode();
         let (bytes, max) = (
             request.encoded_len() + extension.encoded_len(),
             self.settings.session_request_bytes_max,
@@ -266,7 +273,10 @@ impl RemoteSession {
             let message = message.ok_or_else(|| Error::network("the primary ended the session"))?;
             if let Some((whole, extension)) = self.joiner.push_extended(message)? {
                 self.reply_extension = extension;
-                let answer = SessionAnswer::decode(whole)?;
+                let mut answer = SessionAnswer::decode(whole)?;
+                if self.protocol() < Protocol::V6 {
+                    comments::read_reports(&mut answer.answer);
+                }
                 let bytes = cost_of(&answer.answer);
                 // The rows exist already, and may be those of a commit. Trying first reports a shortage.
                 if !self.memory.try_resize(bytes) {

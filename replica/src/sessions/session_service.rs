@@ -11,6 +11,7 @@ use tidegate_engine::activity::Activity;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::memory::Reservation;
+use tidegate_engine::protocol::Protocol;
 use tidegate_engine::request_cost::{self, of_sql, of_values};
 use tidegate_engine::{Engine, Freshness, Params, Role, Seq, Session, Value};
 use tidegate_proto::peer::v1 as pb;
@@ -27,6 +28,7 @@ use crate::error::Result;
 use crate::ids::NodeId;
 use crate::parts::{self, Joiner};
 use crate::previous_release::NOT_TAKEN;
+use crate::previous_release::comments::Translator;
 use crate::settings::Settings;
 use crate::source::caller::Caller;
 use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall, Step};
@@ -79,6 +81,7 @@ impl IncomingSession {
         if !self.send(hello, &told).await {
             return;
         }
+        let mut comments = (self.caller.protocol() < Protocol::V6).then(Translator::default);
         loop {
             let next = match served.lock_holder(&session) {
                 Some(holder) if self.reopen.is_some() => {
@@ -91,9 +94,12 @@ impl IncomingSession {
                 }
                 holder => self.receive(&mut joiner, holder, true).await,
             };
-            let Some((request, extension)) = next else {
+            let Some((mut request, extension)) = next else {
                 return;
             };
+            if let Some(comments) = &mut comments {
+                comments.read_options(&mut request.call, extension.client.as_ref());
+            }
             session.expect_schema(extension.schema_read_at);
             // A level that this version does not know is taken for the strictest.
             let level = extension
@@ -125,6 +131,9 @@ impl IncomingSession {
                 .then_some(session.rows_scanned() - scanned);
             if asked.wants_causes {
                 causes::attach(&session, &answer, &mut reply);
+            }
+            if let Some(comments) = &mut comments {
+                comments.write_reports(&mut answer);
             }
             let answer = self.answer(&session, position, answer);
             if !self.send(answer, &reply).await {
@@ -335,12 +344,15 @@ async fn serve(
     let outcome = match request.call {
         Call::Execute {
             sql,
+            options,
             params,
             wants_rows,
             key,
         } => {
             session.set_key(key);
-            let result = served.execute(session, &sql, params, wants_rows).await;
+            let result = served
+                .execute(session, &sql, &options, params, wants_rows)
+                .await;
             memory.merge(session.take_result_memory());
             result.map(|result| (result.position, Answer::Result(result)))
         }
@@ -402,7 +414,13 @@ async fn run_all(
             break;
         }
         match served
-            .execute(session, &step.sql, step.params, step.wants_rows)
+            .execute(
+                session,
+                &step.sql,
+                &step.options,
+                step.params,
+                step.wants_rows,
+            )
             .await
         {
             Ok(result) => {

@@ -18,6 +18,7 @@ mod describe;
 mod handshake;
 mod rejoin;
 mod session;
+mod statement_options;
 mod stream;
 
 #[doc(hidden)]

@@ -6,12 +6,13 @@ use tidegate_engine::functions::{error_text, stored::Stop};
 use tidegate_engine::result::{Column, Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
-use tidegate_engine::{Error as EngineError, Rights, Seq, Value};
+use tidegate_engine::{Error as EngineError, Rights, Seq, StatementOptions, Value};
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::session_reply::Kind as ReplyKind;
 use tidegate_proto::peer::v1::session_request::Kind as RequestKind;
 use tidegate_proto::peer::v1::session_value::Kind as ValueKind;
 
+use super::statement_options::{put_options, put_report, take_options, take_report};
 use super::{put_text, seq};
 use crate::error::{Error, Result};
 
@@ -29,6 +30,8 @@ pub enum Call {
     Execute {
         /// Its text.
         sql: String,
+        /// How it runs.
+        options: StatementOptions,
         /// Values of its parameters.
         params: Params,
         /// The rows are wanted.
@@ -51,6 +54,8 @@ pub enum Call {
 pub struct Step {
     /// Its text.
     pub sql: String,
+    /// How it runs.
+    pub options: StatementOptions,
     /// Values of its parameters.
     pub params: Params,
     /// The rows are wanted.
@@ -60,10 +65,10 @@ pub struct Step {
 impl Step {
     /// Returns the steps as the engine takes them.
     #[doc(hidden)]
-    pub fn borrowed(steps: &[Self]) -> Vec<(&str, &Params, bool)> {
+    pub fn borrowed(steps: &[Self]) -> Vec<(&str, &StatementOptions, &Params, bool)> {
         steps
             .iter()
-            .map(|it| (it.sql.as_str(), &it.params, it.wants_rows))
+            .map(|it| (it.sql.as_str(), &it.options, &it.params, it.wants_rows))
             .collect()
     }
 }
@@ -137,12 +142,14 @@ impl SessionCall {
             }),
             Call::Execute {
                 sql,
+                options,
                 params,
                 wants_rows,
                 key,
             } => {
                 let execute = put_execute(Step {
                     sql,
+                    options,
                     params,
                     wants_rows,
                 });
@@ -347,6 +354,7 @@ impl Step {
     fn once(self, key: Option<String>) -> Call {
         Call::Execute {
             sql: self.sql,
+            options: self.options,
             params: self.params,
             wants_rows: self.wants_rows,
             key,
@@ -359,6 +367,7 @@ fn put_execute(step: Step) -> pb::SessionExecute {
     let positional = step.params.positional.into_iter();
     pb::SessionExecute {
         sql: step.sql,
+        options: put_options(&step.options),
         positional: positional.map(put_value).collect(),
         names,
         named: named.into_iter().map(put_value).collect(),
@@ -373,6 +382,7 @@ fn take_execute(execute: pb::SessionExecute) -> Result<Step> {
     let named = execute.named.into_iter().map(take_value);
     Ok(Step {
         sql: execute.sql,
+        options: take_options(execute.options)?,
         params: Params {
             positional: execute.positional.into_iter().map(take_value).collect(),
             named: execute.names.into_iter().zip(named).collect(),
@@ -415,6 +425,7 @@ fn put_result(result: ResultSet) -> pb::SessionResult {
         rows_written: result.rows_written,
         elapsed_us: u64::try_from(result.elapsed.as_micros()).unwrap_or(u64::MAX),
         replayed: result.replayed,
+        report: result.report.map(|it| put_report(*it)),
     }
 }
 
@@ -431,6 +442,7 @@ fn take_result(result: pb::SessionResult) -> ResultSet {
         rows_written: result.rows_written,
         replayed: result.replayed,
         elapsed: Duration::from_micros(result.elapsed_us),
+        report: result.report.map(|it| Box::new(take_report(it))),
     }
 }
 
@@ -490,6 +502,7 @@ mod tests {
             rights: Rights::Write,
             call: Call::Execute {
                 sql: "SELECT ?".into(),
+                options: StatementOptions::default(),
                 params: Params {
                     positional: values.clone(),
                     named: vec![(":a".into(), Value::Integer(1))],

@@ -26,6 +26,7 @@ async fn open(primary: &Primary) -> RemoteSession {
 async fn failure(session: &mut RemoteSession) -> (Option<Cause>, String) {
     let call = Call::Execute {
         sql: WRITE.to_owned(),
+        options: Default::default(),
         params: Params::default(),
         wants_rows: false,
         key: None,

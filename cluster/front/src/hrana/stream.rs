@@ -480,6 +480,7 @@ impl Stream {
         *bytes += sql.len() + values.map(Value::size_bytes).sum::<usize>();
         (*bytes <= AHEAD_BYTES_MAX && !self.is_exempt(sql)).then(|| Ahead {
             sql: sql.to_string(),
+            options: Default::default(),
             params: Params {
                 positional: statement.args.clone(),
                 named: statement.named_args.clone(),

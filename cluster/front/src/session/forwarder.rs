@@ -265,6 +265,7 @@ impl Forwarder {
         remote.extension_mut().kill = Some(kill);
         let nothing = Call::Execute {
             sql: String::new(),
+            options: Default::default(),
             params: Params::default(),
             wants_rows: false,
             key: None,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
-use tidegate_engine::{Cause, Engine};
+use tidegate_engine::{Cause, Engine, StatementOptions};
 
 use super::local::Local;
 use super::membership::is_removed;
@@ -151,7 +151,8 @@ impl Session {
             let may_wait = self.may_wait() && params.size_bytes() <= PARAMS_BYTES_MAX;
             let again = may_wait.then(|| (params.clone(), self.key.clone()));
             match (
-                self.execute_of_stream(&text, params, wants_rows).await,
+                self.execute_of_stream(&text, StatementOptions::NONE, params, wants_rows)
+                    .await,
                 again,
             ) {
                 (Err(error), Some(again)) if self.awaits_takeover(&error) && self.let_go() => {

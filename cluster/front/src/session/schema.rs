@@ -1,5 +1,6 @@
 //! Statements that were derived from this node's schema, which the primary may have changed since.
 
+use tidegate_engine::StatementOptions;
 pub(super) use tidegate_engine::metering::PROBE;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::Kind;
@@ -10,16 +11,17 @@ use super::place::{Place, Stake};
 use crate::error::WireError;
 
 impl Session {
-    /// [`Self::execute`], unless the schema has changed behind `read_at` where the statement runs.
+    /// Calls [`Self::execute_with`], unless the schema has changed behind `read_at` where the statement runs.
     pub async fn execute_for_schema(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         wants_rows: bool,
         read_at: Option<u64>,
     ) -> Result<ResultSet, WireError> {
         self.schema_read_at = read_at;
-        let outcome = self.execute(sql, params, wants_rows).await;
+        let outcome = self.execute_with(sql, options, params, wants_rows).await;
         self.schema_read_at = None;
         outcome
     }
@@ -28,7 +30,13 @@ impl Session {
     /// takes no lock, and asks nobody on the primary itself. Also an error if that schema is not fresh enough for a read.
     pub async fn confirm_schema(&mut self, read_at: u64, writes: bool) -> Result<(), WireError> {
         if !writes && !self.wish.level().is_any() {
-            let probe = self.execute_for_schema(PROBE, Params::default(), false, Some(read_at));
+            let probe = self.execute_for_schema(
+                PROBE,
+                StatementOptions::NONE,
+                Params::default(),
+                false,
+                Some(read_at),
+            );
             return Box::pin(probe).await.map(drop);
         }
         let is_replica = self.forwarder.as_ref().is_some_and(|way| way.is_needed());
@@ -61,6 +69,7 @@ impl Session {
     pub(super) async fn probe(&mut self) -> Result<(), WireError> {
         let call = Call::Execute {
             sql: PROBE.to_owned(),
+            options: Default::default(),
             params: Params::default(),
             wants_rows: false,
             key: None,

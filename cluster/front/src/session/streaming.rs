@@ -4,12 +4,11 @@
 
 use std::pin::Pin;
 
-use tidegate_engine::Cause;
 use tidegate_engine::activity::{Outcome, Running};
-use tidegate_engine::locking::locks_of_read;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::Kind;
-use tidegate_engine::streaming::{FIRST, NEXT};
+use tidegate_engine::statement_options::Piece;
+use tidegate_engine::{Cause, StatementOptions};
 
 use super::Session;
 use crate::error::WireError;
@@ -29,21 +28,24 @@ impl Session {
     pub async fn execute_streaming(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         read_at: Option<u64>,
     ) -> Result<ResultSet, WireError> {
         let again = (params.size_bytes() <= PARAMS_BYTES_MAX).then(|| params.clone());
         let was_outside = self.is_autocommit();
         self.cause = None;
-        let whole = self.execute_for_schema(sql, params, true, read_at).await;
+        let whole = self
+            .execute_for_schema(sql, options, params, true, read_at)
+            .await;
         match (whole, again) {
             (Err(error), Some(params))
                 if self.cause == Some(Cause::ResultNotHeld)
                     && was_outside == self.is_autocommit()
-                    && locks_of_read(sql).is_none()
+                    && options.locks.is_none()
                     && matches!(self.local.classify(sql), Ok(Kind::Read)) =>
             {
-                match Box::pin(self.first_rows(sql, params, read_at)).await {
+                match Box::pin(self.first_rows(sql, options, params, read_at)).await {
                     Err(refusal) if refusal.code == "TIDEGATE_REFUSED" => Err(error),
                     first => first,
                 }
@@ -70,7 +72,8 @@ impl Session {
             let message = "the result is incomplete, because another request has ended it";
             WireError::new("SQLITE_ABORT", message)
         })?;
-        let piece = self.execute(NEXT, Params::default(), true).await;
+        let next = asking_for(Piece::Next, StatementOptions::NONE);
+        let piece = self.execute_with("", &next, Params::default(), true).await;
         if piece.as_ref().is_ok_and(|piece| !piece.rows.is_empty()) {
             self.streamed = Some(streamed);
             return piece;
@@ -97,6 +100,7 @@ impl Session {
     async fn first_rows(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         read_at: Option<u64>,
     ) -> Result<ResultSet, WireError> {
@@ -105,11 +109,19 @@ impl Session {
             running: None,
         };
         if streamed.has_own_transaction {
-            self.execute_for_schema("BEGIN READONLY", Params::default(), false, read_at)
-                .await?;
+            self.execute_for_schema(
+                "BEGIN READONLY",
+                StatementOptions::NONE,
+                Params::default(),
+                false,
+                read_at,
+            )
+            .await?;
         }
-        let sql = [FIRST, sql].concat();
-        let mut first = self.execute_for_schema(&sql, params, true, read_at).await;
+        let options = asking_for(Piece::First, options);
+        let mut first = self
+            .execute_for_schema(sql, &options, params, true, read_at)
+            .await;
         match &mut first {
             Ok(piece) if !piece.rows.is_empty() => {
                 piece.position = piece.position.filter(|_| streamed.has_own_transaction);
@@ -127,5 +139,12 @@ impl Session {
             self.roll_back().await;
             (self.cause, self.schema_read_at) = kept;
         }
+    }
+}
+
+fn asking_for(piece: Piece, options: &StatementOptions) -> StatementOptions {
+    StatementOptions {
+        piece: Some(piece),
+        ..options.clone()
     }
 }

@@ -1,24 +1,20 @@
 //! The PRAGMAs that a Hrana stream can switch on although the engine lacks them.
 //!
-//! While one is on, the stream's statements carry a mark. The gate rewrites or refuses those whose result the setting changes.
+//! While one is on, the stream's statements carry it as an option. The gate rewrites or refuses those whose result the setting changes.
 
-use tidegate_engine::statement_gate::{
-    CASE_SENSITIVE_LIKE, LEGACY_ALTER_TABLE, RECURSIVE_TRIGGERS,
-};
+use tidegate_engine::statement_options;
 
 /// One such PRAGMA.
 pub(super) struct Switch {
     pub name: &'static str,
-    mark: &'static str,
     /// The queries that read it while it is off, and on.
     queries: [&'static str; 2],
 }
 
-/// In the order in which the gate expects their marks.
+/// A baton lists them in this order.
 pub(super) const ALL: [Switch; 3] = [
     Switch {
         name: "legacy_alter_table",
-        mark: LEGACY_ALTER_TABLE,
         queries: [
             "SELECT 0 AS legacy_alter_table",
             "SELECT 1 AS legacy_alter_table",
@@ -26,7 +22,6 @@ pub(super) const ALL: [Switch; 3] = [
     },
     Switch {
         name: "recursive_triggers",
-        mark: RECURSIVE_TRIGGERS,
         queries: [
             "SELECT 0 AS recursive_triggers",
             "SELECT 1 AS recursive_triggers",
@@ -34,7 +29,6 @@ pub(super) const ALL: [Switch; 3] = [
     },
     Switch {
         name: "case_sensitive_like",
-        mark: CASE_SENSITIVE_LIKE,
         queries: [
             "SELECT 0 AS case_sensitive_like",
             "SELECT 1 AS case_sensitive_like",
@@ -56,10 +50,14 @@ impl Switches {
         matches!(self.0, [.., true])
     }
 
-    /// The text of a statement with the marks of those that are on.
-    pub(super) fn mark(self, sql: &str) -> String {
-        let on = ALL.iter().zip(self.0).filter(|(_, is_on)| *is_on);
-        on.fold(sql.to_owned(), |sql, (switch, _)| sql + switch.mark)
+    /// Returns them as the engine takes them.
+    pub(super) fn as_option(self) -> statement_options::Switches {
+        let [legacy_alter_table, recursive_triggers, case_sensitive_like] = self.0;
+        statement_options::Switches {
+            legacy_alter_table,
+            recursive_triggers,
+            case_sensitive_like,
+        }
     }
 
     /// Sets the switch at an index of [`ALL`], or reads it if `value` is empty. Returns the text that runs for that.

@@ -10,12 +10,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tidegate_engine::foreign_key_switch::with_foreign_keys;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::Kind;
 use tidegate_engine::statement_gate::temporary::{Temporary, creates_table};
-use tidegate_engine::{Engine, Value, clock, names, parsing};
+use tidegate_engine::{Engine, StatementOptions, Value, clock, names, parsing};
 use tidegate_node::mounted::EngineSlot;
 
 use super::{Forwarder, Session};
@@ -82,7 +81,8 @@ impl Session {
         write: &str,
         on: bool,
     ) -> Result<(), WireError> {
-        self.execute_of_stream(&switched(write, on), Params::default(), false)
+        let options = StatementOptions::default().with_foreign_keys(Some(on));
+        self.execute_of_stream(write, &options, Params::default(), false)
             .await
             .map(drop)
     }
@@ -91,6 +91,7 @@ impl Session {
     pub(super) async fn execute_with_temporary(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
@@ -99,13 +100,13 @@ impl Session {
             self.temporary = Some(Box::new(Tables::claim(self.forwarder.as_deref())?));
         }
         let outcome = self
-            .execute_resolved(sql, params.clone(), wants_rows, is_first)
+            .execute_resolved(sql, options, params.clone(), wants_rows, is_first)
             .await;
         match &outcome {
             // A member runs an earlier release. Within a transaction the engine has a way of its own for that.
             Err(error) if is_first && error.code == "TIDEGATE_REFUSED" && !self.is_autocommit() => {
                 self.temporary = None;
-                self.execute(sql, params, wants_rows).await
+                self.execute_with(sql, options, params, wants_rows).await
             }
             _ => {
                 self.refresh_temporary().await.ok();
@@ -131,6 +132,7 @@ impl Session {
     async fn execute_resolved(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         wants_rows: bool,
         is_first: bool,
@@ -151,7 +153,7 @@ impl Session {
             }
         }
         let Some(tables) = &self.temporary else {
-            return self.execute(sql, params, wants_rows).await;
+            return self.execute_with(sql, options, params, wants_rows).await;
         };
         if tables.own.objects.len() >= OBJECTS_MAX && creates_table(sql) {
             let message = format!(
@@ -159,19 +161,11 @@ impl Session {
             );
             return Err(WireError::new("TIDEGATE_TOO_LARGE", message));
         }
-        let mut resolved = parsing::aside(sql.len(), || tables.own.resolve(sql))?;
+        let resolved = parsing::aside(sql.len(), || tables.own.resolve(sql))?;
         let prefix = tables.own.prefix.clone();
-        // The switch is a comment, which the resolved text has lost.
-        if let Some(resolved) = &mut resolved
-            && let Some(on) = [true, false]
-                .into_iter()
-                .find(|on| sql.ends_with(&with_foreign_keys("", *on)))
-        {
-            resolved.sql = switched(&resolved.sql, on);
-        }
         let text = resolved.as_ref().map_or(sql, |resolved| &resolved.sql);
         let kind = self.local.classify(text);
-        let mut outcome = self.execute(text, params, wants_rows).await;
+        let mut outcome = self.execute_with(text, options, params, wants_rows).await;
         let is_open = !self.is_autocommit();
         if let Some(tables) = &mut self.temporary {
             let changes = resolved
@@ -221,10 +215,6 @@ impl Session {
         }
         Ok(())
     }
-}
-
-fn switched(write: &str, on: bool) -> String {
-    with_foreign_keys(&format!("{}\n", write.trim_end().trim_end_matches(';')), on)
 }
 
 /// Listings name indexes and the parents of foreign keys.

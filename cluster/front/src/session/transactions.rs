@@ -1,16 +1,16 @@
 //! The settings of a Hrana stream, and what they make of its statements.
 //!
 //! The engine has no such settings. The node that a client is connected to chooses the text of its BEGIN by whether
-//! its transactions are serial or concurrent, and marks its statements while one of its [`switches`] is on.
+//! its transactions are serial or concurrent, and gives its statements the [`switches`] that are on.
 
 use std::borrow::Cow;
 
-use tidegate_engine::Rights;
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
 use tidegate_engine::parsing;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::temporary::creates_table;
 use tidegate_engine::statement_gate::{BeginKind, Kind, without_byte_order_mark};
+use tidegate_engine::{Rights, StatementOptions};
 use tidegate_node::config::Transactions;
 
 use super::{Session, switches};
@@ -29,22 +29,27 @@ impl Session {
     pub(super) async fn execute_of_stream(
         &mut self,
         sql: &str,
+        options: &StatementOptions,
         params: Params,
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
         match self.may_name_temporary(sql) {
-            true => Box::pin(self.execute_with_temporary(sql, params, wants_rows)).await,
+            true => Box::pin(self.execute_with_temporary(sql, options, params, wants_rows)).await,
             false if self.is_for_cursor && wants_rows => {
-                Box::pin(self.execute_streaming(sql, params, None)).await
+                Box::pin(self.execute_streaming(sql, options, params, None)).await
             }
-            false => self.execute(sql, params, wants_rows).await,
+            false => self.execute_with(sql, options, params, wants_rows).await,
         }
     }
 
-    /// The text of a statement whose result a switch that is on can change.
-    pub(super) fn marked(&self, sql: &str) -> Option<String> {
+    /// Returns other options for a statement whose result a switch that is on can change.
+    pub(super) fn with_switches(
+        &self,
+        sql: &str,
+        options: &StatementOptions,
+    ) -> Option<Box<StatementOptions>> {
         let concern_queries = self.switches.concern_queries();
-        let is_marked = self.switches.any()
+        let is_concerned = self.switches.any()
             && match self.local.classify(sql) {
                 // The engine answers that one before the gate sees it.
                 Ok(Kind::Read) => concern_queries && value_of(sql, "defer_foreign_keys").is_none(),
@@ -53,7 +58,11 @@ impl Session {
                 }
                 Ok(_) => false,
             };
-        is_marked.then(|| self.switches.mark(sql))
+        is_concerned.then(|| {
+            let mut options = Box::new(options.clone());
+            options.plan.switches = self.switches.as_option();
+            options
+        })
     }
 
     /// The text that runs for a statement of Hrana.
@@ -115,7 +124,7 @@ impl Session {
         };
         for sql in &statements {
             let sql = self.text_for(sql)?;
-            self.execute_of_stream(&sql, Params::default(), false)
+            self.execute_of_stream(&sql, StatementOptions::NONE, Params::default(), false)
                 .await?;
         }
         Ok(true)
@@ -239,15 +248,38 @@ fn pragma_value(sql: &str) -> Option<&str> {
 /// The same for any pragma.
 fn value_of<'s>(sql: &'s str, pragma: &str) -> Option<&'s str> {
     fn behind<'s>(text: &'s str, word: &str) -> Option<&'s str> {
-        let (first, rest) = text.trim_start().split_at_checked(word.len())?;
+        let (first, rest) = without_comments(text).split_at_checked(word.len())?;
         first.eq_ignore_ascii_case(word).then_some(rest)
     }
-    let rest = behind(behind(sql, "PRAGMA")?, pragma)?;
-    let rest = rest.trim().trim_end_matches(';').trim_end();
-    let value = match rest.strip_prefix('=') {
-        _ if rest.is_empty() => return Some(rest),
-        Some(value) => value,
-        None => rest.strip_prefix('(')?.strip_suffix(')')?,
+    let rest = without_comments(behind(behind(sql, "PRAGMA")?, pragma)?);
+    let (rest, closing) = match rest.strip_prefix('=') {
+        _ if is_blank(rest) => return Some(""),
+        Some(rest) => (without_comments(rest), ""),
+        None => (without_comments(rest.strip_prefix('(')?), ")"),
     };
-    Some(value.trim().trim_matches(['\'', '"'])).filter(|value| !value.is_empty())
+    let ends = [";", ")", "--", "/*"].map(|end| rest.find(end).unwrap_or(rest.len()));
+    let (value, rest) = rest.split_at(ends.into_iter().min()?);
+    let is_last = is_blank(without_comments(rest).strip_prefix(closing)?);
+    Some(value.trim().trim_matches(['\'', '"'])).filter(|value| is_last && !value.is_empty())
+}
+
+/// Returns a text without the white space and the comments at its start.
+fn without_comments(mut text: &str) -> &str {
+    loop {
+        text = text.trim_start();
+        let end = match text.as_bytes() {
+            [b'-', b'-', ..] => "\n",
+            [b'/', b'*', ..] => "*/",
+            _ => return text,
+        };
+        text = text[2..].split_once(end).map_or("", |(_, rest)| rest);
+    }
+}
+
+/// Returns true for a text of nothing but white space, comments and semicolons.
+fn is_blank(mut text: &str) -> bool {
+    while let Some(rest) = without_comments(text).strip_prefix(';') {
+        text = rest;
+    }
+    without_comments(text).is_empty()
 }

@@ -58,10 +58,10 @@ impl Translator<'_> {
             return Ok(None);
         };
         let (sql, parameters) = (
-            Role::ChoosesId.given_to(format!("SELECT {x}{rows}")),
+            format!("SELECT {x}{rows}"),
             self.statement.parameters.clone(),
         );
-        let step = self.step(sql, Answers::Keep);
+        let step = self.step(sql, Answers::Keep).with_role(Role::ChoosesId);
         if x.has(Trait::Random)
             || rows.has(Trait::Random)
             || step.parameters.contains(&Parameter::Uuid)

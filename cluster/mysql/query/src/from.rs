@@ -138,7 +138,8 @@ impl Translator<'_> {
             return Ok(compose("({sql}) AS {}", &[&sql, &names::quote(alias)]));
         }
         let table = table.ok_or_else(|| unknown_table(self.context.database, &own))?;
-        let sql = Sql::table(&table.name, alias) + super::hints_of(factor, table, alias);
+        self.note_hints(factor, table, alias);
+        let sql = Sql::table(&table.name, alias);
         let mut source = self.source_of(table, alias);
         if let Some(known) = self
             .query

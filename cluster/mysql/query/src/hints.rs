@@ -1,25 +1,35 @@
-//! USE, FORCE and IGNORE INDEX. They become comments, which the primary's choice of indexes obeys where it can.
+//! USE, FORCE and IGNORE INDEX. They become options of the steps, which the primary's choice of indexes obeys where it can.
 
 use sqlparser::ast::{
     TableFactor, TableIndexDirective, TableIndexHintForClause, TableIndexHintType, TableIndexHints,
 };
 use tidegate_mysql_schema::definition::Table;
-use tidegate_sql::hints::Hint;
 use tidegate_sql::names;
+use tidegate_sql::statement_options::{HINTS_MAX, Hint};
 
-/// Returns the comments for the hints of a table that a statement calls `alias`, each behind a space.
-pub fn hints_of(factor: &TableFactor, table: &Table, alias: &str) -> String {
-    let TableFactor::Table {
-        index_directives, ..
-    } = factor
-    else {
-        return String::new();
-    };
-    let hints = index_directives.iter().filter_map(|it| match it {
-        TableIndexDirective::MySql(written) => hint_of(written, table, alias),
-        _ => None,
-    });
-    hints.fold(String::new(), |all, it| all + " " + &it.comment())
+use super::translator::Translator;
+
+impl Translator<'_> {
+    /// Notes the hints of a table that the statement calls `alias`.
+    pub fn note_hints(&mut self, factor: &TableFactor, table: &Table, alias: &str) {
+        let TableFactor::Table {
+            index_directives, ..
+        } = factor
+        else {
+            return;
+        };
+        let hints = index_directives.iter().filter_map(|it| match it {
+            TableIndexDirective::MySql(written) => hint_of(written, table, alias),
+            _ => None,
+        });
+        let noted = &mut self.statement.hints;
+        for hint in hints {
+            // A part of a statement can be translated several times.
+            if noted.len() < HINTS_MAX && !noted.contains(&hint) {
+                noted.push(hint);
+            }
+        }
+    }
 }
 
 fn hint_of(written: &TableIndexHints, table: &Table, alias: &str) -> Option<Hint> {

@@ -87,7 +87,6 @@ pub use tidegate_mysql_values::{derivation, precision, sql, typed, value_type};
 
 pub use expectations::Variant;
 pub use finding::any_expression;
-pub use hints::hints_of;
 pub use listed::filtered;
 pub use lookups::{Gathered, Lookups, conjuncts, listed_name};
 pub use site::{Scoped, Site, Within};

@@ -64,8 +64,10 @@ impl Translator<'_> {
         self.statement
             .lock_calls
             .push(std::ptr::from_ref(call).addr());
-        let sql = Role::CallsLockFunction.given_to(format!("SELECT '{name}'{args}"));
-        Ok(self.step(sql, Answers::Keep))
+        let sql = format!("SELECT '{name}'{args}");
+        Ok(self
+            .step(sql, Answers::Keep)
+            .with_role(Role::CallsLockFunction))
     }
 
     /// The result of a lock function; `None` for another function.

@@ -7,7 +7,7 @@ use sqlparser::ast::{
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
-use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
+use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, Step, flags};
 use tidegate_mysql_values::conversions::held;
 use tidegate_mysql_values::moments::may_lack_fraction;
 use tidegate_sql::names;
@@ -81,12 +81,15 @@ impl Translator<'_> {
         };
         let (sql, outputs) = self.naming(Naming::Result, |this| this.query_for(query, reader))?;
         steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
-        let sql = self.between_variables(sql, outputs.len())?;
+        let (sql, role) = self.between_variables(sql, outputs.len())?;
         let columns = outputs
             .iter()
             .map(|(name, typed)| column(name, typed))
             .collect();
-        steps.push(self.step(sql, Answers::Rows(columns)));
+        steps.push(Step {
+            role,
+            ..self.step(sql, Answers::Rows(columns))
+        });
         if counts {
             let mut all = query.clone();
             drop_limit(&mut all);

@@ -12,6 +12,7 @@ use tidegate_mysql_schema::titles::Titles;
 use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Step, unknown_database, unknown_table,
 };
+use tidegate_sql::statement_options::{Hint, StatementOptions};
 use tidegate_sql::value::Value;
 
 use super::scope::{Pushed, Scope, Variables, WithTable};
@@ -53,6 +54,8 @@ pub struct StatementState<'a> {
     pub(super) titles: HashMap<usize, Titles>,
     /// What the text binds, in order.
     pub parameters: Vec<Parameter>,
+    /// The index hints of the tables that it has named so far.
+    pub(super) hints: Vec<Hint>,
     /// The variables that it assigns with `:=`.
     pub variables: Option<Variables>,
     /// Its row goes to user variables, which keep all digits.
@@ -122,6 +125,7 @@ impl<'a> Translator<'a> {
                 lookups: input.lookups,
                 titles: HashMap::new(),
                 parameters: Vec::new(),
+                hints: Vec::new(),
                 variables: None,
                 is_for_variables: context
                     .variables
@@ -200,6 +204,8 @@ impl<'a> Translator<'a> {
             }
             _ => places::compact(&sql, all),
         };
+        let mut options = StatementOptions::default();
+        options.plan.set_hints(self.statement.hints.iter().cloned());
         Step {
             sql,
             parameters,
@@ -208,6 +214,8 @@ impl<'a> Translator<'a> {
             is_ddl: false,
             must_be_empty: false,
             place: Place::Inside,
+            role: None,
+            options,
         }
     }
 

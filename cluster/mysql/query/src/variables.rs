@@ -157,17 +157,17 @@ impl Translator<'_> {
         )
     }
 
-    /// The query between the SELECTs that pass its variables in and out.
+    /// Returns the query between the SELECTs that pass its variables in and out, and the role of its step.
     pub(super) fn between_variables(
         &mut self,
         query: Sql,
         columns: usize,
-    ) -> Result<Sql, MysqlError> {
+    ) -> Result<(Sql, Option<Role>), MysqlError> {
         if self.statement.variables.is_none() {
-            return Ok(query);
+            return Ok((query, None));
         }
         let (start, last) = self.end_variables(&query)?;
-        Ok(compose(
+        let sql = compose(
             "SELECT {columns}, {variables} WHERE {} UNION ALL SELECT *, {variables} FROM ({}) \
              UNION ALL SELECT {columns}, {}",
             &[
@@ -177,7 +177,8 @@ impl Translator<'_> {
                 &query,
                 &last.joined(", "),
             ],
-        ) + Role::Assigns.comment())
+        );
+        Ok((sql, Some(Role::Assigns)))
     }
 
     /// For the text that uses them: a false condition that hands the engine their values, and what reads each.

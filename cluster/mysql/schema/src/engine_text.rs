@@ -173,6 +173,8 @@ pub fn ddl(sql: impl Into<String>) -> Step {
         is_ddl: true,
         must_be_empty: false,
         place: Place::Inside,
+        role: None,
+        options: Default::default(),
     }
 }
 

@@ -8,12 +8,14 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::time_arguments::{compared_moment, compared_time};
+use tidegate_sql::statement_options::StatementOptions;
 use tidegate_sql::value::Value;
 
 use super::column_limits;
 use super::definition::Table;
 pub use super::definitions::Definitions;
 pub use super::error::MysqlError;
+use super::role::Role;
 
 /// What a session does for one statement.
 #[derive(Debug, Clone)]
@@ -68,6 +70,10 @@ pub struct Step {
     pub must_be_empty: bool,
     /// Where it runs.
     pub place: Place,
+    /// What the session does with its result. Most steps have no role.
+    pub role: Option<Role>,
+    /// Its index hints and its locks. The session adds the options that differ from run to run.
+    pub options: StatementOptions,
 }
 
 /// Where a step runs, beside the transaction that holds the others.

@@ -1,14 +1,14 @@
 //! Locking reads, in the engine's terms.
 
-use tidegate_engine::locking::{Extent, LockMode, OnLocked, locking_read_of, locks_of_read};
-use tidegate_engine::names;
+use tidegate_engine::locking::{Extent, LockMode, OnLocked, ReadLocks};
+use tidegate_engine::{StatementOptions, names};
 use tidegate_mysql_dialect::row_plan::{RowPlan, Work};
 use tidegate_mysql_dialect::{Action, Answers, Definitions, Plan, Step, Translation};
 use tidegate_mysql_wire::uses::{Locking, Uses};
 
 use super::verb::Verb;
 
-/// The arguments of [`locking_read_of`].
+/// The fields of [`ReadLocks`].
 type Clause = (Extent, LockMode, OnLocked);
 
 /// Makes locking reads of the steps that need locks.
@@ -50,7 +50,11 @@ pub(super) fn mark_locking_reads(verb: Verb, made: &mut Translation) {
             },
             _ => continue,
         };
-        step.sql = locking_read_of(extent, &step.sql, mode, on_locked);
+        step.options.locks = Some(ReadLocks {
+            extent,
+            mode,
+            on_locked,
+        });
     }
 }
 
@@ -68,32 +72,33 @@ fn mark_row_locks(plan: &mut RowPlan, clause: Option<Clause>, uses: &Uses) {
         _ => OnLocked::Wait,
     };
     for step in &mut plan.sources {
-        step.sql = locking_read_of(extent, &step.sql, mode, on_locked);
+        step.options.locks = Some(ReadLocks {
+            extent,
+            mode,
+            on_locked,
+        });
     }
 }
 
 /// The reads by which a statement that changes tables waits for their other users. Its first step would pin its
-/// transaction, which could then only end them.
+/// transaction, which could then only end them. They run with [`whole_tables`].
 pub(super) fn locks_of_definition(uses: &Uses, definitions: &Definitions) -> Vec<String> {
     let named = uses.targets.iter();
     let mut tables = Vec::from_iter(named.filter_map(|name| Some(&definitions.table(name)?.name)));
     tables.sort();
     tables.dedup();
-    let lock = |table: &String| {
-        let sql = format!("SELECT 1 FROM {} LIMIT 1", names::quote(table));
-        locking_read_of(
-            Extent::WholeTables,
-            &sql,
-            LockMode::Exclusive,
-            OnLocked::Wait,
-        )
-    };
+    let lock = |table: &String| format!("SELECT 1 FROM {} LIMIT 1", names::quote(table));
     tables.into_iter().map(lock).collect()
+}
+
+/// Returns the options of a read that waits until nobody else uses its tables.
+pub(super) fn whole_tables() -> StatementOptions {
+    StatementOptions::locking(Extent::WholeTables, LockMode::Exclusive, OnLocked::Wait)
 }
 
 /// True for a step that [`mark_locking_reads`] has changed.
 pub(super) fn is_locking(step: &Step) -> bool {
-    locks_of_read(&step.sql).is_some()
+    step.options.locks.is_some()
 }
 
 /// Returns NOWAIT or SKIP LOCKED, if a step of the plan has it.
@@ -103,10 +108,8 @@ pub(super) fn impatience_of(made: &Translation) -> Option<OnLocked> {
         (Plan::Run(steps), None) => steps,
         _ => return None,
     };
-    let locks = steps.iter().filter_map(|step| locks_of_read(&step.sql));
-    locks
-        .map(|(_, on_locked)| on_locked)
-        .find(|it| *it != OnLocked::Wait)
+    let mut all = steps.iter().map(|step| step.options.on_locked());
+    all.find(|it| *it != OnLocked::Wait)
 }
 
 fn clause_of(locking: Locking) -> Clause {

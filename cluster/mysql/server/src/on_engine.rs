@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use tidegate_engine::functions::convert;
+use tidegate_engine::statement_options::OnWarning;
 use tidegate_engine::value::Value;
-use tidegate_engine::{Engine, Options, Params, Session, mysql_report};
+use tidegate_engine::{Engine, Options, Params, Session};
 use tidegate_mysql_dialect::*;
 use tidegate_mysql_schema::testing::{MODES, MOMENT, context};
 use tidegate_mysql_wire::literals;
@@ -105,13 +106,11 @@ impl Server {
                 .collect();
             let values = values.map_err(|r| format!("{} {}", r.number, r.message))?;
             // Only the report counts the rows that a REPLACE deletes.
-            let sql = match shape.starts_with("REPLACE") {
-                true => mysql_report::with_request(&step.sql, false),
-                false => step.sql.clone(),
-            };
+            let mut options = step.options.clone();
+            options.report = shape.starts_with("REPLACE").then_some(OnWarning::Continue);
             let done = self
                 .session
-                .execute(&sql, Params::positional(values), true)
+                .execute_with(&step.sql, &options, Params::positional(values), true)
                 .await;
             let done = done.map_err(|error| match MysqlError::from_engine(&error.to_string()) {
                 Some(refusal) => format!("{} {}", refusal.number, refusal.message),
@@ -125,7 +124,7 @@ impl Server {
                 }
                 Answers::Keep => kept.push(done.rows[0][0].clone()),
                 Answers::Count | Answers::Inserted { .. } => {
-                    outcome.changes += done.changes + mysql_report::read(&done).counts.replaced;
+                    outcome.changes += done.changes + done.report().counts.replaced;
                 }
                 Answers::Upserted(_) => {
                     let changed = done.rows.iter().filter(|row| row[0] == Value::Integer(1));
@@ -153,7 +152,10 @@ impl Server {
         };
         let explain = format!("EXPLAIN QUERY PLAN {}", steps[0].sql);
         let nulls = Params::positional(vec![Value::Null; steps[0].parameters.len()]);
-        let explained = self.session.execute(&explain, nulls, true).await;
+        let explained = self
+            .session
+            .execute_with(&explain, &steps[0].options, nulls, true)
+            .await;
         format!("{:?}", explained.unwrap().rows)
     }
 

@@ -321,7 +321,11 @@ fn bytes_of(step: &Step) -> usize {
         _ => 0,
     };
     let parameters: usize = step.parameters.iter().map(parameter).sum();
-    step.sql.len() + size_of_val(step.parameters.as_slice()) + parameters + columns
+    step.sql.len()
+        + step.options.plan.size_bytes()
+        + size_of_val(step.parameters.as_slice())
+        + parameters
+        + columns
 }
 
 fn texts_bytes(texts: &[String]) -> usize {
@@ -445,6 +449,8 @@ mod tests {
                 is_ddl: false,
                 must_be_empty: false,
                 place: Place::Inside,
+                role: None,
+                options: Default::default(),
             }])
             .into(),
         )

@@ -25,10 +25,10 @@ mod temporary;
 
 use std::sync::Arc;
 use tidegate_databases::Id;
+use tidegate_engine::StatementOptions;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::session::SessionState;
-use tidegate_engine::streaming::LASTING_SNAPSHOT;
 use tidegate_engine::{Seq, names};
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
@@ -107,8 +107,6 @@ pub(crate) struct Current {
     next_read_only: Option<bool>,
     next_isolation: Option<String>,
     is_concurrent: bool,
-    /// Its primary is known to honour a switch of foreign keys.
-    can_switch_foreign_keys: bool,
     /// While a concurrent one has neither written nor locked.
     reading: Option<Reading>,
 }
@@ -132,7 +130,7 @@ impl Transaction {
 
     fn note_begin(&mut self, session: &Session, kind: Begin, is_concurrent: bool) {
         let own = &mut self.current;
-        (own.begun, own.is_concurrent, own.can_switch_foreign_keys) = (kind, is_concurrent, false);
+        (own.begun, own.is_concurrent) = (kind, is_concurrent);
         self.note_new_snapshot(session);
     }
 
@@ -252,7 +250,7 @@ impl Transaction {
     /// Begins a transaction with the snapshot of a dump.
     async fn begin_lasting(&mut self, session: &Session, kind: Begin) -> Result<(), MysqlError> {
         self.begin(session, kind).await?;
-        let taken = self.run(session, LASTING_SNAPSHOT).await;
+        let taken = self.run_as(session, "SELECT 1", &lasting(), &[]).await;
         if taken.is_err() {
             self.forget_transaction(session).await;
         }
@@ -497,5 +495,13 @@ impl Transaction {
             && self.current.next_isolation.is_none()
             && self.temporary.here().is_empty()
             && self.pending_foreign_keys(session).is_none()
+    }
+}
+
+/// Returns the options of the read that takes the snapshot of a dump.
+fn lasting() -> StatementOptions {
+    StatementOptions {
+        is_lasting: true,
+        ..StatementOptions::default()
     }
 }

@@ -35,8 +35,6 @@ pub(super) struct File {
 
 pub(super) struct Plan {
     pub statements: Vec<String>,
-    /// These are the places of the PRAGMAs among the statements.
-    pub pragmas: Vec<usize>,
     pub is_atomic: bool,
     pub is_mysql: bool,
     /// Foreign keys are on when the session begins.
@@ -214,7 +212,6 @@ impl File {
         }
         let mut plan = Plan {
             statements: Vec::new(),
-            pragmas: Vec::new(),
             is_atomic: up.wants_transaction && !is_mysql,
             is_mysql,
             begins_with_keys: order
@@ -233,9 +230,6 @@ impl File {
             .unwrap_or_else(|| keys.clone());
         for (index, sql) in all.into_iter().enumerate() {
             if plan.keeps(&sql)? {
-                if verb(&sql) == "pragma" {
-                    plan.pragmas.push(plan.statements.len());
-                }
                 plan.statements.push(sql);
                 plan.keys.push(keys[index]);
                 plan.keys_of_tool.push(keys_of_tool[index]);

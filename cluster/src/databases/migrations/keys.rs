@@ -110,14 +110,14 @@ impl Trial<'_> {
         let mut changes = Vec::new();
         for (index, sql) in self.plan.statements.iter().enumerate().skip(self.start) {
             let before = self.session.state().values.total_changes;
-            let outcome = self.run_one(index, sql, keys[index]).await;
+            let outcome = self.run_one(sql, keys[index]).await;
             outcome.map_err(|error| about(&format!("statement {}", index + 1), error))?;
             changes.push(self.session.state().values.total_changes - before);
         }
         Ok(changes)
     }
 
-    async fn run_one(&mut self, index: usize, sql: &str, keys: bool) -> Result<()> {
+    async fn run_one(&mut self, sql: &str, keys: bool) -> Result<()> {
         // A file without a transaction is only tried here, and its own transactions must not end the trial.
         if !self.plan.is_atomic {
             match verb(sql).as_str() {
@@ -134,32 +134,7 @@ impl Trial<'_> {
         if keys == self.plan.begins_with_keys || !heeds_keys(sql) {
             return execute(self.session, sql).await;
         }
-        // The engine overlooks a statement's own setting while one of these three PRAGMAs is on.
-        for pragma in ["recursive_triggers", "case_sensitive_like"] {
-            if self.is_on(pragma, index) {
-                return Err(refused(format!(
-                    "foreign keys cannot be switched while PRAGMA {pragma} is on: keep one setting throughout the file, and {ADVICE}"
-                )));
-            }
-        }
-        let is_legacy = self.is_on("legacy_alter_table", index);
-        if is_legacy {
-            execute(self.session, "PRAGMA legacy_alter_table = OFF").await?;
-        }
-        Box::pin(self.session.execute_with_foreign_keys(sql, keys)).await?;
-        if is_legacy {
-            execute(self.session, "PRAGMA legacy_alter_table = ON").await?;
-        }
-        Ok(())
-    }
-
-    /// Tells whether the statements before `index` have switched a PRAGMA on.
-    fn is_on(&self, pragma: &str, index: usize) -> bool {
-        let earlier = self.plan.pragmas.iter().rev().filter(|at| **at < index);
-        earlier
-            .map(|at| &self.plan.statements[*at])
-            .find_map(|it| pragma_set_by(pragma, it))
-            == Some(true)
+        Box::pin(self.session.execute_with_foreign_keys(sql, keys)).await
     }
 
     /// Counts the rows of each table, and the values in its foreign keys.

@@ -47,7 +47,7 @@ impl Access {
                 ..Self::default()
             },
             // Checks and actions of foreign keys reach further tables.
-            Kind::Write(_) if known.foreign_keys == Some(!usual) => {
+            Kind::Write(_) if known.options.foreign_keys == Some(!usual) => {
                 connection.enforce_foreign_keys(!usual);
                 let access = Self::of_program(connection, facts, sql);
                 connection.enforce_foreign_keys(usual);

@@ -93,7 +93,10 @@ impl Suspendable<'_> {
         let (connection, facts) = self.transaction.parts();
         let naming = Naming::of(connection, facts, known)?;
         let mut asking = Asking {
-            checks_foreign_keys: known.foreign_keys.unwrap_or(connection.has_foreign_keys()),
+            checks_foreign_keys: known
+                .options
+                .foreign_keys
+                .unwrap_or(connection.has_foreign_keys()),
             connection,
             locks,
             owner,

@@ -10,7 +10,7 @@ use super::{Ran, Stop, Suspendable, is_write};
 use crate::adapter::recording::Recording;
 use crate::error::Result;
 use crate::locking::table::{Claim, Mode, TURN};
-use crate::locking::{Isolation, extent_of_read, locks_of_read};
+use crate::locking::{Isolation, ReadLocks};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, ReservingInsert, Table};
 use crate::threads::ids;
@@ -36,7 +36,11 @@ impl Suspendable<'_> {
         // Its errors are for the run to report.
         let facts = self.transaction.facts().ok()?;
         let known = facts
-            .inspect(&request.sql, &self.shared.options.limits)
+            .inspect_with(
+                &request.sql,
+                &request.options.plan,
+                &self.shared.options.limits,
+            )
             .ok()?;
         let access = match &known.kind {
             Kind::Write(_) => self.write_access(&known).ok()?.0,
@@ -74,14 +78,14 @@ impl Suspendable<'_> {
     }
 
     fn lock_and_run(&mut self, request: &mut Request, time_left: Duration) -> Result<Reply, Stop> {
-        let locking = locks_of_read(&request.sql);
+        let locking = request.options.locks;
         self.journal.is_unchecked |= self.is_partial && locking.is_some();
         if let Some(locking) = locking
-            && let Some(read) = self.row_read(&request.sql, locking)?
+            && let Some(read) = self.row_read(request, locking)?
         {
-            return self.read_rows(request, read, locking.0, time_left);
+            return self.read_rows(request, read, locking.mode, time_left);
         }
-        let known = self.transaction.known(&request.sql)?;
+        let known = self.transaction.known(request)?;
         self.pass_read_lock(&known.kind)?;
         if Wish::of(&request.sql, &self.shared.options.limits).is_some() {
             self.lock_and_pin(Vec::new(), Some(Pin::Schema))?;
@@ -89,7 +93,7 @@ impl Suspendable<'_> {
         match (&known.kind, locking) {
             (kind, _) if is_write(kind) => return self.write(request, &known, time_left),
             (Kind::Read, Some(locking)) => {
-                self.lock_tables_of_read(&known, extent_of_read(&request.sql), locking)?;
+                self.lock_tables_of_read(&known, locking)?;
             }
             (Kind::Read, None) if self.journal.isolation.reads_committed() => {
                 return Ok(self.transaction.run(request, time_left)?);
@@ -125,7 +129,7 @@ impl Suspendable<'_> {
         ))?;
         let mut claims = access.intent_claims();
         // The rows that a locking clause within it reads have no locks of their own.
-        if let Some((mode, _)) = locks_of_read(&request.sql) {
+        if let Some(ReadLocks { mode, .. }) = request.options.locks {
             claims.extend(access.claims(mode.into(), mode.into()));
         }
         self.lock_and_pin(claims, access.pin)?;

@@ -8,9 +8,10 @@ use crate::adapter::recording::Recording;
 use crate::error::{Error, Result};
 use crate::locking::rewrite::SimpleSelect;
 use crate::locking::table::{Claim, Mode, Name, Resource};
-use crate::locking::{Extent, Isolation, LockMode, OnLocked, extent_of_read};
+use crate::locking::{Extent, Isolation, LockMode, OnLocked, ReadLocks};
 use crate::names;
 use crate::statement_gate::Kind;
+use crate::statement_options::PlanOptions;
 use crate::threads::access::{Access, Pin, Table};
 use crate::threads::ids;
 use crate::threads::journal::{Entry, LockedRows, is_repeatable};
@@ -34,11 +35,16 @@ impl Suspendable<'_> {
     /// The form of a locking read that locks rows, if it has one.
     pub(super) fn row_read(
         &mut self,
-        sql: &str,
-        (mode, on_locked): (LockMode, OnLocked),
+        request: &Request,
+        ReadLocks {
+            extent,
+            mode,
+            on_locked,
+        }: ReadLocks,
     ) -> Result<Option<RowRead>> {
-        let (extent, skips) = (extent_of_read(sql), on_locked == OnLocked::Skip);
-        let select = SimpleSelect::of(sql).filter(|select| !skips || select.sources.len() == 1);
+        let (options, skips) = (&request.options.plan, on_locked == OnLocked::Skip);
+        let select =
+            SimpleSelect::of(&request.sql).filter(|select| !skips || select.sources.len() == 1);
         let (Some(select), Extent::Everything | Extent::OuterQuery) = (select, extent) else {
             return Ok(None);
         };
@@ -52,13 +58,13 @@ impl Suspendable<'_> {
         };
         let shapes = Vec::from_iter(tables.iter().map(|table| &table.shape));
         let sql = select.with_row_ids(&shapes, |_| None);
-        let Some(access) = self.access_of_own(&sql)? else {
+        let Some(access) = self.access_of_own(&sql, options)? else {
             return Ok(None);
         };
         // An aggregate in its condition is a subquery's.
         let aggregates = access.aggregates && {
             let bare = select.with_row_ids(&shapes, |_| Some("1".into()));
-            (self.access_of_own(&bare)?).is_none_or(|bare| bare.aggregates)
+            (self.access_of_own(&bare, options)?).is_none_or(|bare| bare.aggregates)
         };
         // The rows that a subquery reads of another table have no locks of their own.
         let is_other = |name: &Name| tables.iter().all(|table| table.name != *name);
@@ -94,8 +100,8 @@ impl Suspendable<'_> {
     }
 
     /// `None` where the rows have no id that can be named. An error of the client's own text is reported for that text.
-    fn access_of_own(&mut self, sql: &str) -> Result<Option<Arc<Access>>> {
-        let known = self.transaction.known(sql);
+    fn access_of_own(&mut self, sql: &str, options: &PlanOptions) -> Result<Option<Arc<Access>>> {
+        let known = self.transaction.inspect_text(sql, options);
         match known.and_then(|known| self.access(&known, &known.sql)) {
             Err(error) if is_repeatable(&error) => Ok(None),
             access => access.map(Some),
@@ -119,7 +125,7 @@ impl Suspendable<'_> {
             }
             self.lock_and_pin(claims, read.access.pin)?;
         }
-        let known = (!read.may_choose).then(|| self.transaction.known(&request.sql));
+        let known = (!read.may_choose).then(|| self.transaction.known(request));
         let known = known.transpose()?;
         if let Some(known) = &known {
             self.lock_named(request, known, time_left, |asking, naming| {
@@ -174,8 +180,11 @@ impl Suspendable<'_> {
     pub(super) fn lock_tables_of_read(
         &mut self,
         known: &Known,
-        extent: Extent,
-        (mode, on_locked): (LockMode, OnLocked),
+        ReadLocks {
+            extent,
+            mode,
+            on_locked,
+        }: ReadLocks,
     ) -> Result<(), Stop> {
         let access = self.access(known, &known.sql)?;
         if on_locked == OnLocked::Skip && !access.read.is_empty() {

@@ -10,7 +10,7 @@ use super::{Stop, Suspendable, is_write};
 use crate::adapter::recording::Recording;
 use crate::error::{Error, Result};
 use crate::locking::table::{Claim, Mode, Resource, TURN, YieldsTo};
-use crate::locking::{Extent, LockMode, extent_of_read, locks_of_read};
+use crate::locking::{Extent, LockMode, ReadLocks};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::access::{Access, Pin};
 use crate::threads::journal::{Entry, digest_of, is_repeatable};
@@ -58,7 +58,7 @@ impl Suspendable<'_> {
 
     /// True when the statement needs the turn, and the transaction has it now.
     fn take_turn(&mut self, request: &Request) -> Result<bool, Stop> {
-        let known = self.transaction.known(&request.sql)?;
+        let known = self.transaction.known(request)?;
         let begins = known.kind == Kind::Begin(BeginKind::Immediate) && !self.transaction.is_open();
         if !begins && !is_write(&known.kind) {
             return Ok(false);
@@ -114,17 +114,17 @@ impl Suspendable<'_> {
 
     /// Locks the tables of a statement before it runs. When it has to wait, the transaction is suspended.
     fn lock_tables(&mut self, request: &Request) -> Result<(), Stop> {
-        let known = self.transaction.known(&request.sql)?;
+        let known = self.transaction.known(request)?;
         let (mut earlier, mut claims) = (Ok(()), Vec::new());
         if known.kind == Kind::Read || is_write(&known.kind) {
             earlier = self.lock_earlier_tables()?.map_err(Stop::Blocked);
             let (connection, facts) = self.transaction.parts();
             let access = Access::of(connection, facts, &known, &known.sql)?;
-            claims = table_claims(&access, &request.sql);
+            claims = table_claims(&access, request.options.locks);
         }
         // Once it is pinned, it ends only the holders of the rows that it changes.
-        let is_of_rows = matches!(known.kind, Kind::Read | Kind::Write(_))
-            && locks_of_read(&request.sql).is_none();
+        let is_of_rows =
+            matches!(known.kind, Kind::Read | Kind::Write(_)) && request.options.locks.is_none();
         let lock = |this: &mut Self| {
             this.pass_read_lock(&known.kind)?;
             match this.journal.pin.is_some() && is_of_rows {
@@ -148,11 +148,11 @@ impl Suspendable<'_> {
             let Entry::Statement(recorded) = entry else {
                 continue;
             };
-            let known = self.transaction.known(&recorded.request.sql)?;
+            let known = self.transaction.known(&recorded.request)?;
             let (connection, facts) = self.transaction.parts();
             match Access::of(connection, facts, &known, &known.sql) {
                 Ok(access) => {
-                    claims.extend(table_claims(&access, &recorded.request.sql));
+                    claims.extend(table_claims(&access, recorded.request.options.locks));
                     pin = pin.or(access.pin);
                 }
                 // It failed in the same way when it was prepared to run, and has reached nothing.
@@ -175,11 +175,11 @@ impl Suspendable<'_> {
     }
 }
 
-/// The locks of a statement with this text.
-fn table_claims(access: &Access, sql: &str) -> Vec<Claim> {
+/// Returns the locks of a statement, which may be a locking read.
+fn table_claims(access: &Access, locks: Option<ReadLocks>) -> Vec<Claim> {
     let mut claims = access.table_claims();
-    if let Some((LockMode::Exclusive, _)) = locks_of_read(sql) {
-        let resource = match extent_of_read(sql) {
+    if let Some(locks) = locks.filter(|it| it.mode == LockMode::Exclusive) {
+        let resource = match locks.extent {
             Extent::WholeTables => Resource::Table,
             _ => Resource::SharedRows,
         };

@@ -8,6 +8,7 @@ use crate::error::Result;
 use crate::log::logged;
 use crate::names;
 use crate::result::{Params, ResultSet};
+use crate::statement_options::StatementOptions;
 use crate::store::set_foreign_keys;
 use crate::threads::commit::CommitFailure;
 use crate::threads::keys;
@@ -107,6 +108,7 @@ impl Transaction<'_> {
         for sql in &late.writes {
             let request = Request {
                 sql: sql.clone(),
+                options: StatementOptions::default(),
                 params: Params::default(),
                 cancel: step.cancel.clone(),
                 ..*step

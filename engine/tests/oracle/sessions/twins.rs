@@ -10,6 +10,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ffi};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::{LEGACY_ALTER_TABLE, SessionValues};
+use tidegate_engine::StatementOptions;
 use tidegate_engine::store::Synchronous;
 use tidegate_engine::testing::{Copies, patient_options};
 use tidegate_engine::{Engine, Error, Params, ResultSet, Session, Value};
@@ -349,12 +350,14 @@ impl Twins {
         }
         // As a Hrana stream does it.
         let is_legacy = sqlite.pragma_query_value(None, "legacy_alter_table", |row| row.get(0));
-        let sql = match is_legacy {
-            _ if sql.starts_with("PRAGMA legacy_alter_table") => String::new(),
-            Ok(true) if sql.starts_with("ALTER") => format!("{sql}{LEGACY_ALTER_TABLE}"),
-            _ => sql.to_owned(),
+        let mut options = StatementOptions::default();
+        options.plan.switches.legacy_alter_table =
+            is_legacy == Ok(true) && sql.starts_with("ALTER");
+        let sql = match sql.starts_with("PRAGMA legacy_alter_table") {
+            true => "",
+            false => sql,
         };
-        (self.runtime).block_on(self.sessions[at].execute(&sql, params, true))
+        (self.runtime).block_on(self.sessions[at].execute_with(sql, &options, params, true))
     }
 
     fn compare_tables(&mut self, at: usize) -> Result<(), Difference> {

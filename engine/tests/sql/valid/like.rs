@@ -1,7 +1,6 @@
-//! `PRAGMA case_sensitive_like`, by the mark that a Hrana stream gives its statements.
+//! `PRAGMA case_sensitive_like`, by the option that a Hrana stream gives its statements.
 
-use tidegate_engine::Params;
-use tidegate_engine::statement_gate::CASE_SENSITIVE_LIKE;
+use tidegate_engine::{Params, Result, ResultSet, StatementOptions};
 
 use super::Twins;
 
@@ -10,6 +9,13 @@ const WORDS: &str = "
     INSERT INTO w VALUES ('ab'), ('Ab'), ('a%'), ('A_'), ('a*'), ('a?'), ('[a]b'), ('a['), ('é'), ('_'), ('%'), ('%%'), ('a!'),
         ('a!%'), ('!!'), ('!'), (''), (NULL), (12), ('%B'), ('a'), ('%!');
     CREATE VIEW small(x) AS SELECT s FROM w WHERE s LIKE 'a%'; CREATE VIEW above AS SELECT * FROM small;";
+
+fn ask_with_case(twins: &mut Twins, sql: &str) -> Result<ResultSet> {
+    let mut options = StatementOptions::default();
+    options.plan.switches.case_sensitive_like = true;
+    let asked = (twins.session).execute_with(sql, &options, Params::default(), true);
+    twins.runtime.block_on(asked)
+}
 
 #[test]
 fn like_tells_the_cases_apart() {
@@ -27,9 +33,7 @@ fn like_tells_the_cases_apart() {
         UPDATE w SET s = 'x' WHERE s LIKE 'A%'
         DELETE FROM kept WHERE s LIKE 'a_' RETURNING s LIKE 'A%'";
     for sql in statements.lines() {
-        let ours = twins
-            .ask(&format!("{sql}{CASE_SENSITIVE_LIKE}"), Params::default())
-            .expect(sql);
+        let ours = ask_with_case(&mut twins, sql).expect(sql);
         let names = Vec::from_iter(ours.columns.into_iter().map(|it| it.name));
         assert_eq!(
             Ok((names, ours.rows)),
@@ -55,9 +59,7 @@ fn a_like_that_would_ignore_the_setting_is_refused() {
         "SELECT * FROM g",
         "DELETE FROM w",
     ] {
-        let error = twins
-            .ask(&format!("{sql}{CASE_SENSITIVE_LIKE}"), Params::default())
-            .expect_err(sql);
+        let error = ask_with_case(&mut twins, sql).expect_err(sql);
         assert!(error.to_string().contains("use GLOB"), "{sql}: {error}");
     }
 }

@@ -464,6 +464,7 @@ impl<'s> Order<'s> {
             }
             steps.push(Ahead {
                 sql: sql.clone(),
+                options: Default::default(),
                 params: params(&change.values),
                 wants_rows: false,
             });

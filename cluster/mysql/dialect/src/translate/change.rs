@@ -6,12 +6,12 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::aggregates::is_descending;
+use tidegate_mysql_query::any_expression;
 use tidegate_mysql_query::order::Sorted;
 use tidegate_mysql_query::scope::{Scope, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_query::variables::uses;
-use tidegate_mysql_query::{any_expression, hints_of};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
@@ -128,7 +128,8 @@ impl Writer<'_> {
         if let Some(key) = key {
             return Ok(self.update_in_order((table, alias), key, sets, condition, &order));
         }
-        let target = aliased(&table.name, alias) + &hints_of(&update.table.relation, table, alias);
+        self.note_hints(&update.table.relation, table, alias);
+        let target = aliased(&table.name, alias);
         let (id, mut chosen) = (id_of(table, alias), None);
         if self.statement.chosen_id.is_some() {
             // The sum keeps the engine from reading the table in this order instead of using an index.
@@ -271,7 +272,7 @@ impl Writer<'_> {
                     "SELECT 1 FROM {target} WHERE {condition}",
                     &[&target, &condition],
                 );
-                return Plan::Run(vec![self.step(Role::Matches.given_to(sql), Answers::Keep)]);
+                return Plan::Run(vec![self.step(sql, Answers::Keep).with_role(Role::Matches)]);
             }
             // The engine locks the rows that the rest of such a condition finds.
             (None, _) => sets.unchanged,

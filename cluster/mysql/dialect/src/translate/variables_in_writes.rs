@@ -114,8 +114,9 @@ impl Writer<'_> {
 
     fn assign_first(&mut self, values: &[Sql], rest: &Sql) {
         let parameters = self.statement.parameters.clone();
-        let sql = compose("SELECT {}{}", &[&values.joined(", "), rest]) + Role::Assigns.comment();
-        self.assigning = Some((self.step(sql, Answers::Keep), values.len()));
+        let sql = compose("SELECT {}{}", &[&values.joined(", "), rest]);
+        let step = self.step(sql, Answers::Keep).with_role(Role::Assigns);
+        self.assigning = Some((step, values.len()));
         self.statement.parameters = parameters;
     }
 

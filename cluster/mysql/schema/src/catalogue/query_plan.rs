@@ -42,7 +42,8 @@ pub fn explained_as(plan: Plan, format: Format) -> Result<Plan, MysqlError> {
     let main = steps.find(|step| !matches!(step.answers, Answers::Keep | Answers::Nothing));
     let main = main.ok_or_else(|| MysqlError::unsupported("EXPLAIN of this statement"))?;
     Ok(Plan::Run(vec![Step {
-        sql: Role::Explains.given_to(format!("EXPLAIN QUERY PLAN {}", main.sql)),
+        sql: format!("EXPLAIN QUERY PLAN {}", main.sql),
+        role: Some(Role::Explains),
         answers: Answers::Rows(columns),
         ..main
     }]))

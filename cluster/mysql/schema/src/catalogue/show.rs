@@ -358,6 +358,8 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
         is_ddl: false,
         must_be_empty: false,
         place: Place::Inside,
+        role: None,
+        options: Default::default(),
     }])))
 }
 

@@ -248,6 +248,7 @@ fn times_of(results: &[Result<ResultSet, MysqlError>], total: Duration) -> Vec<D
 fn bare(sql: &str) -> EngineStep {
     EngineStep {
         sql: sql.to_owned(),
+        options: Default::default(),
         params: Params::default(),
         wants_rows: false,
     }

@@ -49,7 +49,8 @@ impl Execution<'_> {
         let (values, early) = self.bind((step, &made.outline), planned, &moment).ok()?;
         let answers = step.answers.clone();
         let bound = EngineStep {
-            sql: reporting(step, &made.outline).into_owned(),
+            sql: step.sql.clone(),
+            options: reporting(step, &made.outline),
             params: Params::positional(values),
             wants_rows: !writes(step) || matches!(answers, Answers::Upserted(_)),
         };
@@ -114,7 +115,7 @@ fn is_independent(step: &Step) -> bool {
     });
     is_final
         && step.place == Place::Inside
-        && step.role().is_none()
+        && step.role.is_none()
         && !(looks_back
             || step.is_ddl
             || step.must_be_empty

@@ -77,7 +77,7 @@ pub(super) fn add_skipped_rows(
         session.history_mut().found_rows = session.history().found_rows.saturating_add(offset);
         return;
     }
-    let is_kept = matches!(&made.plan, Plan::Run(steps) if steps.iter().all(|it| it.role().is_none()))
+    let is_kept = matches!(&made.plan, Plan::Run(steps) if steps.iter().all(|it| it.role.is_none()))
         && shape.len() + size_of_val(given) + given.iter().map(Value::size_bytes).sum::<usize>()
             <= BYTES_MAX;
     let query = is_kept.then(|| (shape.to_owned(), given.to_vec()));

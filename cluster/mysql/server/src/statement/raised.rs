@@ -68,8 +68,7 @@ fn place_of(message: &str) -> Option<(&str, u64)> {
     Some((what, row.parse().ok()?))
 }
 
-/// True for a step that may compute the client's expressions. The engine keeps the text of a definition, and names
-/// columns by theirs, so those must not ask for a report.
+/// True for a step that may compute the client's expressions.
 pub(super) fn can_warn(step: &Step) -> bool {
     match step.is_ddl {
         true => (words(&step.sql, 1).iter()).any(|verb| verb.is("INSERT") || verb.is("UPDATE")),
@@ -80,7 +79,7 @@ pub(super) fn can_warn(step: &Step) -> bool {
 /// True for a step whose expressions another one computes too, so that its warnings would count twice.
 pub(super) fn is_auxiliary(step: &Step) -> bool {
     let looks = step.must_be_empty || matches!(step.answers, Answers::Keep | Answers::FoundRows);
-    looks && matches!(step.role(), None | Some(Role::ChoosesId))
+    looks && matches!(step.role, None | Some(Role::ChoosesId))
 }
 
 impl Execution<'_> {

@@ -8,8 +8,7 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::locking::UNTIMED;
-use tidegate_engine::{Value, names};
+use tidegate_engine::{StatementOptions, Value, names};
 use tidegate_mysql_dialect::{
     Answers, Column, MysqlError, Place, Plan, Step, Table, Temporary, Translation,
 };
@@ -28,7 +27,7 @@ use super::outcome::Outcome;
 use super::step::{shown, writes};
 use super::{Destination, Execution};
 use crate::error::ends_transaction;
-use crate::locks::{impatience_of, is_locking, locks_of_definition};
+use crate::locks::{impatience_of, is_locking, locks_of_definition, whole_tables};
 use crate::plans::Schema;
 use crate::prepared::given;
 use crate::transaction::frames::{CONCURRENT_TRIES, Frame};
@@ -337,7 +336,11 @@ impl Execution<'_> {
         outcome: &mut Outcome,
     ) -> Result<(), MysqlError> {
         for lock in locks_of_definition(&first.outline.uses, &self.session.server().plans.known()) {
-            match self.transaction.run(self.session, &lock).await {
+            match self
+                .transaction
+                .run_as(self.session, &lock, &whole_tables(), &[])
+                .await
+            {
                 // Another client has dropped it.
                 Err(refusal) if refusal.is(errors::NO_SUCH_TABLE) => {}
                 locked => locked?,
@@ -353,7 +356,13 @@ impl Execution<'_> {
         match &plan.plan {
             Plan::Run(steps) if before(steps).eq(before(steps_of(first))) => {
                 if plan.outline.copied.is_some() {
-                    self.transaction.run(self.session, UNTIMED).await?;
+                    let untimed = StatementOptions {
+                        is_untimed: true,
+                        ..StatementOptions::default()
+                    };
+                    self.transaction
+                        .run_as(self.session, "SELECT 1", &untimed, &[])
+                        .await?;
                 }
                 self.steps((&plan, given), Place::Inside, outcome).await?;
             }
@@ -452,7 +461,7 @@ pub(crate) fn can_stream(steps: &[Step], step: &Step) -> bool {
         std::ptr::eq(last, step)
             && matches!(step.answers, Answers::Rows(_) | Answers::RowsAsTheyCome)
             && !step.must_be_empty
-            && step.role().is_none()
+            && step.role.is_none()
             && before.iter().all(|it| matches!(it.answers, Answers::Keep))
     })
 }

@@ -1,8 +1,7 @@
 //! Runs one step of a plan, and takes its result.
 
-use std::borrow::Cow;
-
-use tidegate_engine::{ResultSet, Value, mysql_report};
+use tidegate_engine::statement_options::OnWarning;
+use tidegate_engine::{ResultSet, StatementOptions, Value};
 use tidegate_mysql_dialect::{Action, Answers, Column, MysqlError, Outline, Place, Role, Step};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Warnings;
@@ -32,9 +31,10 @@ impl Execution<'_> {
     ) -> Result<(), MysqlError> {
         let is_upsert = matches!(step.answers, Answers::Upserted(_));
         let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
-        let sql = self.text_of(step, outline).await?;
+        let (sql, options) = (step.sql.as_str(), &self.options_of(step, outline));
         let read_at = outcome.read_at.filter(|_| step.place == Place::Inside);
         let request = Request {
+            options,
             wants_rows,
             may_stream,
             read_at,
@@ -51,14 +51,16 @@ impl Execution<'_> {
         let (ran, early) = loop {
             let (values, early) = bind(self)?;
             if calls_functions(step) {
-                let ran = Box::pin(self.in_rounds((&sql, outline), values, now_us, read_at)).await;
+                let ran =
+                    Box::pin(self.in_rounds((sql, options, outline), values, now_us, read_at))
+                        .await;
                 break (ran, early);
             }
             if self.transaction.reads_repeatably() && !outline.reads_no_table {
                 break (
                     Box::pin(
                         self.transaction
-                            .read_repeatably(self.session, &sql, values, request),
+                            .read_repeatably(self.session, sql, values, request),
                     )
                     .await,
                     early,
@@ -66,7 +68,7 @@ impl Execution<'_> {
             }
             match self
                 .transaction
-                .execute(self.session, &sql, values, request)
+                .execute(self.session, sql, values, request)
                 .await
             {
                 // Only its snapshot has ended, which this step does not need.
@@ -109,22 +111,12 @@ impl Execution<'_> {
         self.take_result(step, result, given, outcome).await
     }
 
-    /// With the comments that tell the engine how to run it.
-    pub(super) async fn text_of<'s>(
-        &mut self,
-        step: &'s Step,
-        outline: &Outline,
-    ) -> Result<Cow<'s, str>, MysqlError> {
-        let sql = reporting(step, outline);
+    /// Returns the options with which a step runs now.
+    pub(super) fn options_of(&self, step: &Step, outline: &Outline) -> StatementOptions {
         let may_switch = writes(step) && !step.is_ddl && step.place == Place::Inside;
-        match self.transaction.pending_foreign_keys(self.session) {
-            Some(on) if may_switch && self.transaction.has_engine_transaction() => {
-                Ok(Box::pin(self.transaction.switched(self.session, &sql, on))
-                    .await?
-                    .into())
-            }
-            _ => Ok(sql),
-        }
+        let pending = self.transaction.pending_foreign_keys(self.session);
+        let own = pending.filter(|_| may_switch && self.transaction.has_engine_transaction());
+        reporting(step, outline).with_foreign_keys(own)
     }
 
     async fn take_result(
@@ -144,7 +136,7 @@ impl Execution<'_> {
                 .and_then(MysqlError::from_engine);
             return Err(named.unwrap_or_else(|| MysqlError::of(errors::NO_REFERENCED_ROW, message)));
         }
-        match (step.role(), &step.answers) {
+        match (step.role, &step.answers) {
             (Some(Role::ChoosesId), _) => {
                 if let Some(row) = result.rows.first() {
                     self.session.history_mut().last_id = outcome.written.choose(&row[0]);
@@ -253,11 +245,14 @@ pub(super) fn in_mysql_words(
     }
 }
 
-/// Returns the text of a step, with the request for a report if it can warn.
-pub(super) fn reporting<'s>(step: &'s Step, outline: &Outline) -> Cow<'s, str> {
-    match can_warn(step) {
-        true => Cow::from(mysql_report::with_request(&step.sql, outline.is_strict)),
-        false => Cow::from(&step.sql),
+/// Returns the options of a step, with the request for a report if it can warn.
+pub(super) fn reporting(step: &Step, outline: &Outline) -> StatementOptions {
+    StatementOptions {
+        report: can_warn(step).then_some(match outline.is_strict {
+            true => OnWarning::Fail,
+            false => OnWarning::Continue,
+        }),
+        ..step.options.clone()
     }
 }
 
@@ -268,7 +263,7 @@ pub(super) fn add_report(
     early: Warnings,
     outcome: &mut Outcome,
 ) {
-    let report = mysql_report::read(result);
+    let report = result.report();
     outcome.raised.early.append(early);
     outcome.raised.by_engine.append(report.warnings);
     outcome.written.add_counts(answers, result, report.counts);

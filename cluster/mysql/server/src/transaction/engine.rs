@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::session::SessionState;
-use tidegate_engine::{Params, ResultSet, Rights, Value};
+use tidegate_engine::{Params, ResultSet, Rights, StatementOptions, Value};
 use tidegate_front::authentication::note_refused;
 use tidegate_front::session::{Session as RowSession, Step as EngineStep};
 use tidegate_mysql_dialect::MysqlError;
@@ -18,8 +18,9 @@ use crate::error::closing;
 use crate::session::Session;
 
 /// How the engine is to run a statement.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Request {
+#[derive(Clone, Copy)]
+pub(crate) struct Request<'a> {
+    pub options: &'a StatementOptions,
     pub wants_rows: bool,
     /// Its rows may come in pieces.
     pub may_stream: bool,
@@ -29,9 +30,10 @@ pub(crate) struct Request {
     pub is_random: bool,
 }
 
-impl Request {
+impl Request<'_> {
     /// All rows are wanted at once, whatever the schema.
     pub const ROWS: Self = Self {
+        options: StatementOptions::NONE,
         wants_rows: true,
         may_stream: false,
         read_at: None,
@@ -46,7 +48,7 @@ impl Transaction {
         session: &Session,
         sql: &str,
         values: Vec<Value>,
-        request: Request,
+        request: Request<'_>,
     ) -> Result<ResultSet, MysqlError> {
         self.hold_if_needed(session).await?;
         let params = Params::positional(values);
@@ -60,6 +62,7 @@ impl Transaction {
             ),
         };
         let Request {
+            options,
             wants_rows,
             may_stream,
             read_at,
@@ -70,8 +73,10 @@ impl Transaction {
         rows.set_table_lock_timeout(of_tables);
         // Each caller up to the connection would hold, and copy for each statement, all of this future.
         let outcome = match may_stream && wants_rows {
-            true => Box::pin(rows.execute_streaming(sql, params, read_at)).await,
-            false => Box::pin(rows.execute_for_schema(sql, params, wants_rows, read_at)).await,
+            true => Box::pin(rows.execute_streaming(sql, options, params, read_at)).await,
+            false => {
+                Box::pin(rows.execute_for_schema(sql, options, params, wants_rows, read_at)).await
+            }
         };
         if rows.has_more_rows() {
             self.streamed = Some(Box::default());
@@ -108,12 +113,26 @@ impl Transaction {
         sql: &str,
         values: &[Value],
     ) -> Result<(), MysqlError> {
+        self.run_as(session, sql, StatementOptions::NONE, values)
+            .await
+    }
+
+    /// Runs a statement that has options, and discards its rows.
+    pub(crate) async fn run_as(
+        &mut self,
+        session: &Session,
+        sql: &str,
+        options: &StatementOptions,
+        values: &[Value],
+    ) -> Result<(), MysqlError> {
+        let request = Request {
+            options,
+            wants_rows: false,
+            ..Request::ROWS
+        };
         let mut patience = Patience::default();
         loop {
-            match self
-                .execute(session, sql, values.to_vec(), Request::default())
-                .await
-            {
+            match self.execute(session, sql, values.to_vec(), request).await {
                 Err(_) if Box::pin(self.may_try_again(session, &mut patience)).await => {}
                 ran => return ran.map(drop),
             }

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::locking::LockCommand;
-use tidegate_engine::streaming::LASTING_SNAPSHOT;
 use tidegate_engine::{Params, ResultSet, Value};
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
@@ -89,7 +88,7 @@ impl Transaction {
         snapshot: &SharedSnapshot,
         sql: &str,
         values: Vec<Value>,
-        request: Request,
+        request: Request<'_>,
     ) -> Result<ResultSet, MysqlError> {
         if session.freshness() < snapshot.level {
             return Err(MysqlError::unsupported(
@@ -106,7 +105,7 @@ impl Transaction {
         snapshot: &SharedSnapshot,
         sql: &str,
         values: Vec<Value>,
-        request: Request,
+        request: Request<'_>,
     ) -> Result<ResultSet, MysqlError> {
         let mut turn = snapshot.reader.clone().lock_owned().await;
         let rows = &mut turn.rows;
@@ -116,8 +115,8 @@ impl Transaction {
         rows.set_activity(session.activity().clone());
         let params = Params::positional(values);
         let outcome = match request.may_stream {
-            true => Box::pin(rows.execute_streaming(sql, params, None)).await,
-            false => rows.execute(sql, params, true).await,
+            true => Box::pin(rows.execute_streaming(sql, request.options, params, None)).await,
+            false => rows.execute_with(sql, request.options, params, true).await,
         };
         self.shared_memory.merge(rows.take_result_memory());
         turn.last_read = Instant::now();
@@ -148,7 +147,7 @@ impl Transaction {
             rows.execute("BEGIN READONLY", Params::default(), false)
                 .await?;
             rows.set_activity(session.activity().clone());
-            rows.execute(LASTING_SNAPSHOT, Params::default(), false)
+            rows.execute_with("SELECT 1", &super::lasting(), Params::default(), false)
                 .await?;
             let definitions = server.plans.seen_by(&mut rows).await?;
             let last_read = Instant::now();

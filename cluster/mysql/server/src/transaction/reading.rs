@@ -10,7 +10,7 @@
 use std::sync::Arc;
 
 use tidegate_engine::locking::Isolation;
-use tidegate_engine::{ResultSet, Value, names};
+use tidegate_engine::{ResultSet, StatementOptions, Value, names};
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
@@ -25,8 +25,6 @@ use crate::session::Session;
 
 /// What a transaction remembers of its reads, and of its savepoints.
 const BYTES_MAX: usize = 256 << 10;
-/// What a read takes beside its text and values.
-const READ_BYTES: usize = 128;
 
 /// See the module's head.
 pub(crate) struct Reading {
@@ -34,10 +32,18 @@ pub(crate) struct Reading {
     isolation: Isolation,
     slot: Option<OwnedSemaphorePermit>,
     /// `None` when they cannot be repeated: they were too many, or one was random or streamed.
-    reads: Option<Vec<(String, Vec<Value>, u128)>>,
+    reads: Option<Vec<Read>>,
     bytes: usize,
     memory: Retained,
     savepoints: Vec<String>,
+}
+
+/// A read that may have to be repeated.
+struct Read {
+    sql: String,
+    options: StatementOptions,
+    values: Vec<Value>,
+    digest: u128,
 }
 
 impl Reading {
@@ -75,11 +81,25 @@ impl Reading {
         )
     }
 
-    fn remember(&mut self, sql: &str, values: Vec<Value>, result: &ResultSet) {
-        self.bytes += READ_BYTES + sql.len() + values.iter().map(Value::size_bytes).sum::<usize>();
+    fn remember(
+        &mut self,
+        sql: &str,
+        options: &StatementOptions,
+        values: Vec<Value>,
+        result: &ResultSet,
+    ) {
+        self.bytes += size_of::<Read>()
+            + sql.len()
+            + options.plan.size_bytes()
+            + values.iter().map(Value::size_bytes).sum::<usize>();
         match &mut self.reads {
             Some(reads) if self.bytes <= BYTES_MAX && self.memory.resize(self.bytes) => {
-                reads.push((sql.to_owned(), values, digest(result)));
+                reads.push(Read {
+                    sql: sql.to_owned(),
+                    options: options.clone(),
+                    values,
+                    digest: digest(result),
+                });
             }
             _ => self.reads = None,
         }
@@ -171,7 +191,7 @@ impl Transaction {
         session: &Session,
         sql: &str,
         values: Vec<Value>,
-        request: Request,
+        request: Request<'_>,
     ) -> Result<ResultSet, MysqlError> {
         let request = Request {
             wants_rows: true,
@@ -198,7 +218,7 @@ impl Transaction {
                 Some(_) => reading.reads = None,
                 // It would differ although nothing has changed.
                 None if request.is_random && reading.is_fixed() => reading.reads = None,
-                None => reading.remember(sql, values, &result),
+                None => reading.remember(sql, request.options, values, &result),
             }
         }
         Ok(result)
@@ -209,7 +229,7 @@ impl Transaction {
         session: &Session,
         sql: &str,
         values: Vec<Value>,
-        request: Request,
+        request: Request<'_>,
     ) -> Result<ResultSet, MysqlError> {
         let [lasting, brief] = snapshot_slots(session);
         let mut reading = self.current.reading.take().ok_or_else(changed)?;
@@ -245,8 +265,14 @@ impl Transaction {
     /// Checks the earlier reads in the engine's new transaction.
     async fn repeat(&mut self, session: &Session, reading: &Reading) -> Result<(), MysqlError> {
         let reads = reading.reads.as_ref().ok_or_else(changed)?;
-        for (sql, values, before) in reads {
-            let again = self.query(session, sql, values.clone()).await;
+        for read in reads {
+            let request = Request {
+                options: &read.options,
+                ..Request::ROWS
+            };
+            let again = self
+                .execute(session, &read.sql, read.values.clone(), request)
+                .await;
             // Their table or column may be gone.
             let is_passing = |refusal: &MysqlError| {
                 is_interrupted(refusal) || refusal.is(errors::LOCK_WAIT_TIMEOUT)
@@ -259,7 +285,7 @@ impl Transaction {
                 }
             })?;
             drop(self.take_result_memory());
-            if digest(&again) != *before {
+            if digest(&again) != read.digest {
                 return Err(changed());
             }
         }

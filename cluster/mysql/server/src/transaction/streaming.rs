@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use tidegate_engine::activity::{Outcome, Running};
-use tidegate_engine::{ResultSet, Value, mysql_report};
+use tidegate_engine::{ResultSet, Value};
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{Column, MysqlError, wire};
 use tidegate_mysql_functions::errors;
@@ -40,7 +40,7 @@ impl Transaction {
         check_range(columns, &piece.rows)?;
         check_types(columns, &piece.rows)?;
         history.found_rows = history.found_rows.saturating_add(piece.rows.len() as i64);
-        (history.diagnostics.raised).append(mysql_report::read(&piece).warnings);
+        (history.diagnostics.raised).append(piece.report().warnings);
         Ok(piece.rows)
     }
 

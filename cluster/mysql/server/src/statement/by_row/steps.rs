@@ -1,6 +1,6 @@
 //! Runs the steps of a row plan.
 
-use tidegate_engine::{Value, mysql_report};
+use tidegate_engine::Value;
 use tidegate_mysql_dialect::{MysqlError, Step};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Level;
@@ -63,7 +63,7 @@ impl RowWriter<'_> {
         row: &[Value],
         tally: &mut Tally,
     ) -> Result<Fate, MysqlError> {
-        let sql = self.statement.text_of(step, job.outline).await?;
+        let options = &self.statement.options_of(step, job.outline);
         let now_us = self.statement.environment.now_us(self.statement.session);
         let bind = |it: &Execution<'_>| {
             it.bind(
@@ -74,13 +74,14 @@ impl RowWriter<'_> {
         };
         let (values, early) = bind(&self.statement)?;
         let request = Request {
+            options,
             read_at: job.read_at,
             ..Request::ROWS
         };
         let ran = self
             .statement
             .transaction
-            .execute(self.statement.session, &sql, values, request)
+            .execute(self.statement.session, &step.sql, values, request)
             .await;
         self.statement.transaction.note_if_lost();
         let mut result = match ran {
@@ -103,7 +104,7 @@ impl RowWriter<'_> {
                 return Ok(Fate::Skipped);
             }
         };
-        let report = mysql_report::read(&result);
+        let report = result.report();
         tally.removed += report.counts.replaced;
         let raised = Raised {
             early,

@@ -8,7 +8,7 @@ mod reach;
 
 use std::collections::HashMap;
 
-use tidegate_engine::{ResultSet, Value};
+use tidegate_engine::{ResultSet, StatementOptions, Value};
 use tidegate_mysql_dialect::{Definitions, MysqlError, Outline, Step, Translation};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::stored::{Call, Results, Stop, calls_in};
@@ -142,7 +142,7 @@ impl Execution<'_> {
     /// Runs the text of a step until it lacks no result.
     pub(super) async fn in_rounds(
         &mut self,
-        (sql, outline): (&str, &Outline),
+        (sql, options, outline): (&str, &StatementOptions, &Outline),
         mut values: Vec<Value>,
         now_us: i64,
         read_at: Option<u64>,
@@ -154,13 +154,25 @@ impl Execution<'_> {
         };
         let inner = &self.environment.at_time(now_us);
         let mut ran = self
-            .rounds((sql, outline), &mut values, read_at, &mut calls, inner)
+            .rounds(
+                (sql, options, outline),
+                &mut values,
+                read_at,
+                &mut calls,
+                inner,
+            )
             .await;
         let has_failed_call = ran.as_ref().is_err_and(|it| calls.failures.contains(it));
         if has_failed_call && !self.transaction.is_lost() {
             for form in deferred_forms(sql, &calls) {
                 let again = self
-                    .rounds((&form, outline), &mut values, read_at, &mut calls, inner)
+                    .rounds(
+                        (&form, options, outline),
+                        &mut values,
+                        read_at,
+                        &mut calls,
+                        inner,
+                    )
                     .await;
                 if self.transaction.is_lost() || again.as_ref().err().is_none_or(is_final) {
                     ran = again;
@@ -175,7 +187,7 @@ impl Execution<'_> {
     /// The functions run in the `inner` environment.
     async fn rounds(
         &mut self,
-        (sql, outline): (&str, &Outline),
+        (sql, options, outline): (&str, &StatementOptions, &Outline),
         values: &mut [Value],
         read_at: Option<u64>,
         calls: &mut Calls,
@@ -187,6 +199,7 @@ impl Execution<'_> {
             // The statement must not be planned again once it would repeat the effects of its calls.
             let has_effects = calls.are_single && calls.usage.calls > 0;
             let request = Request {
+                options,
                 read_at: read_at.filter(|_| !has_effects),
                 is_random: outline.is_random,
                 ..Request::ROWS

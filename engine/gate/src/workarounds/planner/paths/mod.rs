@@ -33,7 +33,7 @@ mod writing;
 
 use std::sync::Arc;
 
-use tidegate_sql::hints::Hint;
+use tidegate_sql::statement_options::Hint;
 use tidegate_sql::value::Value;
 use turso_parser::ast::*;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tidegate_sql::hints::Hint;
+use tidegate_sql::statement_options::Hint;
 use turso_parser::ast::*;
 
 use super::bounds::{self, Bound, Sources, bit};
