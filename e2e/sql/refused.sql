@@ -378,10 +378,10 @@ CREATE VIEW wr_v AS SELECT max(a) AS a, b FROM wr;
 -- expect: refused view_beside_with
 WITH wr AS (SELECT 1) SELECT * FROM wr_v;
 
--- ## a column of excluded beside a limited subquery of another type
+-- ## a column of excluded beside random() of another type
 CREATE TABLE wr_up(k INT PRIMARY KEY, v);
 -- expect: refused excluded_type
-INSERT INTO wr_up VALUES (1, 1) ON CONFLICT DO UPDATE SET v = excluded.k IN (SELECT id FROM wr_text LIMIT 1);
+INSERT INTO wr_up VALUES (1, 1) ON CONFLICT DO UPDATE SET v = hex(random()) BETWEEN excluded.k AND 2;
 
 -- ## RAISE as an operand in WHEN
 -- expect: refused raise_in_when

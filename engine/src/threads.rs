@@ -9,6 +9,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod clearing;
 pub(crate) mod commit;
 mod commit_group;
+mod copied_views;
 mod counts;
 mod dependents;
 pub(crate) mod describing;

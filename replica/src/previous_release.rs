@@ -5,6 +5,7 @@
 
 pub(crate) mod comments;
 
+pub use comments::lost_pragma;
 use serde::{Serialize, Serializer};
 use tidegate_engine::protocol::Protocol;
 use tidegate_proto::peer::v1 as pb;

@@ -117,6 +117,22 @@ class Forwarded(pairs.OnPair):
         session.run("ALTER TABLE r MODIFY n VARCHAR(5) FIRST")
         self.assertEqual(session.run("SELECT * FROM r"), [("5", 1)])
 
+    def test_a_rebuild_that_has_lost_its_pragma_keeps_the_children(self):
+        session = self.hrana(self.replica)
+        session.script(
+            "CREATE TABLE owner (id INTEGER PRIMARY KEY, a, b, c)",
+            "CREATE TABLE pet (owner REFERENCES owner ON DELETE CASCADE)",
+            "INSERT INTO owner (id) VALUES (1)",
+            "INSERT INTO pet VALUES (1)",
+        )
+        with Client(self.replica.client_port) as client:
+            requests = [{"type": "execute", "stmt": {"sql": "PRAGMA foreign_keys = OFF"}}, {"type": "close"}]
+            client.connection.request("POST", "/v3/pipeline", json.dumps({"requests": requests}))
+            client.connection.getresponse().read()
+        session.script("CREATE TABLE other (k INTEGER PRIMARY KEY)", "INSERT INTO other SELECT id FROM owner")
+        self.assertEqual(self.code_of(session, "DROP TABLE owner"), "TIDEGATE_REFUSED")
+        self.assertEqual(session.value("SELECT count(*) FROM pet"), 1)
+
     def test_pragmas_apply_only_to_their_stream(self):
         switched, plain = self.hrana(self.replica), self.hrana(self.replica)
         switched.script(

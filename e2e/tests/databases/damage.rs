@@ -5,7 +5,7 @@ mod indexes;
 mod ways_out;
 
 use std::os::unix::fs::FileExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::released::Release;
@@ -13,7 +13,7 @@ use tidegate_engine::damage;
 use tidegate_engine::disk::DATABASE_FILE;
 
 use super::*;
-use crate::watch::{closed_pair, converges, tamper};
+use crate::watch::{closed_pair, converges, shows, tamper};
 
 const IDLE: &str = "--databases-idle=300ms";
 const SCAN: &str = "SELECT count(*) FROM t WHERE v LIKE 'user%@'";
@@ -107,6 +107,13 @@ async fn wait_healed(node: &Node, rows: i64) -> Result<()> {
     })
     .await
     .with_context(|| node.log_tail())
+}
+
+/// Starts a node again, with another program if one is given.
+fn restart(node: &mut Node, program: Option<PathBuf>) -> Result<()> {
+    node.stop_in_order()?;
+    node.options_mut().program = program;
+    node.spawn()
 }
 
 #[tokio::test]
@@ -267,9 +274,7 @@ async fn a_copy_abstains_beside_the_previous_release_in_either_role() -> Result<
             true => &mut pair.primary,
             false => &mut pair.replica,
         };
-        old.stop_in_order()?;
-        old.options_mut().program = Some(release.program.clone());
-        old.spawn()?;
+        restart(old, Some(release.program.clone()))?;
         eventually(async || converges(&pair.primary, &[], 0, &[]).await).await?;
         zero_pages(&dir_of(&pair.replica, "blog").await?, "SQLite format 3").await?;
         wait_rows(&pair.replica.client().in_database("blog"), 1).await?;

@@ -130,7 +130,7 @@ pub use last_row_id::RUNNING_ROW_ID;
 pub use limits::Limits;
 pub use mending::Mending;
 #[doc(hidden)]
-pub use mentions::{Named, calls_window_function, names_read};
+pub use mentions::{Named, calls_window_function, has_copy_of_view, names_read};
 pub use new_forms::unsupported_by;
 pub use outline::{Count, Outline, Verb};
 pub use parameters::Parameters;

@@ -27,13 +27,17 @@ pub struct Named {
 
 impl Named {
     pub(super) fn by(statement: &Stmt, fired: &[&TriggerFacts], facts: &SchemaFacts) -> Self {
+        let own = fired.iter().filter(|it| !names::is_auxiliary(&it.name));
+        let mut read = names_read(statement);
+        read.extend(own.flat_map(|it| it.body.names_read.iter().cloned()));
+        let sources = through_views(read, facts).into_iter();
         let upserted = upsert_names::of(statement);
         let unknown_column = (upserted.iter())
             .filter(|_| matches!(statement, Stmt::Insert { .. }))
             .chain(fired.iter().flat_map(|it| &it.body.upsert_names))
             .find(|(table, name)| !name.quoted_with('"') && lacks(table, name, facts));
         Self {
-            sources: tables_read(statement, facts),
+            sources: Vec::from_iter(sources.filter(|it| facts.table(it).is_some())),
             quoting: Quoting::of(statement, facts),
             defined_string: None,
             unknown_column: unknown_column.map(|(_, name)| name.as_str().to_owned()),
@@ -41,15 +45,21 @@ impl Named {
     }
 }
 
-/// Returns the folded names of the tables that a statement reads, also through views.
-fn tables_read(statement: &Stmt, facts: &SchemaFacts) -> Vec<String> {
-    let (mut waiting, mut read) = (names_read(statement), BTreeSet::new());
+/// Adds to folded names those of all that the views among them read.
+fn through_views(mut waiting: Vec<String>, facts: &SchemaFacts) -> BTreeSet<String> {
+    let mut read = BTreeSet::new();
     while let Some(name) = waiting.pop() {
         if read.insert(name.clone()) {
             waiting.extend(facts.read_by_view(&name).map(key));
         }
     }
-    Vec::from_iter(read.into_iter().filter(|it| facts.table(it).is_some()))
+    read
+}
+
+/// True if the stored form of a trigger has the SELECT of a view in the place where its declared form names the view.
+pub fn has_copy_of_view(stored: &Stmt, declared: &Stmt, view: &str, facts: &SchemaFacts) -> bool {
+    let reads = |trigger| through_views(names_read(trigger), facts).contains(&key(view));
+    reads(declared) && !reads(stored)
 }
 
 /// Gives the folded names of the tables, views and table functions that a statement reads. Those of its WITH tables count too.

@@ -9,6 +9,8 @@ use super::buffers::Buffers;
 pub(super) struct TriggerBody {
     /// The unqualified names in its DO UPDATE clauses, each after the name of its table.
     pub upsert_names: Vec<(Name, Name)>,
+    /// The folded names of the tables and views that it reads.
+    pub names_read: Vec<String>,
     /// Without the views that it reads.
     pub buffers: Buffers,
     /// It calls `total_changes()`.

@@ -474,8 +474,7 @@ pub(crate) const UPSERT_SUBQUERY: Refusal = Refusal {
 
 pub(crate) const EXCLUDED_TYPE: Refusal = Refusal {
     reason: "excluded_type",
-    what: "a column of `excluded` that is compared with another type: with a subquery that has `*`, GROUP BY, LIMIT, EXCEPT \
-           or INTERSECT, or with random() in BETWEEN, in CASE or in a trigger",
+    what: "a column of `excluded` that is compared with random() of another type in BETWEEN, in CASE or in a trigger",
     why: "the engine would compare the two without converting them",
     instead: "CAST both sides to the same type",
 };

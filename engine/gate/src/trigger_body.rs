@@ -22,6 +22,7 @@ impl TriggerBody {
         let skips = |expr: &Expr| matches!(expr, Expr::Raise(ResolveType::Ignore, _));
         Self {
             upsert_names: upsert_names::of(trigger),
+            names_read: super::mentions::names_read(trigger),
             skips: walk::any(trigger, Reach::Subqueries, skips),
             skips_late: from_first_write.any(|c| walk::any(c, Reach::Subqueries, skips)),
             buffers: Buffers::without_views(trigger, &mut Vec::new()),

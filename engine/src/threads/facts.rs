@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use rustc_hash::FxHashMap;
-use tidegate_sql::duties::Marker;
 use tidegate_sql::shared_map::SharedMap;
 use tokio::sync::watch;
 
@@ -25,6 +24,7 @@ use crate::statement_options::{Hint, PlanOptions};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
 use crate::threads::plans::Plans;
+use crate::threads::quoted_definitions::Orphaned;
 use crate::threads::quoted_strings::OwnWords;
 
 /// Statements remembered. When full, the memory starts anew: rare, and cheaper than order.
@@ -45,6 +45,8 @@ pub(crate) struct Facts {
     pub(super) catalog: Catalog,
     /// Of tables and columns, in lower case, with how many have each.
     names: SharedMap<String, i64>,
+    /// All versions of the schema share it.
+    pub(super) orphaned: Arc<Orphaned>,
 }
 
 type Texts = FxHashMap<String, Arc<Known>>;
@@ -129,7 +131,10 @@ impl Facts {
                 }
             }
         }
-        Self::new(facts, names, self.lock().share.sibling())
+        Self {
+            orphaned: self.orphaned.clone(),
+            ..Self::new(facts, names, self.lock().share.sibling())
+        }
     }
 
     fn new(facts: SchemaFacts, names: SharedMap<String, i64>, share: PlanShare) -> Self {
@@ -142,6 +147,7 @@ impl Facts {
             }),
             catalog: Catalog::default(),
             names,
+            orphaned: Arc::default(),
         }
     }
 
@@ -274,11 +280,14 @@ impl CurrentFacts {
             return Ok(());
         }
         let fresh = Arc::new(match nearest.are_of(connection)? {
-            true => Facts::new(
-                nearest.of_gate().clone(),
-                nearest.names.clone(),
-                connection.plan_share().sibling(),
-            ),
+            true => Facts {
+                orphaned: nearest.orphaned.clone(),
+                ..Facts::new(
+                    nearest.of_gate().clone(),
+                    nearest.names.clone(),
+                    connection.plan_share().sibling(),
+                )
+            },
             false => nearest.read_again(connection)?,
         });
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;

@@ -1,9 +1,11 @@
 //! Keeps schema statements from making or unmaking strings in double quotes (ADR 417).
 //!
 //! The engine resolves the words of a view or a trigger anew at each use. A new definition is therefore judged when it is
-//! created, and a stored one before and after each statement that changes what its words can name.
+//! created, and a stored one before and after each statement that changes what its words can name. While its table is
+//! missing, as in a rebuild, its strings are those that it had when the table went.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use turso_parser::ast::{AlterTableBody, Stmt};
 
@@ -15,27 +17,55 @@ use crate::quotes::Rule;
 use crate::schema::texts;
 use crate::statement_gate::{QuotedWords, SchemaFacts};
 use crate::stored_text::{carried, unquoted, words};
+use crate::threads::facts::Facts;
 use crate::threads::keys;
 use crate::threads::quoted_strings::{self, all_strings, first_string, sql_error};
 use crate::threads::statement::Statement;
 
 /// The strings in double quotes of one view or trigger.
+#[derive(Clone)]
 struct Strings {
     kind: String,
     name: String,
+    sql: String,
     found: Vec<String>,
     /// False if one of its statements does not compile, as when it reads a table that does not exist yet.
     is_complete: bool,
 }
 
+/// The strings that views and triggers had when one of their tables was last dropped or renamed, by kind and name.
+/// A node that has forgotten them refuses to bring the table back, and says how to go on.
+#[derive(Default)]
+pub(super) struct Orphaned(Mutex<BTreeMap<(String, String), Strings>>);
+
+impl Orphaned {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, String), Strings>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn remember(&self, all: Vec<Strings>) {
+        let complete = all.into_iter().filter(|it| it.is_complete);
+        (self.lock()).extend(complete.map(|it| ((it.kind.clone(), it.name.clone()), it)));
+    }
+
+    /// Returns the remembered strings of an object that does not compile, or else those that were found.
+    fn recall(&self, now: Strings) -> Strings {
+        let known = self
+            .lock()
+            .get(&(now.kind.clone(), now.name.clone()))
+            .cloned();
+        (known.filter(|it| !now.is_complete && it.sql == now.sql)).unwrap_or(now)
+    }
+}
+
 /// Has `run` run a schema statement. It is undone if it changes the meaning of a stored word.
 pub(super) fn around(
     connection: &mut Connection,
-    facts: &SchemaFacts,
+    known: &Facts,
     statement: &Statement,
     run: impl FnOnce(&mut Connection) -> Result<()>,
 ) -> Result<()> {
-    let parsed = &parse_one(statement.sql())?;
+    let (parsed, facts) = (&parse_one(statement.sql())?, known.of_gate());
     let rule = statement.cancel.quotes.get().copied();
     let is_strict = rule == Some(Rule::Strict);
     let is_idle = exists(connection, parsed)?;
@@ -46,9 +76,14 @@ pub(super) fn around(
     if let Some(word) = string.as_ref().filter(|_| is_strict) {
         return Err(quoted_strings::no_such_column(word));
     }
+    if let Some(name) = vacated_name(parsed).filter(|_| is_strict) {
+        let objects = readers(connection, BTreeSet::from([name]))?;
+        (known.orphaned).remember(strings_of(connection, facts, &objects)?);
+    }
     let changed = changed_names(parsed, is_strict).filter(|_| !is_idle);
     let objects = changed.map_or(Ok(BTreeSet::new()), |it| readers(connection, it))?;
-    let before = strings_of(connection, facts, &objects)?;
+    let before = strings_of(connection, facts, &objects)?.into_iter();
+    let before = Vec::from_iter(before.map(|it| known.orphaned.recall(it)));
     if before.is_empty() {
         run(connection)?;
     } else {
@@ -134,6 +169,17 @@ fn new_string(
     Ok(None)
 }
 
+/// Returns the folded name of the table or view that a statement takes away.
+fn vacated_name(parsed: &Stmt) -> Option<String> {
+    let name = match parsed {
+        Stmt::DropTable { tbl_name, .. } => tbl_name,
+        Stmt::DropView { view_name, .. } => view_name,
+        Stmt::AlterTable(alter) if matches!(alter.body, AlterTableBody::RenameTo(_)) => &alter.name,
+        _ => return None,
+    };
+    Some(fold(name.name.as_str()))
+}
+
 /// Returns the names of the tables and views whose columns a statement changes. Without strict quotes, a new column or
 /// table is taken as SQLite takes it.
 fn changed_names(parsed: &Stmt, is_strict: bool) -> Option<BTreeSet<String>> {
@@ -197,7 +243,8 @@ fn strings_of(
         let Some(row) = rows.object(kind, name) else {
             continue;
         };
-        let statements = QuotedWords::all_in(&texts::shown(connection, kind, name, row.text())?);
+        let sql = texts::shown(connection, kind, name, row.text())?;
+        let statements = QuotedWords::all_in(&sql);
         let (mut found, mut is_complete) = (Vec::new(), true);
         for words in &statements {
             let strings = all_strings(connection, words, facts)?;
@@ -207,6 +254,7 @@ fn strings_of(
         all.extend((!statements.is_empty()).then(|| Strings {
             kind: kind.clone(),
             name: name.clone(),
+            sql,
             found,
             is_complete,
         }));

@@ -34,6 +34,7 @@ use crate::threads::keys;
 use crate::threads::known::Known;
 use replaced::History;
 
+pub(crate) use children::check_restricted;
 pub(crate) use replaced::LateActions;
 
 /// The words of such statements stand within their first bytes.

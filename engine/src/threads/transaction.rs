@@ -756,12 +756,15 @@ impl<'a> Transaction<'a> {
                 message: format!("{error} (too large to be undone in part; send ROLLBACK)"),
             };
         }
-        let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_));
+        // The MySQL listener stops its own transaction.
+        let is_limit = matches!(error, Error::TooLarge(_) | Error::Refused { .. });
+        let is_unexpected = !cancel.is_translated && (is_limit || error.code() == "SQLITE_ERROR");
+        let is_about_statement =
+            is_unexpected || matches!(error, Error::Sql { .. } | Error::Corrupt(_));
         if self.is_open() || self.connection.is_broken() || !is_about_statement {
             return error;
         }
-        // In SQLite such an error leaves the transaction open, so a program may go on. The MySQL listener stops its own.
-        let is_unexpected = error.code() == "SQLITE_ERROR" && !cancel.is_translated;
+        // In SQLite such an error leaves the transaction open, so a program may go on.
         if is_unexpected {
             cancel.note_lacked_undo();
         }

@@ -21,6 +21,7 @@ use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::alter_column::AlteredColumn;
 use crate::threads::applicable;
 use crate::threads::cancel::Reason;
+use crate::threads::copied_views;
 use crate::threads::counts::{Mark, applied_clause, has_failed_in_update};
 use crate::threads::dependents::Dependents;
 use crate::threads::drop_column::KeyColumn;
@@ -32,6 +33,7 @@ use crate::threads::keys;
 use crate::threads::legacy_rename;
 use crate::threads::quoted_definitions;
 use crate::threads::quoted_strings;
+use crate::threads::rebuilds;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::view_tables;
 
@@ -264,7 +266,7 @@ fn change_schema(connection: &mut Connection, gate: Gate<'_>, statement: &Statem
         true => run(connection),
         false => fts::schema::around(connection, facts, gate.limits, sql, run),
     };
-    let outcome = quoted_definitions::around(connection, facts, statement, run);
+    let outcome = quoted_definitions::around(connection, gate.facts, statement, run);
     // Freeing a table's pages, or a sort, is one instruction of the engine. A kill during it undoes it all the same.
     match outcome {
         Ok(()) | Err(Error::Interrupted) if statement.cancel.is_killed() => {
@@ -288,6 +290,7 @@ fn run_schema_statement(
     let (parsed, schema) = (ddl::parse_one(statement.sql())?, gate.facts.of_gate());
     let run_own =
         |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
+    copied_views::check_drop(connection, schema, &parsed)?;
     let version = connection.schema_version()?;
     crate::corrections::with_corrected_functions(connection, &parsed, |connection| {
         view_tables::around(connection, (schema, &parsed), run_own, |connection| {
@@ -338,8 +341,9 @@ fn run_parsed(
         None => run_logged(connection, statement, parsed),
     };
     connection.supervise(Interval::Usual);
-    if let Stmt::DropTable { .. } = parsed {
+    if let Stmt::DropTable { tbl_name, .. } = parsed {
         let schema = gate.facts.of_gate();
+        rebuilds::check_restricted(connection, schema, tbl_name.name.as_str())?;
         return keys::run(connection, schema, statement, Duration::ZERO, run);
     }
     let run = |connection: &mut Connection| match parsed {

@@ -3,7 +3,7 @@
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, Error, Params, Value};
 
-use crate::support::{Node, eventually, integer, ok, run};
+use crate::support::{Node, code, eventually, integer, ok, run};
 
 #[tokio::test]
 async fn a_write_is_read_back_at_its_position() {

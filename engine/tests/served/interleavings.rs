@@ -392,8 +392,14 @@ async fn judge(kinds: &[Option<Isolation>]) -> u64 {
         for table in ["u", "p", "audit", "note", "job"] {
             let sql = format!("SELECT rowid, * FROM {table} ORDER BY rowid");
             let expected = ask_sqlite(&sqlite, &sql, Role::Read, &[]);
+            let statement = Statement {
+                sql,
+                options: StatementOptions::default(),
+                mirror: None,
+                role: Role::Read,
+            };
             assert_eq!(
-                ask(&mut session, &sql).await.unwrap(),
+                ask(&mut session, &statement).await.unwrap(),
                 expected,
                 "seed {seed}: {table}"
             );

@@ -193,19 +193,21 @@ async fn an_error_that_ends_the_transaction_is_told_as_such_even_from_a_read() {
     let node = Node::start();
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t(a)").await;
-    ok(&mut session, "BEGIN").await;
-    ok(&mut session, "INSERT INTO t VALUES (1)").await;
-    let gone = run(&mut session, "SELECT abs(-9223372036854775808)").await;
-    assert!(
-        matches!(gone, Err(Error::TransactionGone { .. })),
-        "{gone:?}"
-    );
-    // A program that goes on, as it may in SQLite, must not commit the second half alone.
-    let later = run(&mut session, "INSERT INTO t VALUES (2)").await;
-    assert!(later.unwrap_err().to_string().contains("send ROLLBACK"));
-    run(&mut session, "COMMIT").await.unwrap_err();
-    assert!(session.is_autocommit());
-    assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
+    for value in ["abs(-9223372036854775808)", "zeroblob(2000000000)"] {
+        ok(&mut session, "BEGIN").await;
+        ok(&mut session, "INSERT INTO t VALUES (1)").await;
+        let gone = run(&mut session, &format!("SELECT {value}")).await;
+        assert!(
+            matches!(gone, Err(Error::TransactionGone { .. })),
+            "{gone:?}"
+        );
+        // A program that goes on, as it may in SQLite, must not commit the second half alone.
+        let later = run(&mut session, "INSERT INTO t VALUES (2)").await;
+        assert!(later.unwrap_err().to_string().contains("send ROLLBACK"));
+        run(&mut session, "COMMIT").await.unwrap_err();
+        assert!(session.is_autocommit());
+        assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
+    }
 }
 
 #[tokio::test]

@@ -24,6 +24,9 @@ use crate::wire::{Answer, Call, Failure};
 const NEXT: &str = "/*tidegate:next*/";
 const LASTING: &str = "SELECT 1 /*tidegate:lasting*/";
 const UNTIMED: &str = "SELECT 1 /*tidegate:untimed*/";
+const LOST_PRAGMA: &str = "PRAGMA foreign_keys = OFF /*tidegate: lost*/";
+/// A replica answers its client's PRAGMA itself, so it forwards this text only in [`lost_pragma`].
+const FOREIGN_KEYS_OFF: &str = "PRAGMA foreign_keys = OFF";
 
 /// These begin a text. An extent follows the comment of a locking read.
 const FIRST: &str = "/*tidegate:stream*/";
@@ -63,6 +66,18 @@ const HINT: &str = "/*tidegate: index ";
 const SPACER: &str = "/**/";
 /// This begins a declared type that is a report.
 const REPORT_MARK: char = '\0';
+
+/// Returns the call that tells a primary of release 0.5.0 that a client has closed its stream with foreign keys off.
+/// That primary recognizes some rebuilds only after it. A later release takes it for the plain PRAGMA.
+pub fn lost_pragma() -> Call {
+    Call::Execute {
+        sql: FOREIGN_KEYS_OFF.into(),
+        options: StatementOptions::default(),
+        params: Default::default(),
+        wants_rows: false,
+        key: None,
+    }
+}
 
 /// Moves the options of a call into its texts, for a primary of release 0.5.0.
 pub(crate) fn write_options(call: &mut Call) -> Result<(), Failure> {
@@ -164,6 +179,7 @@ fn commented(sql: &str, options: &StatementOptions) -> Result<String, Error> {
         Some(Piece::Next) => return Ok(NEXT.into()),
         _ if options.is_lasting => return Ok(LASTING.into()),
         _ if options.is_untimed => return Ok(UNTIMED.into()),
+        _ if sql == FOREIGN_KEYS_OFF => return Ok(LOST_PRAGMA.into()),
         Some(Piece::First) => FIRST.to_owned(),
         None => String::new(),
     };
@@ -180,7 +196,11 @@ fn commented(sql: &str, options: &StatementOptions) -> Result<String, Error> {
         text += SPACER;
     }
     text += sql;
-    if sql.trim_end().ends_with("*/") {
+    // Any other text stays as it is, because an idempotency key is bound to it.
+    let last_comment = sql
+        .rsplit_once("/*")
+        .map_or("", |(_, rest)| rest.trim_end());
+    if last_comment.starts_with("tidegate") && last_comment.ends_with("*/") {
         text += " ";
         text += SPACER;
     }
@@ -373,6 +393,12 @@ mod tests {
             assert_eq!(commented("SELECT 1", &options).unwrap(), text);
             assert_eq!(options_in(text, Some(Protocol::Mysql)), options);
         }
+    }
+
+    #[test]
+    fn a_text_that_ends_in_an_ordinary_comment_is_forwarded_unchanged() {
+        let sql = "INSERT INTO t VALUES (1) /*traceparent='00-1'*/";
+        assert_eq!(commented(sql, &StatementOptions::default()).unwrap(), sql);
     }
 
     #[test]

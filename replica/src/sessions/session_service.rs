@@ -123,7 +123,7 @@ impl IncomingSession {
                 answer = serve(&mut session, &served, request, joiner.take_refusal(), &mut memory) => answer,
                 () = gone.closed() => return,
             };
-            let Some((position, answer)) = answer else {
+            let Some((position, mut answer)) = answer else {
                 return;
             };
             reply.rows_scanned = extension

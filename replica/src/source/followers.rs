@@ -552,7 +552,7 @@ mod tests {
     #[test]
     fn a_follower_that_says_it_differs_holds_nothing_until_it_is_proven() {
         let (followers, stop) = (Followers::new(), CancellationToken::new());
-        let who = |differs| (BOOT, 0, differs);
+        let who = |differs| (BOOT, Protocol::CURRENT, 0, differs);
         let attach = |differs| followers.attach_as(&node("n2"), who(differs), Seq::ZERO, &stop);
         let counts = || followers.status().borrow()[&node("n2")].is_attached();
         let _first = attach(false).unwrap();

@@ -283,7 +283,7 @@ async fn a_node_that_hears_of_changes_of_its_own_is_proven_no_longer() {
 async fn follow_unannounced(
     primary: &Primary,
     hello: pb::FollowerMessage,
-) -> (String, Streaming<pb::SourceMessage>, impl Sized) {
+) -> (String, Streaming<pb::SourceMessage>, impl Sized + use<>) {
     let mut client = dial::dial(&primary.url(), &settings()).await.unwrap();
     let (out, outgoing) = mpsc::channel(8);
     out.send(hello).await.unwrap();

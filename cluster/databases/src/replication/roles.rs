@@ -85,7 +85,7 @@ impl Replication {
             ))
         })
         .await?;
-        // After a loss, another survivor may still hold more of a database in which this copy abstains.
+        // After an election or a loss, another member may hold more of a database in which this copy abstains.
         let is_chosen = self.host.parts().member == 0;
         if is_chosen {
             self.withdraw_notes();
@@ -105,7 +105,7 @@ impl Replication {
             .faults
             .iter()
             .filter(|(id, it)| {
-                !keeps_faults
+                is_chosen
                     && !it.is_damage()
                     && !matches!(it, Fault::Missing(_))
                     && ledger.own.get(**id).mark.is_some()

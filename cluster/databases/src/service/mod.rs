@@ -25,7 +25,7 @@ use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::lifecycle::Lifecycle;
 use crate::membership::Membership;
-use crate::model::error::{ForClient, NOT_LEADING, Result, not_ready, refused, unknown};
+use crate::model::error::{NOT_LEADING, Result, not_ready, refused, unknown};
 use crate::model::name::Id;
 use crate::moves::Moves;
 use crate::orders::Orders;

@@ -175,6 +175,13 @@ impl Push {
             false => BEGIN,
         };
         run(session, begin, &[]).await?;
+        if self.changes.iter().any(Change::is_barrier) {
+            // The client's file has stored its definitions already. A primary of 0.5.0 refuses the PRAGMA, and needs none.
+            let kept = run(session, "PRAGMA tidegate_strict_definitions = OFF", &[]).await;
+            if let Some(error) = kept.err().filter(|it| !errors::is_refusal(it)) {
+                return Err(error);
+            }
+        }
         match Exception::of(CREATE_MARKERS, rights) {
             Some(it) => {
                 Box::pin(it.execute(session, CREATE_MARKERS, Params::default(), false)).await?

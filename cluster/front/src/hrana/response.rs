@@ -165,6 +165,7 @@ mod tests {
     #[test]
     fn a_result_has_its_golden_form() {
         let result = ResultSet {
+            report: None,
             columns: vec![
                 Column {
                     name: "id".into(),

@@ -299,8 +299,11 @@ impl Stream {
         self.session.take_hold(Instant::now()).await;
     }
 
-    /// Rolls back what is open.
-    pub async fn close(self) {
+    /// Rolls back what is open. Its client may still rely on a `PRAGMA foreign_keys = OFF` that it has not taken back.
+    pub async fn close(mut self) {
+        if self.initial.has_foreign_keys() && !self.state().foreign_keys {
+            Box::pin(self.session.report_lost_pragma()).await;
+        }
         self.session.close().await;
     }
 

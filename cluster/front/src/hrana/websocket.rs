@@ -7,6 +7,7 @@
 //! in the budget of request bodies until they are answered.
 
 mod intake;
+mod lone_begins;
 mod relay;
 mod socket;
 mod task;
@@ -41,6 +42,7 @@ use crate::body::{Held, UNCLAIMED_JSON_BYTES, claim_to_decode};
 use crate::error::WireError;
 use crate::listener::Place;
 use crate::{Frontend, error_reply};
+use lone_begins::LoneBegins;
 pub use relay::{Whereabouts, serve_relayed};
 use socket::{WebSocket, send};
 use task::StreamTask;
@@ -176,6 +178,7 @@ struct Connection {
     streams: HashMap<i32, mpsc::Sender<Work>>,
     /// Stream of each open cursor; one for each stream, which can do nothing else meanwhile.
     cursors: HashMap<i32, i32>,
+    lone_begins: LoneBegins,
     replies: mpsc::Sender<Bytes>,
     greeted: bool,
     caller: Caller,
@@ -209,6 +212,7 @@ impl Connection {
             stored: StoredSql::default(),
             streams: HashMap::new(),
             cursors: HashMap::new(),
+            lone_begins: LoneBegins::default(),
             // Replaced by `run`, which owns the other end.
             replies: mpsc::channel(1).0,
             greeted: false,
@@ -424,6 +428,7 @@ impl Connection {
             "close_stream" => {
                 let stream = needed(stream, "stream_id")?;
                 self.cursors.retain(|_, of| *of != stream);
+                self.lone_begins.close(stream);
                 let queue = self.streams.remove(&stream);
                 let queue = queue.filter(|queue| !queue.is_closed());
                 Ok(queue.map(|queue| (queue, Kind::Close)))
@@ -516,10 +521,13 @@ impl Connection {
         );
         tokio::spawn(task.run(work));
         self.streams.insert(stream, queue);
+        self.lone_begins.open(stream);
         Ok(())
     }
 
-    fn stream(&self, stream: i32, kind: Kind) -> Result<Dispatched, Failure> {
+    fn stream(&mut self, stream: i32, kind: Kind) -> Result<Dispatched, Failure> {
+        let admitted = self.lone_begins.admit(stream, &kind);
+        admitted.inspect_err(|_| self.end_streams(Some(stream)))?;
         match self.streams.get(&stream) {
             Some(queue) => Ok(Some((queue.clone(), kind))),
             None => {

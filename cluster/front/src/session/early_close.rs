@@ -1,23 +1,22 @@
 //! libSQL's native client closes streams whose transaction its application still relies on (ADR 415).
 
+use std::time::Duration;
+
+use tidegate_engine::Rights;
 use tidegate_engine::ending::Ending;
 use tidegate_engine::names::same;
 use tidegate_engine::statement_gate::Kind;
+use tidegate_replica::previous_release;
 
+use super::place::Stake;
 use super::{Forwarded, Session, begins_with};
 use crate::error::WireError;
 
+/// A stream closes after this time even if the primary has not heard of its PRAGMA.
+const REPORT_MAX: Duration = Duration::from_secs(5);
+
 /// A statement that begins or ends a transaction starts with one of these.
-const CONTROL: [&str; 8] = [
-    "BEGIN",
-    "SAVEPOINT",
-    "COMMIT",
-    "END",
-    "ROLLBACK",
-    "RELEASE",
-    "--",
-    "/*",
-];
+const CONTROL: [&str; 6] = ["BEGIN", "SAVEPOINT", "COMMIT", "END", "ROLLBACK", "RELEASE"];
 
 /// The transaction that is lost if a stream closes after some statements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,5 +76,15 @@ impl Session {
         self.roll_back().await;
         (self.forwarded, self.ending) = (Forwarded::Lost, Ending::default());
         self.abandoned = Some(Box::new(why));
+    }
+
+    /// Sends [`previous_release::lost_pragma`] if another node is the primary.
+    pub(crate) async fn report_lost_pragma(&mut self) {
+        let is_replica = self.forwarder.as_ref().is_some_and(|way| way.is_needed());
+        if is_replica && self.rights == Rights::Schema && self.is_autocommit() {
+            // A replica answers this PRAGMA without a primary, so a failure is not the client's.
+            let report = self.forward(previous_release::lost_pragma(), Stake::Nothing);
+            tokio::time::timeout(REPORT_MAX, report).await.ok();
+        }
     }
 }

@@ -38,6 +38,10 @@ impl Settings {
             freshness: freshness.parse().ok()?,
         })
     }
+
+    pub(crate) fn has_foreign_keys(self) -> bool {
+        self.foreign_keys
+    }
 }
 
 impl fmt::Display for Settings {

@@ -209,10 +209,11 @@ impl Session {
     }
 }
 
-/// True if a text begins with one of these words, in either case.
+/// True if a text begins with one of these words, in either case. Comments do not count.
 pub(crate) fn begins_with(sql: &str, words: &[&str]) -> bool {
+    let sql = without_comments(sql);
     let is_it = |word: &&str| {
-        let head = sql.trim_start().get(..word.len());
+        let head = sql.get(..word.len());
         head.is_some_and(|head| head.eq_ignore_ascii_case(word))
     };
     words.iter().any(is_it)

@@ -4,6 +4,7 @@ use sqlparser::ast::{BinaryOperator, Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::exact::Exact;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::check_collation;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
@@ -137,7 +138,13 @@ impl Translator<'_> {
                 .map_err(|_| not_as_wide(1)),
             Expr::Collate { expr, collation } => {
                 let inner = self.expression(expr)?;
-                Ok(collated(inner, &collation.to_string().to_lowercase()))
+                let name = collation.to_string().to_lowercase();
+                let name = name.trim_matches(['`', '\'', '"']);
+                // An earlier release may have stored a definition with any name.
+                if !self.site.is_in_definition() && self.query.view.is_none() {
+                    check_collation(name)?;
+                }
+                Ok(collated(inner, name))
             }
             other => self.special(other),
         }
@@ -492,7 +499,6 @@ impl Translator<'_> {
 
 /// `x COLLATE name`
 fn collated(mut inner: Typed, name: &str) -> Typed {
-    let name = name.trim_matches(['`', '\'', '"']);
     inner.ty = inner.computed();
     let keeps_order = inner.lacks_rtrim();
     inner.derivation = Derivation::new(Rank::Collate, name);

@@ -6,7 +6,7 @@ use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, unknown_table};
 use tidegate_sql::names;
 
-use super::naming::{column_list, engine_names};
+use super::naming::{column_list, engine_names, renamed};
 use super::scope::{Field, Naming, Scope, Source, WithTable};
 use super::sql::{Sql, compose};
 use super::{Scoped, Translator, Within};
@@ -41,12 +41,9 @@ impl Translator<'_> {
                 sample: None,
             } => {
                 let (sql, outputs) = self.narrowed(&alias.name.value, |this| {
-                    let (sql, mut outputs) =
+                    let (sql, outputs) =
                         this.outside(|this| this.table_query(subquery, Naming::Subquery))?;
-                    for ((name, _), column) in outputs.iter_mut().zip(&alias.columns) {
-                        name.clone_from(&column.name.value);
-                    }
-                    Ok((sql, outputs))
+                    Ok((sql, renamed(outputs, alias)?))
                 })?;
                 let fields = Vec::from_iter(outputs.into_iter().map(super::select::field));
                 let columns = engine_names(fields.iter().map(|field| &field.name));

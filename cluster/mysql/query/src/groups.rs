@@ -15,7 +15,7 @@ use tidegate_mysql_schema::types::{MysqlError, flags};
 use tidegate_sql::names;
 
 use super::calls::arguments;
-use super::order::{Sorted, output_at};
+use super::order::Sorted;
 use super::scope::{GroupPlan, Groups};
 use super::select::where_clause;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -145,8 +145,8 @@ impl Translator<'_> {
         for term in terms {
             let descending = descending(term);
             let term = descending.unwrap_or(term);
-            let typed = match Self::constant_number(term).and_then(|at| output_at(outputs, at)) {
-                Some(typed) => typed.clone(),
+            let typed = match self.output_named_by(term, outputs, Within::GroupBy)? {
+                Some(typed) => typed,
                 None => self.in_clause(Within::GroupBy, |this| this.expression(term))?,
             };
             if typed.aggregate {

@@ -5,7 +5,8 @@
 
 use std::collections::HashSet;
 
-use sqlparser::ast::{Expr, Select, UnaryOperator};
+use sqlparser::ast::{Expr, Select, TableAlias, UnaryOperator};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::titles::{self, Title};
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
@@ -92,6 +93,24 @@ pub(super) fn operand(mut expr: &Expr) -> &Expr {
         expr = inner;
     }
     expr
+}
+
+/// Gives the columns of a derived table or a WITH table the names that its alias lists, if it lists any.
+pub(super) fn renamed(
+    mut outputs: Vec<Output>,
+    alias: &TableAlias,
+) -> Result<Vec<Output>, MysqlError> {
+    if !alias.columns.is_empty() && alias.columns.len() != outputs.len() {
+        let message = format!(
+            "The SELECT list and the column names of {} differ in number",
+            alias.name
+        );
+        return Err(MysqlError::of(errors::VIEW_WRONG_LIST, message));
+    }
+    for ((name, _), column) in outputs.iter_mut().zip(&alias.columns) {
+        name.clone_from(&column.name.value);
+    }
+    Ok(outputs)
 }
 
 /// Replaces each name that was made of an item's text and is invalid or taken.

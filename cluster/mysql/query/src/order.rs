@@ -1,11 +1,12 @@
 //! ORDER BY and LIMIT.
 
-use sqlparser::ast::{Expr, LimitClause, OrderBy, OrderByExpr, OrderByKind};
+use sqlparser::ast::{Expr, LimitClause, OrderBy, OrderByExpr, OrderByKind, Value};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_mysql_values::moments::may_lack_fraction;
 
 use super::aggregates::is_descending;
+use super::naming::operand;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Bond, Output, Shape, Typed};
 use super::{Scoped, Translator, Within, padding};
@@ -26,15 +27,9 @@ impl Translator<'_> {
         let terms = order_terms(order)?;
         let mut parts = Vec::with_capacity(terms.len());
         for term in terms {
-            let position = Self::constant_number(&term.expr);
-            let typed = match position.and_then(|at| output_at(outputs, at)) {
-                Some(typed) => typed.clone(),
-                None if position.is_some_and(|at| at >= 0) => {
-                    let position = position.unwrap_or_default().to_string();
-                    let unknown = |this: &mut Self| Err(this.unknown_column(&position));
-                    return self.in_clause(Within::OrderBy, unknown);
-                }
-                None if position.is_some() => continue,
+            let typed = match self.output_named_by(&term.expr, outputs, Within::OrderBy)? {
+                Some(typed) => typed,
+                None if Self::constant_number(&term.expr).is_some() => continue,
                 None => {
                     self.scope().aliases_first = is_name(&term.expr);
                     self.in_clause(Within::OrderBy, |this| this.expression(&term.expr))?
@@ -47,6 +42,25 @@ impl Translator<'_> {
             parts.push((typed, is_descending(term)));
         }
         Ok(parts)
+    }
+
+    /// Returns the result column whose position a term of ORDER BY or GROUP BY is. Other terms give `None`.
+    pub(super) fn output_named_by(
+        &mut self,
+        term: &Expr,
+        outputs: &[Output],
+        clause: Within,
+    ) -> Result<Option<Typed>, MysqlError> {
+        let is_truth =
+            matches!(operand(term), Expr::Value(it) if matches!(it.value, Value::Boolean(_)));
+        let position = Self::constant_number(term).filter(|_| !is_truth);
+        let Some(position) = position.and_then(|at| usize::try_from(at).ok()) else {
+            return Ok(None);
+        };
+        match position.checked_sub(1).and_then(|at| outputs.get(at)) {
+            Some((_, typed)) => Ok(Some(typed.clone())),
+            None => self.in_clause(clause, |it| Err(it.unknown_column(&position.to_string()))),
+        }
     }
 
     /// ` ORDER BY …` or nothing, and the conditions that it needs in WHERE.
@@ -245,12 +259,6 @@ pub(super) fn order_terms(order: &OrderBy) -> Result<&[OrderByExpr], MysqlError>
         OrderByKind::Expressions(terms) if order.interpolate.is_none() => Ok(terms),
         _ => Err(MysqlError::unsupported("this ORDER BY")),
     }
-}
-
-/// The column at a position, counted from one.
-pub(super) fn output_at(outputs: &[Output], at: i64) -> Option<&Typed> {
-    let at = usize::try_from(at).ok()?.checked_sub(1)?;
-    outputs.get(at).map(|(_, typed)| typed)
 }
 
 /// As ORDER BY and GROUP BY need it: the engine knows the collation of columns only, and a number alone

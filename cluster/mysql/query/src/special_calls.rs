@@ -1,6 +1,7 @@
 //! Expressions with a grammar of their own: CAST, EXTRACT, TRIM, INTERVAL, words that are calls.
 
 use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, TrimWhereField};
+use sqlparser::parser::ParserError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::bare;
@@ -175,6 +176,10 @@ impl Translator<'_> {
         from: Option<&Expr>,
         length: Option<&Expr>,
     ) -> Result<Typed, MysqlError> {
+        if from.is_none() {
+            let why = "SUBSTRING needs a position".to_owned();
+            return Err(ParserError::ParserError(why).into());
+        }
         let text = self.expression(expr)?.with_bits_as_bytes();
         let mut counts = self.expressions(Vec::from_iter(from.into_iter().chain(length)))?;
         self.counts_alike(&mut counts);

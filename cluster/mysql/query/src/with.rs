@@ -7,7 +7,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Translator;
-use super::naming::{column_list, engine_names};
+use super::naming::{column_list, engine_names, renamed};
 use super::scope::{Naming, WithTable};
 use super::select::field;
 use super::sets::without_parentheses;
@@ -49,7 +49,7 @@ impl Translator<'_> {
         ) = (recursive, without_parentheses(&table.query.body))
         {
             is_set = *set_quantifier != SetQuantifier::All;
-            let mut outputs = named(table, self.first_rows_of_recursion(left)?);
+            let mut outputs = renamed(self.first_rows_of_recursion(left)?, &table.alias)?;
             for (_, first) in &mut outputs {
                 *first = self.as_type_of(first, &first.ty)?;
                 first.magnitude = None;
@@ -57,7 +57,7 @@ impl Translator<'_> {
             self.see_with_table(table, outputs, name.clone(), true);
         }
         let (sql, outputs) = self.table_query(&table.query, Naming::Subquery)?;
-        let outputs = named(table, outputs);
+        let outputs = renamed(outputs, &table.alias)?;
         let list = engine_names(outputs.iter().map(|(name, _)| name));
         let values = outputs.iter().map(|(_, value)| value.clone());
         // The engine's UNION has merged only texts that differ in the case of ASCII letters.
@@ -130,11 +130,4 @@ impl Translator<'_> {
             is_open,
         });
     }
-}
-
-fn named(table: &Cte, mut outputs: Vec<Output>) -> Vec<Output> {
-    for ((name, _), column) in outputs.iter_mut().zip(&table.alias.columns) {
-        name.clone_from(&column.name.value);
-    }
-    outputs
 }

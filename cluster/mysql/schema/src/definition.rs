@@ -28,7 +28,7 @@ use super::mark::called;
 pub use super::spelling::{bare, constant_of, word_of};
 use super::spelling::{last_name, names};
 use super::types::MysqlError;
-pub use collation::{Charset, counts_case, pads};
+pub use collation::{Charset, check_collation, counts_case, pads};
 pub use column::{
     ColumnDefinition, DefaultValue, Generated, Unconverted, default_value, hex_bytes, hex_literal,
 };

@@ -10,7 +10,7 @@ use super::columns::Column;
 use super::comparisons::{between, call, case, class_of, conversion, untype};
 use super::forms::{bare, is_volatile, pair};
 use super::in_tables;
-use super::parsed::expr_of;
+use super::parsed::{expr_of, select_of};
 use super::scope::{self, InScope, Scope, Source};
 use super::upsert_subqueries::excluded;
 use crate::builtins::{AS_NUMBER, AS_TEXT};
@@ -38,8 +38,10 @@ pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
             ..
         } if may_compare(upsert) => {
             let mut pass = Pass::new(facts, Place::Statement);
+            // A WITH table does not hide the target.
+            let target = pass.target(&tbl_name.name, tbl_name.alias.as_ref());
             pass.scope.add_with_tables(with.as_ref());
-            pass.upsert(&tbl_name.name, tbl_name.alias.as_ref(), upsert)?;
+            pass.upsert(target, upsert)?;
             Ok(pass.changed)
         }
         Stmt::CreateTrigger {
@@ -55,7 +57,8 @@ pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
                 } = command
                     && may_compare(upsert)
                 {
-                    pass.upsert(tbl_name, None, upsert)?;
+                    let target = pass.target(tbl_name, None);
+                    pass.upsert(target, upsert)?;
                 }
             }
             Ok(pass.changed)
@@ -111,13 +114,7 @@ impl<'f> Pass<'f> {
         }
     }
 
-    fn upsert(
-        &mut self,
-        table: &Name,
-        alias: Option<&Name>,
-        upsert: &mut Option<Box<Upsert>>,
-    ) -> Result<()> {
-        let target = self.target(table, alias);
+    fn upsert(&mut self, target: Source, upsert: &mut Option<Box<Upsert>>) -> Result<()> {
         let forgotten = |column: &Column| Column {
             is_forgotten: true,
             ..column.clone()
@@ -240,7 +237,7 @@ impl<'f> Pass<'f> {
             let mut is_converted = false;
             if is_mistaken(l, r) {
                 let typed = member.clone();
-                for result in results(query, at)? {
+                for result in results(query, at, columns.len())? {
                     let mut copy = typed.clone();
                     if self.convert([(&mut copy, l), (result, r)])? {
                         (*member, is_converted) = (copy, true);
@@ -384,7 +381,8 @@ impl<'f> InScope<'f> for Pass<'f> {
 }
 
 fn is_mistaken(left: Side, right: Side) -> bool {
-    conversion(left.affinity, right.affinity) != conversion(left.seen, right.seen)
+    let are_texts = left.affinity == Affinity::Text && right.affinity == Affinity::Text;
+    !are_texts && conversion(left.affinity, right.affinity) != conversion(left.seen, right.seen)
 }
 
 /// Returns true for a value that the affinity cannot change.
@@ -428,18 +426,33 @@ fn say(value: &mut Expr, collation: Option<Collation>) -> bool {
     true
 }
 
-/// Returns the expressions of one result column, if they can be converted without a change of the rows.
-fn results(query: &mut Select, at: usize) -> Result<Vec<&mut Expr>> {
-    let refusal = || EXCLUDED_TYPE.refuse("a subquery");
-    let mut compounds = query.body.compounds.iter();
+/// Returns the expressions of one result column. A query whose rows would change with them becomes a subquery first.
+fn results(query: &mut Select, at: usize, width: usize) -> Result<Vec<&mut Expr>> {
     let subtracts = |it: &CompoundSelect| {
         matches!(
             it.operator,
             CompoundOperator::Except | CompoundOperator::Intersect
         )
     };
-    if compounds.any(subtracts) || query.limit.is_some() {
-        return Err(refusal());
+    let is_plain = |core: &OneSelect| match core {
+        OneSelect::Values(_) => true,
+        OneSelect::Select {
+            columns, group_by, ..
+        } => {
+            group_by.is_none()
+                && columns
+                    .iter()
+                    .all(|it| matches!(it, ResultColumn::Expr(..)))
+        }
+    };
+    if query.body.compounds.iter().any(subtracts)
+        || query.limit.is_some()
+        || !walk::cores_of(&query.body).all(is_plain)
+    {
+        let names = Vec::from_iter((0..width).map(|at| format!("\"~{at}\""))).join(", ");
+        *query = select_of(&format!(
+            "WITH \"~compared\"({names}) AS ({query}) SELECT {names} FROM \"~compared\""
+        ))?;
     }
     let mut found = Vec::new();
     for core in walk::cores(&mut query.body) {
@@ -448,19 +461,11 @@ fn results(query: &mut Select, at: usize) -> Result<Vec<&mut Expr>> {
                 let values = rows.iter_mut().filter_map(|row| row.get_mut(at));
                 found.extend(values.map(AsMut::as_mut));
             }
-            OneSelect::Select {
-                columns,
-                group_by: None,
-                ..
-            } if columns
-                .iter()
-                .all(|it| matches!(it, ResultColumn::Expr(..))) =>
-            {
+            OneSelect::Select { columns, .. } => {
                 if let Some(ResultColumn::Expr(value, _)) = columns.get_mut(at) {
                     found.push(value.as_mut());
                 }
             }
-            OneSelect::Select { .. } => return Err(refusal()),
         }
     }
     Ok(found)

@@ -41,6 +41,9 @@ pub(crate) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
         Stmt::Delete { tbl_name, .. } => (Some(tbl_name), Vec::new()),
         _ => (None, Vec::new()),
     };
+    // The rows of an INSERT cannot name its table.
+    pass.first_frame = usize::from(matches!(&*statement,
+        Stmt::Insert { body: InsertBody::Select(_, None), returning, .. } if returning.is_empty()));
     if let Some(target) = target {
         let source = pass.scope.target(&target.name, target.alias.as_ref());
         pass.scope.push(vec![source]);
@@ -61,11 +64,38 @@ pub(crate) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<boo
     Ok(pass.changed)
 }
 
+/// Refuses a view or a trigger in which the hidden row id would take the place of an outer one.
+pub(super) fn check_stored(statement: &Stmt, facts: &SchemaFacts) -> Result<()> {
+    let Some(mut pass) = Pass::new(facts) else {
+        return Ok(());
+    };
+    pass.is_stored = true;
+    match statement.clone() {
+        Stmt::CreateView { mut select, .. } => walk::select(&mut select, &mut pass),
+        Stmt::CreateTrigger {
+            mut when_clause,
+            mut commands,
+            ..
+        } => {
+            walk::optional(&mut when_clause, &mut pass)?;
+            commands.iter_mut().try_for_each(|command| {
+                pass.scope.push_command(command);
+                walk::command(command, &mut pass)?;
+                pass.scope.pop();
+                Ok(())
+            })
+        }
+        _ => Ok(()),
+    }
+}
+
 struct Pass<'f> {
     scope: Scope<'f>,
     /// The folded aliases of result columns.
     aliases: Vec<String>,
     is_stored: bool,
+    /// The outermost frame of the scope whose row id a subquery can name.
+    first_frame: usize,
     /// The next SELECT stands behind EXISTS or IN.
     next_is_set: bool,
     /// The enclosing SELECTs.
@@ -92,6 +122,7 @@ impl<'f> Pass<'f> {
             scope: Scope::new(facts),
             aliases: Vec::new(),
             is_stored: false,
+            first_frame: 0,
             next_is_set: false,
             selects: Vec::new(),
             changed: false,
@@ -104,16 +135,16 @@ impl<'f> Pass<'f> {
     }
 
     fn has_outer_row_id(&self) -> bool {
-        let frames = 0..self.scope.depth().saturating_sub(1);
+        let frames = self.first_frame..self.scope.depth().saturating_sub(1);
         let mut sources = frames.flat_map(|frame| self.scope.sources_in(frame));
         sources.any(|source| source.table.is_some() && self.table(source).is_none())
     }
 
     fn check(&self, qualifier: Option<&Name>, name: &Name) -> Result<()> {
         let column = name.as_str();
+        let is_shown = self.is_stored || column.starts_with('_');
         if !names::is_rowid_alias(column)
-            || self.is_stored
-            || column.starts_with('_') && (qualifier.is_some() || !self.has_outer_row_id())
+            || is_shown && (qualifier.is_some() || !self.has_outer_row_id())
             || self.aliases.contains(&key(column))
         {
             return Ok(());

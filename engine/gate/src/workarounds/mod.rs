@@ -172,6 +172,7 @@ pub(super) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<()>
 /// The same for what is to be stored in the schema. A view gets only other names, but must be one that
 /// can be rewritten when it is read.
 pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
+    KeyOrder.apply(|| key_order::check_stored(statement, facts).map(|()| false))?;
     match statement {
         Stmt::CreateView {
             select, columns, ..

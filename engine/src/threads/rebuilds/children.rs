@@ -189,6 +189,28 @@ pub(super) fn reached_child<'f>(
     Ok(None)
 }
 
+/// Refuses to drop a parent of another table's rows under RESTRICT. The engine would first let an action delete those rows.
+pub(crate) fn check_restricted(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    parent: &str,
+) -> Result<()> {
+    if !connection.has_foreign_keys() || !has_actions(facts, parent) {
+        return Ok(());
+    }
+    for reference in facts.references() {
+        if reference.key.on_delete == RefAct::Restrict
+            && names::same(&reference.key.parent, parent)
+            && !names::same(&reference.child.name, parent)
+            && let Some(rows) = reference.rows_with_parent()
+            && has_rows(connection, &rows)?
+        {
+            return Err(crate::threads::keys::violation());
+        }
+    }
+    Ok(())
+}
+
 /// Returns the condition that a row has a parent by this key.
 fn refers(key: &ForeignKey) -> String {
     Vec::from_iter(key.columns.iter().map(|it| quote(it) + " IS NOT NULL")).join(" AND ")

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ffi};
-use tidegate_engine::session::SessionState;
-use tidegate_engine::statement_gate::{LEGACY_ALTER_TABLE, SessionValues};
 use tidegate_engine::StatementOptions;
+use tidegate_engine::session::SessionState;
+use tidegate_engine::statement_gate::SessionValues;
 use tidegate_engine::store::Synchronous;
 use tidegate_engine::testing::{Copies, patient_options};
 use tidegate_engine::{Engine, Error, Params, ResultSet, Session, Value};

@@ -8,7 +8,7 @@ use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
 
 use super::rng::Rng;
 use super::{Twins, VIOLATION};
-use crate::support::{ok, run};
+use crate::support::{Node, code, integer, ok, run};
 
 const TABLES: [&str; 5] = ["t0", "t1", "t2", "t3", "audit"];
 const ACTIONS: [&str; 4] = ["CASCADE", "CASCADE", "SET NULL", "SET DEFAULT"];
@@ -210,4 +210,23 @@ async fn a_drop_is_refused_exactly_if_it_changes_a_surviving_table_unasked() {
         !expects_rare_cases() || (count / 8..count * 7 / 8).contains(&refused),
         "{refused} of {count} were refused"
     );
+}
+
+#[tokio::test]
+async fn a_cascade_that_was_asked_for_spares_the_rows_under_restrict() {
+    let node = Node::start();
+    let mut session = node.session();
+    for sql in [
+        "PRAGMA foreign_keys = ON",
+        "CREATE TABLE p(id INTEGER PRIMARY KEY)",
+        "CREATE TABLE c(b REFERENCES p ON DELETE CASCADE, a REFERENCES p ON DELETE RESTRICT)",
+        "INSERT INTO p VALUES (1)",
+        "INSERT INTO c VALUES (1, 1)",
+    ] {
+        ok(&mut session, sql).await;
+    }
+    assert_eq!(code(&run(&mut session, "DROP TABLE p").await), VIOLATION);
+    ok(&mut session, "UPDATE c SET a = NULL").await;
+    ok(&mut session, "DROP TABLE p").await;
+    assert_eq!(integer(&mut session, "SELECT count(*) FROM c").await, 0);
 }

@@ -49,8 +49,10 @@ const FORMS: [&str; 11] = [
     "max($, #)",
     "nullif($, #)",
 ];
-const WITH_SUBQUERIES: [&str; 4] = [
+const WITH_SUBQUERIES: [&str; 6] = [
     "(SELECT $ = #)",
+    "$ IN (SELECT # LIMIT 1)",
+    "$ IN (SELECT # EXCEPT SELECT 7)",
     "(SELECT $) = #",
     "$ IN (SELECT #)",
     "(SELECT v = # FROM (SELECT $ AS v))",
@@ -97,10 +99,12 @@ fn a_parameter_is_converted_and_any_has_no_affinity() {
         let found = twins.ask(&sql, Params::positional([Value::from("1")]));
         assert_eq!(found.unwrap().rows, [[Value::from("01")]], "{sql}");
     }
+    let sql = "WITH u AS (SELECT 1 AS z) INSERT INTO u VALUES (1, 1) ON CONFLICT DO UPDATE SET v = excluded.k = '1' RETURNING v";
+    let found = twins.ask(sql, Params::default());
+    assert_eq!(found.unwrap().rows, [[Value::Integer(1)]]);
     twins.fail_with(
         "excluded_type",
-        "INSERT INTO u VALUES (1, 1) ON CONFLICT DO UPDATE SET v = excluded.k IN (SELECT v FROM t LIMIT 1)
-         INSERT INTO u VALUES (1, 1) ON CONFLICT DO UPDATE SET v = hex(random()) BETWEEN excluded.k AND 2",
+        "INSERT INTO u VALUES (1, 1) ON CONFLICT DO UPDATE SET v = hex(random()) BETWEEN excluded.k AND 2",
     );
 }
 

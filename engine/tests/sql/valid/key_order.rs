@@ -213,5 +213,15 @@ fn the_hidden_row_id_does_not_take_the_place_of_an_outer_one() {
         "SELECT (SELECT _rowid_ FROM slot) FROM log
          DELETE FROM log WHERE _rowid_ IN (SELECT _rowid_ FROM slot)",
     );
+    twins.fail_with(
+        "no such column: rowid",
+        "CREATE VIEW v AS SELECT (SELECT rowid FROM slot) FROM log
+         CREATE TRIGGER g AFTER INSERT ON signal BEGIN DELETE FROM log WHERE EXISTS (SELECT 1 FROM slot WHERE rowid = 1); END",
+    );
     twins.same("SELECT (SELECT log._rowid_ FROM slot) FROM log");
+    let copied = twins.ask(
+        "INSERT INTO log SELECT _rowid_ FROM slot",
+        Default::default(),
+    );
+    assert_eq!(copied.unwrap().changes, 4);
 }

@@ -181,6 +181,22 @@ fn stored_strings_keep_their_meaning_through_alter_table() {
 }
 
 #[test]
+fn stored_strings_keep_their_meaning_through_a_rebuild() {
+    let mut twins = with_stored_strings();
+    for (begin, end) in [("SELECT 1", "SELECT 1"), ("BEGIN", "COMMIT")] {
+        twins.run(begin);
+        twins.run("CREATE TABLE copy AS SELECT * FROM t; DROP TABLE t");
+        twins.fail_with(
+            "would become a column",
+            "CREATE TABLE t AS SELECT *, 1 AS due FROM copy",
+        );
+        twins.run("CREATE TABLE t AS SELECT * FROM copy; DROP TABLE copy");
+        twins.run(end);
+        twins.same("SELECT * FROM plain, written_out");
+    }
+}
+
+#[test]
 fn no_schema_statement_turns_a_stored_name_into_a_string() {
     let mut twins = Twins::with(
         r#"CREATE TABLE t (a, b, c, d); INSERT INTO t VALUES (1, 2, 3, 4); CREATE TABLE log (x);

@@ -57,3 +57,22 @@ fn views_and_triggers_read_the_catalogue_as_it_was_declared() {
          SELECT * FROM log",
     );
 }
+
+#[test]
+fn a_trigger_never_reads_the_definition_of_a_view_that_was_replaced() {
+    let mut twins = Twins::with(
+        "CREATE TABLE t (a, b); INSERT INTO t VALUES (1, 1); CREATE TABLE s (n); CREATE TABLE log (x);
+         CREATE VIEW copied AS SELECT (a, b) BETWEEN (0, 0) AND (5, 5) AS b FROM t;
+         CREATE VIEW named AS SELECT b FROM t;
+         CREATE TRIGGER g AFTER INSERT ON s BEGIN INSERT INTO log SELECT b FROM copied UNION ALL SELECT b FROM named; END",
+    );
+    twins.fail_with("Drop the trigger first", "DROP VIEW copied");
+    twins.same(
+        "DROP VIEW named
+         CREATE VIEW named AS SELECT 99 AS b
+         INSERT INTO s VALUES (1)
+         SELECT * FROM log
+         DROP TRIGGER g
+         DROP VIEW copied",
+    );
+}

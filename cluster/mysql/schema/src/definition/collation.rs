@@ -38,18 +38,17 @@ impl Charset {
 
     /// Refuses a collation whose name does not tell whether case counts.
     pub fn check(&self) -> Result<(), MysqlError> {
-        match self.collation.as_deref() {
-            Some(name)
-                if !counts_case(name) && !name.ends_with("_ci") && !name.ends_with("_w2") =>
-            {
-                Err(MysqlError::of(
-                    errors::UNKNOWN_COLLATION,
-                    format!("Unknown collation: '{name}'"),
-                ))
-            }
-            _ => Ok(()),
-        }
+        self.collation.as_deref().map_or(Ok(()), check_collation)
     }
+}
+
+/// Refuses a collation, named in lower case, whose name does not tell whether case counts.
+pub fn check_collation(name: &str) -> Result<(), MysqlError> {
+    if counts_case(name) || name.ends_with("_ci") || name.ends_with("_w2") {
+        return Ok(());
+    }
+    let message = format!("Unknown collation: '{name}'");
+    Err(MysqlError::of(errors::UNKNOWN_COLLATION, message))
 }
 
 /// Returns a character set or a collation as the catalogue lists it: in lower case, and with `utf8mb3` for `utf8`.
