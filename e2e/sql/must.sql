@@ -1887,7 +1887,7 @@ CREATE TABLE val_one(n);
 INSERT INTO val_one VALUES (1), (2);
 
 -- ## parameters whose names begin with a digit
-INSERT INTO val_keyed VALUES (coalesce(:1, 1), coalesce(:2a, #b, :1, 'none'));
+EXPLAIN QUERY PLAN INSERT INTO val_keyed VALUES (coalesce(:1, 1), coalesce(:2a, #b, :1, 'none'));
 
 -- ## data_version and foreign_keys as tables
 PRAGMA data_version;

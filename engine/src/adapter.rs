@@ -409,7 +409,7 @@ impl Connection {
         columns: Option<&mut Vec<Column>>,
         mut each: impl FnMut(&Row<'_>) -> Result<()>,
     ) -> Result<i64> {
-        let own_text = tracing.map(|_| format!("{sql} /*traced*/"));
+        let own_text = tracing.map(|_| format!("/*traced*/ {sql}"));
         let sql = own_text.as_deref().unwrap_or(sql);
         let mut statement = match tracing {
             Some(tracing) => self.take_traced(sql, tracing)?,

@@ -64,6 +64,12 @@ impl SchemaFacts {
         if let Some(refusal) = trigger_key_order::refusal(&error) {
             return refusal;
         }
+        if let Error::Sql { code, message } | Error::TransactionGone { code, message } = &mut error
+            && *code == "SQLITE_CONSTRAINT_UNIQUE"
+            && let Some(own) = self.code_of_key(message)
+        {
+            *code = own;
+        }
         let worded = Violation::of(self, &error)
             .map(|it| format!("{} constraint failed: {}", it.constraint, it.place()));
         if let (Error::Sql { message, .. }, Some(worded)) = (&mut error, worded) {
@@ -74,12 +80,6 @@ impl SchemaFacts {
             && let Some((own, words)) = misnamed(code, message)
         {
             (*code, *message) = (own, words.to_owned());
-        }
-        if let Error::Sql { code, message } | Error::TransactionGone { code, message } = &mut error
-            && *code == "SQLITE_CONSTRAINT_UNIQUE"
-            && let Some(own) = self.code_of_key(message)
-        {
-            *code = own;
         }
         error
     }

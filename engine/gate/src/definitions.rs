@@ -50,7 +50,12 @@ impl Definition {
                 let expressions = columns.iter().filter(|it| !is_column(it));
                 let expressions = expressions.map(|it| &it.expr);
                 let computed = expressions.clone().chain(where_clause);
+                let terms = Vec::from_iter(expressions.clone().map(|it| &**it));
                 let facts = Arc::new(IndexFacts {
+                    has_nested_terms: super::workarounds::nested_terms::are_nested(
+                        &terms,
+                        where_clause.as_deref(),
+                    ),
                     guards: Guards::of(statement),
                     computed_from: computed.flat_map(|expr| inputs(expr)).collect(),
                     table: tbl_name.as_str().to_owned(),

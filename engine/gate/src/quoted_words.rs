@@ -159,7 +159,7 @@ fn word(expr: &Expr) -> Option<&str> {
     }
 }
 
-fn has_word(tree: &impl Tree) -> bool {
+pub(super) fn has_word(tree: &impl Tree) -> bool {
     walk::any(tree, Reach::Subqueries, |expr| word(expr).is_some())
 }
 

@@ -219,6 +219,7 @@ impl SchemaFacts {
     /// goes on until no more are found.
     pub(super) fn settle_views(&mut self) {
         self.hand_on_sizes();
+        self.note_quoted_strings();
         self.hand_on_signs();
         self.settle_search_views();
         self.writes_out |= self.views.values().any(|view| view.signs.any());
@@ -263,6 +264,16 @@ impl SchemaFacts {
                 let size = ViewSize::of(&self.views[&name].definition.select, Some(self));
                 open.remove(&name);
                 self.views.entry(name).and_modify(|view| view.size = size);
+            }
+        }
+    }
+
+    fn note_quoted_strings(&mut self) {
+        for name in Vec::from_iter(self.views.keys().cloned()) {
+            let view = &self.views[&name];
+            if self.check_weight(&view.weight).is_ok() {
+                let strings = workarounds::views::quoted_strings(&view.definition.select, self);
+                (self.views.entry(name)).and_modify(|view| view.signs.aliases.extend(strings));
             }
         }
     }

@@ -215,6 +215,8 @@ pub(super) struct IndexFacts {
     pub table: String,
     /// The expressions whose values it holds.
     pub expressions: Vec<super::object_traits::IndexedTerm>,
+    /// One of those is a part of another, or of its condition.
+    pub has_nested_terms: bool,
     /// The folded names in those and in its condition.
     pub computed_from: Vec<String>,
     /// Of a unique one: the folded names in its columns and its condition.

@@ -48,8 +48,8 @@ pub(super) struct ViewSize {
 /// What in a view can matter to a statement that reads it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ViewSigns {
-    /// Aliases that it names outside its results. Where a column of the reading statement has such a
-    /// name, the view is written out.
+    /// Aliases that it names outside its results, and its strings in double quotes. Where a column of the reading
+    /// statement has such a name, the view is written out.
     pub aliases: BTreeSet<String>,
     /// A column of it may be made by a subquery or a CAST to NUMERIC, whose types the engine mistakes.
     pub has_odd_type: bool,

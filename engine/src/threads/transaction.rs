@@ -757,8 +757,16 @@ impl<'a> Transaction<'a> {
             };
         }
         // The MySQL listener stops its own transaction.
-        let is_limit = matches!(error, Error::TooLarge(_) | Error::Refused { .. });
-        let is_unexpected = !cancel.is_translated && (is_limit || error.code() == "SQLITE_ERROR");
+        let is_unexpected = !cancel.is_translated
+            && matches!(
+                error,
+                Error::TooLarge(_)
+                    | Error::Refused { .. }
+                    | Error::Sql {
+                        code: "SQLITE_ERROR",
+                        ..
+                    }
+            );
         let is_about_statement =
             is_unexpected || matches!(error, Error::Sql { .. } | Error::Corrupt(_));
         if self.is_open() || self.connection.is_broken() || !is_about_statement {

@@ -266,7 +266,7 @@ async fn a_question_that_cannot_be_planned_is_an_error_however_often_it_is_asked
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t(id)").await;
     let question = "WITH c AS (SELECT 1 a, 2 b UNION ALL SELECT 3, 4)
-        SELECT c.a FROM c JOIN (SELECT t.id FROM c d JOIN t WHERE c.b <> t.id)";
+        SELECT c.a FROM c JOIN (SELECT t.id FROM c d JOIN t JOIN json_each('[]') j WHERE c.b <> t.id)";
     for _ in 0..8 {
         let error = run(&mut session, question).await.unwrap_err();
         assert!(matches!(error, Error::Panicked(_)), "{error}");

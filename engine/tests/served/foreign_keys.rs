@@ -191,6 +191,7 @@ async fn a_table_that_refers_to_itself_is_dropped_unless_another_needs_it() {
          INSERT INTO f VALUES (2)
          !DROP TABLE d
          UPDATE e SET d = NULL
+         DELETE FROM f
          DROP TABLE d
          CREATE TABLE d(id INTEGER PRIMARY KEY)
          !INSERT INTO e VALUES (2)",

@@ -115,6 +115,10 @@ async fn a_rejected_vector_leaves_nothing_of_its_statement() {
         ok(&mut session, "INSERT INTO t VALUES (9, NULL)").await;
         let error = run(&mut session, sql).await.unwrap_err().to_string();
         let is_open = !error.contains("whole transaction");
+        if !is_open {
+            // Only an error that ends the transaction in SQLite too leaves none to roll back.
+            run(&mut session, "ROLLBACK").await.ok();
+        }
         let expected: &[i64] = if is_open { &[1, 2, 9] } else { &[1, 2] };
         for table in ["t NOT INDEXED", "t INDEXED BY by_n"] {
             let all = format!("SELECT n FROM {table} WHERE n > 0");

@@ -323,6 +323,12 @@ CREATE INDEX folded ON t (lower(code));
 INSERT INTO t VALUES (1, 'IT'), (2, 'DE'), (3, 'FR');
 SELECT id, lower(code) FROM t WHERE lower(code) > '' GROUP BY id, code;
 
+-- ## NestedTerms
+CREATE TABLE t (code TEXT);
+CREATE INDEX folded ON t (lower(code)) WHERE lower(code) IS NOT NULL;
+INSERT INTO t VALUES ('IT'), (NULL);
+SELECT code FROM t WHERE lower(code) IS NOT NULL;
+
 -- ## GroupedOrder
 CREATE TABLE person (id INTEGER PRIMARY KEY, name);
 INSERT INTO person VALUES (1, 'a'), (2, 'b'), (3, 'c');

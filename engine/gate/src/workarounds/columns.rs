@@ -116,6 +116,9 @@ impl Scope<'_> {
                         Expr::Subquery(_) => true,
                         Expr::FunctionCall { .. } => false,
                         _ if are_picked => true,
+                        Expr::Unary(UnaryOperator::Positive, inner) => {
+                            super::upsert_subqueries::excluded(inner).is_some()
+                        }
                         other => self.column(other).is_some_and(|c| c.column.is_forgotten),
                     };
                     let is_numeric_cast = is_numeric_cast(bare(expr))

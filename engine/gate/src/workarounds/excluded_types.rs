@@ -38,7 +38,6 @@ pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
             ..
         } if may_compare(upsert) => {
             let mut pass = Pass::new(facts, Place::Statement);
-            // A WITH table does not hide the target.
             let target = pass.target(&tbl_name.name, tbl_name.alias.as_ref());
             pass.scope.add_with_tables(with.as_ref());
             pass.upsert(target, upsert)?;
@@ -234,6 +233,9 @@ impl<'f> Pass<'f> {
                 collation: Some(column.kind.collation),
                 is_forgotten,
             };
+            // A COLLATE in the result overrides the collation of a column on the left.
+            let is_explicit = matches!(&query.body.select, OneSelect::Select { columns, .. }
+                if matches!(columns.get(at), Some(ResultColumn::Expr(it, _)) if is_collated(it)));
             let mut is_converted = false;
             if is_mistaken(l, r) {
                 let typed = member.clone();
@@ -244,7 +246,8 @@ impl<'f> Pass<'f> {
                     }
                 }
             }
-            changed |= is_converted | collate(member, &[l, r], is_converted);
+            changed |=
+                is_converted | collate(member, &[l, r][usize::from(is_explicit)..], is_converted);
         }
         Ok(changed)
     }
@@ -411,7 +414,8 @@ fn collate(left: &mut Expr, sides: &[Side], is_converted: bool) -> bool {
     let wanted = sides.iter().find_map(|it| it.collation).unwrap_or_default();
     let mut known = sides.iter().filter(|it| !it.is_forgotten);
     let found = known.find_map(|it| it.collation).unwrap_or_default();
-    (wanted != found || is_converted && wanted != Collation::Binary) && say(left, Some(wanted))
+    let is_hidden = is_converted || sides.iter().any(|it| it.is_forgotten);
+    (wanted != found || is_hidden && wanted != Collation::Binary) && say(left, Some(wanted))
 }
 
 fn say(value: &mut Expr, collation: Option<Collation>) -> bool {

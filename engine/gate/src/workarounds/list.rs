@@ -155,6 +155,8 @@ workarounds! {
     Latest,
     /// An indexed expression is read from a later row after grouping. It gets a form that no index has.
     MovedIndexes,
+    /// An index with one expression inside another is taken to cover a query. The query reads the columns again.
+    NestedTerms,
     /// Groups are sorted by a subquery of another row. Groups are made, then sorted.
     GroupedOrder,
     /// A WITH table is not found in LIMIT, or in the argument of a table function. The subquery gets the WITH clause.

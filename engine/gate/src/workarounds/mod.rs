@@ -57,6 +57,7 @@ pub(super) mod many_aggregates;
 mod mirrored_equality;
 pub(super) mod moved_indexes;
 mod nested_names;
+pub(super) mod nested_terms;
 mod no_hash_join;
 mod own_writes;
 mod pairs;
@@ -547,6 +548,7 @@ impl<'f> InScope<'f> for Pass<'f> {
         self.changed |= Latest.apply(|| latest::fix(core, order_by, scope, place))?;
         // A trigger is mended when it is compiled, for the indexes that exist then.
         if place == Place::Statement {
+            self.changed |= NestedTerms.apply(|| nested_terms::fix(core, order_by, scope))?;
             self.changed |= MovedIndexes.apply(|| moved_indexes::fix(core, order_by, scope))?;
         }
         self.changed |= GroupedOrder.apply(|| grouped_order::fix(core, order_by, scope))?;

@@ -299,11 +299,13 @@ impl<'f> Scope<'f> {
         sources
     }
 
-    /// A table that a statement writes to.
+    /// A table that a statement writes to. A WITH table does not hide it.
     pub fn target(&mut self, name: &Name, alias: Option<&Name>) -> Source {
         let table = QualifiedName::single(name.clone());
         let alias = alias.map(|alias| As::As(alias.clone()));
+        let with_tables = std::mem::take(&mut self.with_tables);
         let source = self.table(&table, alias.as_ref());
+        self.with_tables = with_tables;
         Source {
             columns: without_json_values(source.columns),
             ..source

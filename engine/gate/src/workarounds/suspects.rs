@@ -146,7 +146,10 @@ impl Suspects {
     pub fn table(&mut self, name: &str, facts: &SchemaFacts) {
         self.seen |= facts.is_suspect_view(name);
         self.reads_derived = self.reads_derived || facts.is_view(name);
-        self.has_expression_index |= facts.has_expression_index(name);
+        if facts.has_expression_index(name) {
+            self.has_expression_index = true;
+            self.seen |= facts.indexes_of(name).any(|it| it.has_nested_terms);
+        }
     }
 }
 

@@ -9,14 +9,18 @@ use turso_parser::ast::*;
 
 use super::forms::is_numeric_cast;
 use super::hidden_aliases::named_elsewhere;
+use super::list::GateWorkaround::JsonValues;
 use super::rare_forms::is_rare_form;
+use super::read_twice::Reader;
 use super::scope::Scope;
 use super::subqueries_beside_in::gives_any_subquery;
-use super::{select_of, stored_listings};
+use super::{json_values, select_of, stored_listings, validity};
 use crate::error::Result;
 use crate::names;
+use crate::quoted_words::has_word as has_quoted_word;
 use crate::refusals;
 use crate::rewrite;
+use crate::schema_facts::SchemaFacts;
 use crate::view_facts::ViewSigns;
 use crate::walk::{self, Node, Reach};
 
@@ -116,7 +120,17 @@ fn select_behind(
     if !has_to_be && !is_wanted || name.namespace.is_none() && scope.is_with_table(text) {
         return Ok(None);
     }
-    definition(text, scope, has_to_be)
+    let mut found = definition(text, scope, has_to_be)?;
+    if let Some(select) = &mut found {
+        JsonValues.apply(|| json_values::fix(Reader::Select(select), scope.facts))?;
+    }
+    Ok(found)
+}
+
+/// Returns the strings in double quotes of a view. Like its aliases, they must not meet a column of its reader.
+pub(crate) fn quoted_strings(select: &Select, facts: &SchemaFacts) -> Vec<String> {
+    let found = has_quoted_word(select).then(|| validity::fix_strings(&mut select.clone(), facts));
+    found.and_then(Result::ok).unwrap_or_default()
 }
 
 /// The SELECT that can stand for a view here.
@@ -138,6 +152,9 @@ pub(crate) fn definition(text: &str, scope: &Scope<'_>, has_to_be: bool) -> Resu
     // A column that is named by its text keeps that name when its expression is rewritten.
     let mut select = select.clone();
     rewrite::name_columns_of(&mut select)?;
+    if has_quoted_word(&select) {
+        validity::fix_strings(&mut select, scope.facts)?;
+    }
     stored_listings::fix_select(&mut select)?;
     if columns.is_empty() {
         return Ok(Some(select));

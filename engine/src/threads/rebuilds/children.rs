@@ -133,8 +133,10 @@ pub(super) fn changed_since(
     let mut changed = BTreeSet::new();
     connection.query(sql, &[head.to_sql().into(), COMMIT_RECORD.into()], |row| {
         let name = row.text(0)?;
-        // A write to an FTS5 table waits in its queue.
-        changed.insert(fold(name.strip_prefix(QUEUE_PREFIX).unwrap_or(name)));
+        // A write to an FTS5 table reaches its queue and its shadow tables.
+        let name = name.strip_prefix(QUEUE_PREFIX).unwrap_or(name);
+        let owner = facts.shadow_table(name).map(|(owner, _)| &*owner.name);
+        changed.insert(fold(owner.unwrap_or(name)));
         Ok(())
     })?;
     changed.retain(|it| {

@@ -95,25 +95,33 @@ impl Case {
         all
     }
 
-    /// Runs the case in SQLite. Returns its statements, and true if they must be refused.
-    fn in_sqlite(&self, twins: &Twins) -> (Vec<String>, bool) {
+    /// Runs the case in SQLite. Returns its statements, and true if they must be refused. SQLite cannot run an action on a
+    /// table whose other parent is gone, and then there is nothing to compare with.
+    fn in_sqlite(&self, twins: &Twins) -> Option<(Vec<String>, bool)> {
         let (mut steps, mut is_refused) = (Vec::new(), false);
         let mut tell = |sql: String| {
-            twins.ask_sqlite(&sql).expect(&sql);
+            if let Err(error) = twins.ask_sqlite(&sql) {
+                assert!(
+                    error.to_string().contains("no such table"),
+                    "{sql}: {error}"
+                );
+                return None;
+            }
             steps.push(sql);
+            Some(())
         };
         for (at, &(table, is_replaced)) in self.drops.iter().enumerate() {
             let before = rows_in_sqlite(twins);
-            tell(format!("DROP TABLE {table}"));
+            tell(format!("DROP TABLE {table}"))?;
             let survives = |other: &str| self.drops[at..].iter().all(|it| it.0 != other);
             let harms = (rows_in_sqlite(twins).iter())
                 .any(|(other, rows)| survives(other) && before[other] != *rows);
             is_refused |= harms && (is_replaced || !self.has_asked);
             if is_replaced {
-                tell(format!("CREATE TABLE {table}(id INTEGER PRIMARY KEY)"));
+                tell(format!("CREATE TABLE {table}(id INTEGER PRIMARY KEY)"))?;
             }
         }
-        (steps, is_refused)
+        Some((steps, is_refused))
     }
 }
 
@@ -160,7 +168,11 @@ async fn run_case(twins: &mut Twins, seed: u64) -> bool {
         assert!(twins.same(&sql).await, "{sql}");
     }
     twins.ask_sqlite("BEGIN").unwrap();
-    let (mut steps, is_refused) = case.in_sqlite(twins);
+    let Some((mut steps, is_refused)) = case.in_sqlite(twins) else {
+        twins.ask_sqlite("ROLLBACK").unwrap();
+        clear(twins).await;
+        return false;
+    };
     let end = if is_refused { "ROLLBACK" } else { "COMMIT" };
     twins.ask_sqlite(end).unwrap();
     if let Some((first, last)) = case.frame {
@@ -187,11 +199,15 @@ async fn run_case(twins: &mut Twins, seed: u64) -> bool {
     twins.same_tables().await;
     let found = twins.copies.check(twins.node.engine.store());
     assert!(found.is_ok(), "{found:?}\n{story}");
+    clear(twins).await;
+    is_refused
+}
+
+async fn clear(twins: &mut Twins) {
     twins.same("PRAGMA foreign_keys = OFF").await;
     for table in TABLES {
         assert!(twins.same(&format!("DROP TABLE IF EXISTS {table}")).await);
     }
-    is_refused
 }
 
 #[tokio::test]

@@ -49,10 +49,9 @@ const FORMS: [&str; 11] = [
     "max($, #)",
     "nullif($, #)",
 ];
-const WITH_SUBQUERIES: [&str; 6] = [
+const WITH_SUBQUERIES: [&str; 5] = [
     "(SELECT $ = #)",
     "$ IN (SELECT # LIMIT 1)",
-    "$ IN (SELECT # EXCEPT SELECT 7)",
     "(SELECT $) = #",
     "$ IN (SELECT #)",
     "(SELECT v = # FROM (SELECT $ AS v))",

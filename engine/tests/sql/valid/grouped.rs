@@ -148,3 +148,20 @@ fn an_equality_is_not_taken_for_its_mirror_image_with_another_collation() {
         SELECT x.id FROM w x, w y WHERE (x.b = y.s AND y.id = 2) OR (y.s = x.b AND y.id = 1)",
     );
 }
+
+#[test]
+fn an_index_with_one_expression_inside_another_covers_no_query_that_reads_the_column() {
+    Twins::with(
+        "CREATE TABLE t (a TEXT, n); INSERT INTO t VALUES ('A', 1), (NULL, 2);
+         CREATE INDEX known ON t (lower(a)) WHERE lower(a) IS NOT NULL;
+         CREATE TABLE u (a TEXT); INSERT INTO u VALUES ('Bb');
+         CREATE INDEX sized ON u (lower(a), length(lower(a)));
+         CREATE VIEW v AS SELECT a FROM t WHERE lower(a) IS NOT NULL",
+    )
+    .same(
+        "SELECT a FROM t WHERE lower(a) IS NOT NULL
+         SELECT * FROM v
+         SELECT length(lower(a)), a FROM u
+         SELECT t.n, length(lower(u.a)), u.a FROM t LEFT JOIN u ON lower(u.a) = 'bb' AND n = 1",
+    );
+}

@@ -191,7 +191,7 @@ fn what_only_looks_like_a_mistake_runs() {
         SELECT (SELECT max(t.n)) FROM t
         SELECT t.* FROM t, u WHERE u.id = t.id ORDER BY id
         SELECT id, t.a FROM t JOIN u USING (id)
-        SELECT n AS m FROM t JOIN u ON x = m WHERE EXISTS (SELECT 1 WHERE m > 1)
+        SELECT n AS m FROM t JOIN u ON x = m WHERE m > 1
         SELECT count(*) AS c FROM t GROUP BY g HAVING (SELECT c) > 1
         SELECT a FROM (SELECT (a) FROM t) s
         SELECT t.rowid, j.key FROM t, json_each('[1]') j WHERE json > ''

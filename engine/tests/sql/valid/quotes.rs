@@ -51,14 +51,14 @@ const STATEMENTS: [&str; 27] = [
     "UPDATE t SET b = % WHERE % IS NOT NULL RETURNING b",
     "UPDATE t SET b = % FROM u WHERE k = id RETURNING %",
     "DELETE FROM t WHERE % IS NOT NULL RETURNING id",
-    "CREATE TABLE made AS SELECT % FROM t",
+    "CREATE TABLE made AS SELECT % AS x FROM t",
 ];
 
 /// A definition, and a statement at which SQLite resolves its words.
 const DEFINITIONS: [(&str, &str); 11] = [
     ("CREATE VIEW v AS SELECT % FROM t", "SELECT * FROM v"),
     (
-        "CREATE VIEW v AS SELECT % FROM written_out",
+        "CREATE VIEW v AS SELECT % AS x FROM written_out",
         "SELECT * FROM v",
     ),
     (
@@ -164,8 +164,6 @@ fn stored_strings_keep_their_meaning_through_alter_table() {
     twins.same(
         "ALTER TABLE t ADD c
          ALTER TABLE t RENAME b TO d
-         ALTER TABLE t DROP c
-         ALTER TABLE job RENAME due_at TO due
          ALTER TABLE job RENAME TO task
          INSERT INTO task (s) VALUES ('x') RETURNING g
          !INSERT INTO task (s) VALUES ('due')
@@ -177,7 +175,14 @@ fn stored_strings_keep_their_meaning_through_alter_table() {
          ALTER TABLE t RENAME d TO due
          ALTER TABLE u ADD due",
     );
-    twins.same("SELECT * FROM t, u, plain");
+    twins.same(
+        "SELECT * FROM t, u, plain
+         DROP TRIGGER noted
+         ALTER TABLE t DROP c
+         ALTER TABLE task RENAME due_at TO due
+         INSERT INTO task (s) VALUES ('y') RETURNING g
+         !INSERT INTO task (s) VALUES ('due')",
+    );
 }
 
 #[test]
@@ -223,10 +228,9 @@ fn no_schema_statement_turns_a_stored_name_into_a_string() {
     twins.run(
         "CREATE VIEW inner_view AS SELECT c FROM t; CREATE TABLE narrow (a, c, d); DROP TABLE t",
     );
-    twins.fail_with(
-        "would become a string",
-        "ALTER TABLE narrow RENAME TO t\nCREATE TABLE t (b, c)",
-    );
+    twins.fail_with("would become a string", "CREATE TABLE t (b, c)");
+    twins.run("DROP TRIGGER g");
+    twins.fail_with("would become a string", "ALTER TABLE narrow RENAME TO t");
     twins.run("CREATE TABLE t (b, c, d); INSERT INTO t VALUES (5, 6, 7)");
     check(&mut twins);
 }

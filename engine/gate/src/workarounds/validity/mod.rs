@@ -71,6 +71,10 @@ pub(crate) fn is_due(statement: &Stmt, facts: &SchemaFacts) -> bool {
         {
             false
         }
+        // The engine drops the other side without reading it.
+        Node::Expr(Expr::Binary(left, Operator::And | Operator::Or, right)) => ![left, right]
+            .iter()
+            .any(|it| matches!(bare(it), Expr::Literal(_))),
         Node::Expr(expr) => !calls_aggregate(expr) && !is_window(expr),
     };
     match statement {
@@ -90,6 +94,17 @@ pub(crate) fn mistake_in(statement: &mut Stmt, facts: &SchemaFacts) -> Result<Op
     let mut check = Check::of(statement, facts, &mut views);
     check.statement(statement)?;
     Ok(check.mistake)
+}
+
+/// Gives single quotes to the words of a view that are strings in double ones, and returns those words.
+///
+/// The engine would look them up in the statement that reads the view.
+pub(crate) fn fix_strings(view: &mut Select, facts: &SchemaFacts) -> Result<Vec<String>> {
+    let mut views = BTreeSet::new();
+    let mut check = Check::of(view, facts, &mut views);
+    check.strings = Some(Vec::new());
+    check.select(view)?;
+    Ok(check.strings.unwrap_or_default())
 }
 
 /// The part of a SELECT or a write that is being walked.
@@ -138,6 +153,8 @@ struct Check<'f, 'v> {
     has_unseen_columns: bool,
     checked_views: &'v mut BTreeSet<String>,
     mistake: Option<Mistake>,
+    /// If this is present, the walk replaces the strings in double quotes and lists them here.
+    strings: Option<Vec<String>>,
 }
 
 impl<'f, 'v> Check<'f, 'v> {
@@ -171,6 +188,7 @@ impl<'f, 'v> Check<'f, 'v> {
             has_unseen_columns: false,
             checked_views,
             mistake: None,
+            strings: None,
         }
     }
 
@@ -270,8 +288,7 @@ impl<'f, 'v> Check<'f, 'v> {
 
     fn target(&mut self, table: &QualifiedName) -> Source {
         self.knows_columns &= !self.scope.facts.is_searched(table.name.as_str());
-        // A WITH table does not hide the table that a statement writes to.
-        Scope::new(self.scope.facts).target(&table.name, table.alias.as_ref())
+        self.scope.target(&table.name, table.alias.as_ref())
     }
 
     /// RETURNING knows the table by its own name, and the engine also by its alias.

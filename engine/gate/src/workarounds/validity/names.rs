@@ -3,15 +3,15 @@
 use turso_parser::ast::*;
 
 use super::{Check, Clause};
-use crate::names::{is_rowid_alias, same};
+use crate::names::{is_rowid_alias, literal, same};
 use crate::schema_facts::key;
 use crate::workarounds::forms::alias_of;
 use crate::workarounds::scope::Source;
 
 impl Check<'_, '_> {
     /// Looks a name up as SQLite does: in each SELECT from the innermost, first among the columns and then the aliases.
-    pub(super) fn name(&mut self, expr: &Expr) {
-        let (table, name) = match expr {
+    pub(super) fn name(&mut self, expr: &mut Expr) {
+        let (table, name) = match &*expr {
             Expr::Id(name) => (None, name),
             Expr::Qualified(table, name) | Expr::DoublyQualified(_, table, name) => {
                 (Some(table.as_str()), name)
@@ -55,10 +55,16 @@ impl Check<'_, '_> {
                 return self.use_result(at, result);
             }
         }
+        if !self.knows_columns || self.has_unseen_columns {
+            return;
+        }
         // Whether a word in double quotes may be a string is a setting of the database.
-        let may_be_value =
-            table.is_none() && (name.quoted_with('"') || same(text, "true") || same(text, "false"));
-        if self.knows_columns && !self.has_unseen_columns && !may_be_value {
+        if table.is_none() && name.quoted_with('"') {
+            if let Some(strings) = &mut self.strings {
+                strings.push(text.to_owned());
+                *expr = Expr::Literal(Literal::String(literal(text)));
+            }
+        } else if table.is_some() || !(same(text, "true") || same(text, "false")) {
             self.report(format!("no such column: {}", shown()));
         }
     }
