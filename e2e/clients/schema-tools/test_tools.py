@@ -96,6 +96,11 @@ class Tools(PairTest):
         for example in examples:
             self.assertTrue("".join(example.split()) in code, example)
 
+    def test_the_query_of_the_upgrade_notes_lists_the_indexes_on_expressions(self):
+        [query] = re.findall(r"SELECT DISTINCT t.name.*?;", (DOCS / "release-0.6.0.md").read_text(), re.DOTALL)
+        name = self.create("CREATE TABLE t (a UNIQUE)", "CREATE INDEX folded ON t (a, lower(a))")
+        self.assertEqual(run(self.nodes[0], name, query), [("t", "folded")])
+
     def test_the_query_of_the_upgrade_notes_lists_the_tables_at_risk(self):
         [query] = re.findall(r"SELECT t.name AS child.*?;", (DOCS / "release-0.5.0.md").read_text(), re.DOTALL)
         found = run(self.nodes[0], self.create(*SCHEMA), query)

@@ -30,7 +30,7 @@ fn is_number(expr: &Expr) -> bool {
 
 /// True for the compound that defines a recursive WITH table.
 pub(super) fn is_recursive(select: &Select, scope: &mut Scope<'_>) -> bool {
-    let is_itself = |node: Node<'_>| matches!(node, Node::Source(SelectTable::Table(name, ..)) if scope.target(&name.name, None).is_recursive);
+    let is_itself = |node: Node<'_>| matches!(node, Node::Source(SelectTable::Table(name, ..)) if scope.is_recursive(name.name.as_str()));
     walk::any_node(select, Reach::Own, is_itself)
 }
 

@@ -171,6 +171,11 @@ impl<'f> Scope<'f> {
         tables.any(|table| names::same(&table.name, name))
     }
 
+    /// True for the WITH table whose later SELECTs are being walked.
+    pub fn is_recursive(&self, name: &str) -> bool {
+        (self.with_table(name)).is_some_and(|it| it.state == State::Recursive)
+    }
+
     /// A WITH table begins. The later SELECTs of a compound may read it.
     pub fn enter_with_table(&mut self, table: &CommonTableExpr) {
         let at = self.with_tables.len();

@@ -33,7 +33,7 @@ fn every_kind_of_table_passes_json_on_to_every_reader() {
             "json_group_array(e.v) FROM # e GROUP BY n",
             "json_object('n', n, 'v', coalesce(v, 'none')) FROM #",
             "json_set('{}', '$.a', CASE WHEN n = 1 THEN v END) FROM #",
-            "(SELECT json_group_array(v) FROM # WHERE n = o.id) FROM d o",
+            "(SELECT json_group_array(v) FROM # WHERE n = o.id + 1) FROM d o",
             "json_array(v, v || '') FROM d JOIN # e ON n = id",
         ] {
             let query = format!("{with} SELECT {}", reader.replace('#', &table));

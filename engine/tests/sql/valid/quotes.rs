@@ -51,12 +51,12 @@ const STATEMENTS: [&str; 27] = [
     "UPDATE t SET b = % WHERE % IS NOT NULL RETURNING b",
     "UPDATE t SET b = % FROM u WHERE k = id RETURNING %",
     "DELETE FROM t WHERE % IS NOT NULL RETURNING id",
-    "CREATE TABLE made AS SELECT % AS x FROM t",
+    "CREATE TABLE made AS SELECT % FROM t",
 ];
 
 /// A definition, and a statement at which SQLite resolves its words.
 const DEFINITIONS: [(&str, &str); 11] = [
-    ("CREATE VIEW v AS SELECT % FROM t", "SELECT * FROM v"),
+    ("CREATE VIEW v AS SELECT % AS x FROM t", "SELECT * FROM v"),
     (
         "CREATE VIEW v AS SELECT % AS x FROM written_out",
         "SELECT * FROM v",
