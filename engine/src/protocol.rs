@@ -6,19 +6,17 @@
 //! |---|---|
 //! | sent to one peer | the protocol of that peer |
 //! | sent to any member | [`Members::require`] |
-//! | stored | [`Engine::begin_storing`] |
+//! | stored | [`Engine::begin_storing`](crate::Engine::begin_storing) |
 //!
 //! The next release raises the floor, and deletes those questions.
+
+mod storing;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
-use crate::engine::Engine;
 use crate::error::Result;
-use crate::log::logged::{self, Ledger};
-use crate::log::meta;
 use crate::statement_gate::unsupported_by;
-use crate::threads::commit::{CommitFailure, commit};
 
 /// The statement that marks a database begins with this, and the number of a protocol follows.
 const MARKER: &str = "CREATE TABLE _tidegate_aux_protocol_";
@@ -118,36 +116,6 @@ impl Members {
     pub fn refusal(&self, node: &str) -> Option<String> {
         let members = self.0.read().unwrap_or_else(PoisonError::into_inner);
         members.as_ref()?.get(node)?.refusal(node)
-    }
-}
-
-impl Engine {
-    /// Returns the other members of this node's cluster.
-    pub fn members(&self) -> &Members {
-        &self.options().members
-    }
-
-    /// Lets this database hold forms that releases before `protocol` would misread. A primary calls it before it writes
-    /// the first such form, and is refused with `older_member` unless every member has that protocol. Blocks.
-    ///
-    /// The mark is a hidden table, so it reaches replicas, archives and other shards before the form does. From then on,
-    /// earlier releases neither open the database nor replicate it.
-    pub fn begin_storing(&self, protocol: Protocol, feature: &str) -> Result<()> {
-        if self.needed_protocol() >= protocol {
-            return Ok(());
-        }
-        self.members().require(protocol, feature)?;
-        self.with_own_connection(move |connection, shared| {
-            connection.execute("BEGIN IMMEDIATE", &[])?;
-            let ledger = Ledger::begin(connection)?;
-            if meta::needed_protocol(connection)? < protocol {
-                let marker = format!("{MARKER}{} (id INTEGER PRIMARY KEY)", protocol.0);
-                logged::run_ddl(connection, &marker)?;
-                commit(connection, ledger, shared).map_err(CommitFailure::into_error)?;
-                shared.refresh_facts(connection);
-            }
-            Ok(())
-        })
     }
 }
 

@@ -162,3 +162,9 @@ fn check_in_table(expr: &Expr) -> Result<()> {
 pub(super) fn is_among(list: &str, name: &str) -> bool {
     list.split(' ').any(|known| names::same(known, name))
 }
+
+/// True for a call of this function.
+pub(super) fn calls(expr: &Expr, function: &str) -> bool {
+    matches!(expr, Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
+        if names::same(name.as_str(), function))
+}

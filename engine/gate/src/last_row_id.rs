@@ -6,10 +6,10 @@
 use turso_parser::ast::*;
 
 use super::buffers::Buffers;
+use super::calls::calls;
 use super::refusals::RUNNING_ID;
 use super::schema_facts::{Event, SchemaFacts, key};
 use super::traced::{self, Tracing};
-use super::trigger_body::calls;
 use super::walk::{self, Reach, Tree};
 use super::weights::weight_of;
 use super::workarounds::parsed::{expr_of, select_of};

@@ -78,6 +78,7 @@ mod parsing;
 mod place;
 mod pragmas;
 mod quoted_words;
+mod quoting;
 mod reach;
 mod readings;
 mod reentered_triggers;
@@ -135,7 +136,8 @@ pub use new_forms::unsupported_by;
 pub use outline::{Count, Outline, Verb};
 pub use parameters::Parameters;
 pub use pragmas::is_on;
-pub use quoted_words::{QuotedWords, Quoting, strict_definitions};
+pub use quoted_words::{QuotedWords, strict_definitions};
+pub use quoting::Quoting;
 pub use reach::{can_reach, has_actions_under_ignore, may_fire_triggers, replaced_by_triggers};
 pub use reference::reference;
 #[doc(hidden)]

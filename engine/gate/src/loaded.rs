@@ -8,8 +8,8 @@ use turso_parser::ast::*;
 
 use super::builtins::{ALWAYS, IS_CORRECTED, RULE};
 use super::calls::call;
+use super::calls::calls;
 use super::generated::unconverted;
-use super::trigger_body::calls;
 use super::walk::{self, Reach};
 use super::workarounds::arrow_operands::is_outdated;
 use super::workarounds::parsed::expr_of;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use turso_parser::ast::{Expr, Name, SelectTable, Stmt};
 
-use super::quoted_words::{Quoting, has_column};
+use super::quoting::{Quoting, has_column};
 use super::schema_facts::{SchemaFacts, TriggerFacts, key};
 use super::upsert_names;
 use super::walk::{self, Node, Reach};

@@ -19,10 +19,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use turso_parser::ast::*;
 
 use super::action_triggers::ActionTriggers;
+use super::calls::calls;
 use super::mending::Mending;
 use super::schema_facts::{Action, Command, Event, SchemaFacts, TableFacts, TriggerFacts, key};
 use super::steps::{self, Cause, Step};
-use super::trigger_body::calls;
 use super::walk::{self, Reach};
 use super::workarounds::parsed::{expr_of, select_of};
 use super::workarounds::trigger_key_order::Ordered;

@@ -3,6 +3,7 @@
 use turso_parser::ast::*;
 
 use super::buffers::Buffers;
+use super::calls::calls;
 use super::object_traits::TriggerBody;
 use super::upsert_names;
 use super::walk::{self, Reach};
@@ -37,12 +38,6 @@ impl TriggerBody {
             gives_commands: commands.iter().any(gives_command),
         }
     }
-}
-
-/// True for a call of this function.
-pub(super) fn calls(expr: &Expr, function: &str) -> bool {
-    matches!(expr, Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
-        if names::same(name.as_str(), function))
 }
 
 fn gives_command(command: &TriggerCmd) -> bool {

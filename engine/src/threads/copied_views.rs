@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::names;
 use crate::schema::texts;
 use crate::statement_gate::{SchemaFacts, has_copy_of_view};
-use crate::threads::quoted_strings::sql_error;
+use crate::threads::own_words::sql_error;
 
 /// Refuses to drop a view of which a surviving trigger has a copy.
 pub(super) fn check_drop(

@@ -23,9 +23,9 @@ use crate::statement_gate::{self, Limits, Objection, Quoting, SchemaFacts};
 use crate::statement_options::{Hint, PlanOptions};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
+use crate::threads::own_words::OwnWords;
 use crate::threads::plans::Plans;
-use crate::threads::quoted_definitions::Orphaned;
-use crate::threads::quoted_strings::OwnWords;
+use crate::threads::stored_strings::Orphaned;
 
 /// Statements remembered. When full, the memory starts anew: rare, and cheaper than order.
 const REMEMBERED_MAX: usize = 2_048;

@@ -11,8 +11,8 @@ use crate::statement_options::PlanOptions;
 use crate::threads::access::{Access, ReservingInsert};
 use crate::threads::facts::Facts;
 use crate::threads::named::Naming;
+use crate::threads::own_words::OwnWords;
 use crate::threads::plans::Plans;
-use crate::threads::quoted_strings::OwnWords;
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
 /// away), so it is few at first, and more each time that the next try is slow as well.

@@ -4,14 +4,13 @@
 //! created, and a stored one before and after each statement that changes what its words can name. While its table is
 //! missing, as in a rebuild, its strings are those that it had when the table went.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::BTreeSet;
 
 use turso_parser::ast::{AlterTableBody, Stmt};
 
 use crate::adapter::Connection;
 use crate::ddl::{fold, parse_one};
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::names;
 use crate::quotes::Rule;
 use crate::schema::texts;
@@ -19,44 +18,10 @@ use crate::statement_gate::{QuotedWords, SchemaFacts};
 use crate::stored_text::{carried, unquoted, words};
 use crate::threads::facts::Facts;
 use crate::threads::keys;
-use crate::threads::quoted_strings::{self, all_strings, first_string, sql_error};
+use crate::threads::own_words::{all_strings, first_string};
+use crate::threads::quoted_strings;
 use crate::threads::statement::Statement;
-
-/// The strings in double quotes of one view or trigger.
-#[derive(Clone)]
-struct Strings {
-    kind: String,
-    name: String,
-    sql: String,
-    found: Vec<String>,
-    /// False if one of its statements does not compile, as when it reads a table that does not exist yet.
-    is_complete: bool,
-}
-
-/// The strings that views and triggers had when one of their tables was last dropped or renamed, by kind and name.
-/// A node that has forgotten them refuses to bring the table back, and says how to go on.
-#[derive(Default)]
-pub(super) struct Orphaned(Mutex<BTreeMap<(String, String), Strings>>);
-
-impl Orphaned {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, String), Strings>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn remember(&self, all: Vec<Strings>) {
-        let complete = all.into_iter().filter(|it| it.is_complete);
-        (self.lock()).extend(complete.map(|it| ((it.kind.clone(), it.name.clone()), it)));
-    }
-
-    /// Returns the remembered strings of an object that does not compile, or else those that were found.
-    fn recall(&self, now: Strings) -> Strings {
-        let known = self
-            .lock()
-            .get(&(now.kind.clone(), now.name.clone()))
-            .cloned();
-        (known.filter(|it| !now.is_complete && it.sql == now.sql)).unwrap_or(now)
-    }
-}
+use crate::threads::stored_strings::Strings;
 
 /// Has `run` run a schema statement. It is undone if it changes the meaning of a stored word.
 pub(super) fn around(
@@ -103,36 +68,6 @@ pub(super) fn around(
         quoted_strings::count(statement, true);
     }
     Ok(())
-}
-
-impl Strings {
-    fn check_against(&self, after: &Self, is_strict: bool) -> Result<()> {
-        if let Some(word) = after.beyond(self).filter(|_| is_strict || self.is_complete) {
-            return Err(self.error(&format!(
-                "no such column: {word}, so it would become a string (see sql.strict_quotes)"
-            )));
-        }
-        match self.beyond(after).filter(|_| after.is_complete) {
-            Some(word) => Err(self.error(&format!(
-                "the string \"{word}\" would become a column (see sql.strict_quotes)"
-            ))),
-            None => Ok(()),
-        }
-    }
-
-    /// Returns a word that is a string more often here than in `other`.
-    fn beyond(&self, other: &Self) -> Option<&String> {
-        let count = |all: &[String], word: &String| all.iter().filter(|it| *it == word).count();
-        (self.found.iter()).find(|word| count(&self.found, word) > count(&other.found, word))
-    }
-
-    fn error(&self, why: &str) -> Error {
-        let Self { kind, name, .. } = self;
-        sql_error(format!(
-            "error in {kind} {name} after this statement: {why}; nothing was changed. Drop the {kind} first, and create \
-             it again with its strings in single quotes"
-        ))
-    }
 }
 
 /// True if a statement creates an object that exists. It then fails, or does nothing.

@@ -526,7 +526,11 @@ impl Connection {
     }
 
     fn stream(&mut self, stream: i32, kind: Kind) -> Result<Dispatched, Failure> {
-        let admitted = self.lone_begins.admit(stream, &kind);
+        let request = match &kind {
+            Kind::Request(request) => Some(request),
+            _ => None,
+        };
+        let admitted = self.lone_begins.admit(stream, request);
         admitted.inspect_err(|_| self.end_streams(Some(stream)))?;
         match self.streams.get(&stream) {
             Some(queue) => Ok(Some((queue.clone(), kind))),

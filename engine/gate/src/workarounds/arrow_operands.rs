@@ -16,10 +16,10 @@ use super::indexed_forms::is_indexed;
 use super::parsed::expr_of;
 use super::scope::Scope;
 use crate::arrow_paths::add_root;
+use crate::calls::calls;
 use crate::calls::{call, is_in_brackets};
 use crate::error::Result;
 use crate::place::Place;
-use crate::trigger_body::calls;
 use crate::walk::{self, Reach};
 
 /// An index with fewer digits fits 31 bits.

@@ -9,8 +9,8 @@ use super::indexed_forms::is_indexed;
 use super::parsed::expr_of;
 use super::scope::Scope;
 use crate::builtins::DATED;
+use crate::calls::calls;
 use crate::calls::{call, is_among};
-use crate::trigger_body::calls;
 use crate::walk::{self, Reach};
 
 /// What the exact form puts before such a time, and by which it is known.

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use turso_parser::ast::*;
 
 use super::aggregates::{calls_aggregate, may_pick};
-use super::forms::{arm_alone, bare, is_numeric_cast};
+use super::forms::{arm_alone, bare, excluded, is_numeric_cast};
 use super::scope::{Scope, Source, has_row_id};
 use crate::error::Result;
 use crate::names;
@@ -116,9 +116,7 @@ impl Scope<'_> {
                         Expr::Subquery(_) => true,
                         Expr::FunctionCall { .. } => false,
                         _ if are_picked => true,
-                        Expr::Unary(UnaryOperator::Positive, inner) => {
-                            super::upsert_subqueries::excluded(inner).is_some()
-                        }
+                        Expr::Unary(UnaryOperator::Positive, inner) => excluded(inner).is_some(),
                         other => self.column(other).is_some_and(|c| c.column.is_forgotten),
                     };
                     let is_numeric_cast = is_numeric_cast(bare(expr))

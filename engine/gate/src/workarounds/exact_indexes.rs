@@ -10,10 +10,10 @@ use super::arrow_operands::{IN_BRACKETS, is_arrow};
 use super::forms::bare;
 use super::parsed::expr_of;
 use super::{bare_times, local_times, rare_values};
+use crate::calls::calls;
 use crate::names::quote;
 use crate::object_traits::Guards;
 use crate::schema_facts::{SchemaFacts, key};
-use crate::trigger_body::calls;
 use crate::walk::{self, Reach};
 
 /// Each form repeats its operands, so nested ones would grow without bound.

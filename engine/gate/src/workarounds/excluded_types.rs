@@ -8,11 +8,10 @@ use turso_parser::ast::*;
 
 use super::columns::Column;
 use super::comparisons::{between, call, case, class_of, conversion, untype};
-use super::forms::{bare, is_volatile, pair};
+use super::forms::{bare, excluded, is_volatile, pair};
 use super::in_tables;
 use super::parsed::{expr_of, select_of};
 use super::scope::{self, InScope, Scope, Source};
-use super::upsert_subqueries::excluded;
 use crate::builtins::{AS_NUMBER, AS_TEXT};
 use crate::calls::is_among;
 use crate::error::Result;

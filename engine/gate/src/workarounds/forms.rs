@@ -146,3 +146,13 @@ pub(super) fn arm_alone(compound: &Select, arm: &OneSelect) -> Select {
         limit: None,
     }
 }
+
+/// The column, if this is one of `excluded`.
+pub(super) fn excluded(expr: &Expr) -> Option<&Name> {
+    match expr {
+        Expr::Qualified(table, column) if crate::names::same(table.as_str(), "excluded") => {
+            Some(column)
+        }
+        _ => None,
+    }
+}

@@ -12,7 +12,7 @@ use super::parsed::expr_of;
 use super::scope::Scope;
 use crate::builtins::OR_INFINITY;
 use crate::calls::call;
-use crate::trigger_body::calls;
+use crate::calls::calls;
 use crate::walk::{self, Reach};
 
 /// The GLOB pattern of such a time.

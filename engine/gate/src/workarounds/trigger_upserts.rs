@@ -5,11 +5,11 @@
 
 use turso_parser::ast::*;
 
-use super::forms::{is_volatile, query_of};
+use super::forms::{excluded, is_volatile, query_of};
 use super::keys;
 use super::parsed::expr_of;
 use super::planner::{prepend, summarizes, values};
-use super::upsert_subqueries::{KeepNames, check_names, excluded, is_one_row, reads_any};
+use super::upsert_subqueries::{KeepNames, check_names, is_one_row, reads_any};
 use crate::error::{Error, Result};
 use crate::facts_of::trigger_facts;
 use crate::names::{self, quote};

@@ -11,7 +11,7 @@ use turso_parser::token::TokenType;
 
 use super::aggregates::calls_aggregate;
 use super::comparisons::class_of;
-use super::forms::{bare, is_volatile, query_of};
+use super::forms::{bare, excluded, is_volatile, query_of};
 use super::latest::{is_window, keep_name};
 use super::many_aggregates;
 use super::no_hash_join::reads_outside;
@@ -80,14 +80,6 @@ pub(super) fn is_one_row(rows: &Select) -> bool {
             OneSelect::Values(rows) => rows.len() == 1,
             OneSelect::Select { from, .. } => from.is_none(),
         }
-}
-
-/// The column, if this is one of `excluded`.
-pub(super) fn excluded(expr: &Expr) -> Option<&Name> {
-    match expr {
-        Expr::Qualified(table, column) if names::same(table.as_str(), "excluded") => Some(column),
-        _ => None,
-    }
 }
 
 /// Refuses a subquery in which `excluded` means something else.

@@ -17,7 +17,7 @@ use super::subqueries_beside_in::gives_any_subquery;
 use super::{json_values, select_of, stored_listings, validity};
 use crate::error::Result;
 use crate::names;
-use crate::quoted_words::has_word as has_quoted_word;
+use crate::quoting::has_word as has_quoted_word;
 use crate::refusals;
 use crate::rewrite;
 use crate::schema_facts::SchemaFacts;

@@ -5,7 +5,6 @@
 
 use std::collections::HashMap;
 
-use super::Kind;
 use crate::error::WireError;
 use crate::hrana::request::{Request, Sql, Statement};
 use crate::session::begins_with;
@@ -34,13 +33,17 @@ impl LoneBegins {
     }
 
     /// Refuses the first request of a stream while the application relies on a lost transaction.
-    pub(super) fn admit(&mut self, stream: i32, kind: &Kind) -> Result<(), WireError> {
+    pub(super) fn admit(
+        &mut self,
+        stream: i32,
+        request: Option<&Request>,
+    ) -> Result<(), WireError> {
         if self.streams.remove(&stream) != Some(Asked::Nothing) {
             return Ok(());
         }
         // A client that begins a transaction of its own accord wants no rows, and may well close it unused.
-        let sql = match kind {
-            Kind::Request(Request::Execute(Statement {
+        let sql = match request {
+            Some(Request::Execute(Statement {
                 sql: Sql::Text(sql),
                 want_rows: true,
                 ..

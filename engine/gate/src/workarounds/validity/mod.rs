@@ -17,7 +17,9 @@ use turso_parser::ast::*;
 use super::aggregates::calls_aggregate;
 use super::forms::{alias_of, bare, position};
 use super::latest::is_window;
+use super::list::GateWorkaround::Spellings;
 use super::scope::{Scope, Source};
+use super::spellings;
 use crate::error::Result;
 use crate::functions::{FunctionRule, function_rule};
 use crate::schema_facts::{SchemaFacts, key};
@@ -89,7 +91,7 @@ pub(crate) fn is_due(statement: &Stmt, facts: &SchemaFacts) -> bool {
 
 /// Returns the first mistake, and prefers one that MySQL would report too. The statement's weight has been checked.
 pub(crate) fn mistake_in(statement: &mut Stmt, facts: &SchemaFacts) -> Result<Option<Mistake>> {
-    super::fix_spellings(statement)?;
+    Spellings.apply(|| spellings::fix(statement))?;
     let mut views = BTreeSet::new();
     let mut check = Check::of(statement, facts, &mut views);
     check.statement(statement)?;
