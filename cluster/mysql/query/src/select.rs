@@ -295,7 +295,9 @@ impl Translator<'_> {
             conditions = vec![first];
         }
         let needs_keys = select.distinct == Some(Distinct::Distinct) && self.needs_keys(&outputs);
-        let by_keys = (needs_keys && group.is_empty() && having.is_none())
+        // Groups would give a meaning to an aggregate in ORDER BY.
+        let has_aggregate = having.is_some() || order.iter().any(|(it, _)| it.aggregate);
+        let by_keys = (needs_keys && group.is_empty() && !has_aggregate)
             .then(|| self.distinct_as_groups(&outputs, tail.is_some(), &mut conditions))
             .flatten();
         let is_grouped_by_keys = by_keys.is_some();

@@ -9,7 +9,6 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::Translator;
 use super::aggregates::{is_aggregate, is_descending};
 use super::calls::arguments;
 use super::convert::Purpose;
@@ -17,6 +16,7 @@ use super::sql::{Joined, Sql, Trait, compose};
 use super::sums::Window;
 use super::typed::Typed;
 use super::value_type::Type;
+use super::{Translator, Within};
 
 impl Translator<'_> {
     pub(super) fn window(
@@ -38,6 +38,17 @@ impl Translator<'_> {
             "percent_rank",
             "cume_dist",
         ];
+        let is_of_select = self
+            .scopes
+            .last()
+            .is_some_and(|it| it.takes_aggregates && !it.is_in_aggregate);
+        if !is_of_select || !matches!(self.site.clause, Within::FieldList | Within::OrderBy) {
+            let message = format!("You cannot use the window function '{name}' in this context.");
+            return Err(MysqlError::of(
+                errors::WINDOW_INVALID_WINDOW_FUNC_USE,
+                message,
+            ));
+        }
         let window = self.over(over)?;
         let over = &window.clause;
         let call = if OWN.contains(&name) {

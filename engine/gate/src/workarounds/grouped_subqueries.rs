@@ -28,6 +28,7 @@ use super::scope::{self, InScope, Scope};
 use super::select_of;
 use crate::error::Result;
 use crate::names;
+use crate::syntax::sql_error;
 use crate::walk::{self, Reach, Visitor};
 
 /// Rewrites a SELECT before its parts are looked at.
@@ -201,7 +202,15 @@ struct Contents {
 impl Visitor for Contents {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.subquery |= matches!(expr, Expr::InTable { .. });
-        self.aggregate |= calls_aggregate(expr);
+        if calls_aggregate(expr) {
+            // It would move into the inner SELECT with its aggregate, which would then be split again without end.
+            if walk::any(&*expr, Reach::Own, is_window) {
+                return Err(sql_error(
+                    "misuse of window function within an aggregate".into(),
+                ));
+            }
+            self.aggregate = true;
+        }
         self.window |= is_window(expr);
         Ok(())
     }

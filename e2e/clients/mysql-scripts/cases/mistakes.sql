@@ -1,0 +1,29 @@
+-- Invalid statements that a translation could make valid. Tidegate answers with MySQL's numbers.
+CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9))
+=> ok
+INSERT INTO t VALUES (1, 'b'), (2, 'a'), (3, 'A')
+=> 3 affected
+SELECT COUNT(*) FROM t GROUP BY 0
+=> error 1054
+SELECT s, COUNT(*) FROM t GROUP BY 3
+=> error 1054
+SELECT id FROM t ORDER BY id COLLATE absent
+=> error 1273
+WITH c (a, b) AS (SELECT id FROM t) SELECT a FROM c
+=> error 4002
+=! error 1353
+SELECT id FROM t WHERE id IN (SELECT id FROM t ORDER BY SUBSTR(id))
+=> error 1064
+UPDATE t JOIN t AS u ON u.id = t.id SET t.s = MAX(u.id) OVER ()
+=> error 4015
+=! error 3593
+SELECT (SELECT SUM(id) FROM t AS u WHERE u.id = t.id) FROM t ORDER BY MAX(RANK() OVER ())
+=> error 4018
+=! error 3593
+SELECT id FROM t UNION SELECT 1 ORDER BY ROW_NUMBER() OVER ()
+=> error 3028
+=! error 3593
+SELECT * FROM t ORDER BY id
+=> '1' | 'b'
+=> '2' | 'a'
+=> '3' | 'A'
