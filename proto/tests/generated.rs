@@ -62,7 +62,9 @@ fn released_fields_values_and_calls_keep_their_meaning() {
     assert!(!released.message_type.is_empty());
     for old in &released.message_type {
         let mut all = current.message_type.iter();
-        let new = all.find(|it| it.name == old.name).expect(old.name());
+        let new = all
+            .find(|it| it.name == old.name)
+            .unwrap_or_else(|| panic!("{} is gone", old.name()));
         for field in &old.field {
             let same = new.field.iter().find(|it| it.number == field.number);
             let form = |it: &FieldDescriptorProto| (it.r#type, it.type_name.clone(), it.label);
@@ -73,7 +75,9 @@ fn released_fields_values_and_calls_keep_their_meaning() {
     assert_values_stay(&released.enum_type, &current.enum_type);
     for old in &released.service {
         let mut all = current.service.iter();
-        let new = all.find(|it| it.name == old.name).expect(old.name());
+        let new = all
+            .find(|it| it.name == old.name)
+            .unwrap_or_else(|| panic!("{} is gone", old.name()));
         for call in &old.method {
             assert!(new.method.contains(call), "{}", call.name());
         }

@@ -295,8 +295,9 @@ impl Translator<'_> {
             conditions = vec![first];
         }
         let needs_keys = select.distinct == Some(Distinct::Distinct) && self.needs_keys(&outputs);
-        // Groups would give a meaning to an aggregate in ORDER BY.
-        let has_aggregate = having.is_some() || order.iter().any(|(it, _)| it.aggregate);
+        // Groups would give a meaning to an aggregate in ORDER BY, also within a window.
+        let reads_groups = |(it, _): &Sorted| it.aggregate || it.sql.has(Trait::Window);
+        let has_aggregate = having.is_some() || order.iter().any(reads_groups);
         let by_keys = (needs_keys && group.is_empty() && !has_aggregate)
             .then(|| self.distinct_as_groups(&outputs, tail.is_some(), &mut conditions))
             .flatten();

@@ -20,8 +20,9 @@ pub(super) fn fix(
     order_by: &[SortedColumn],
     scope: &Scope<'_>,
 ) -> Result<bool> {
-    let is_join =
-        matches!(core, OneSelect::Select { from: Some(from), .. } if !from.joins.is_empty());
+    // The engine turns EXISTS and IN into joins.
+    let is_join = matches!(core, OneSelect::Select { from: Some(from), where_clause, .. }
+        if !from.joins.is_empty() || walk::has_select(where_clause));
     if !is_join || !moved_indexes::has_indexed_expression(core, order_by, scope) {
         return Ok(false);
     }

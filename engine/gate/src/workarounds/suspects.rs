@@ -54,7 +54,8 @@ impl Suspects {
             || self.has_window && self.encloses_column
             || self.embeds_column && self.reads_derived
             || self.joins && beside_joins
-            || self.has_expression_index && (self.names_alias || self.aggregates || self.has_groups)
+            || self.has_expression_index
+                && (self.names_alias || self.aggregates || self.has_groups || self.has_inner_select)
             || (self.has_groups || self.has_window) && self.has_inner_select
     }
 
@@ -172,6 +173,7 @@ pub(crate) fn minds_indexes(tree: &impl walk::Tree) -> bool {
     walk::any_node(tree, Reach::Subqueries, |node| match node {
         Node::Select(select) => any_core(&select.body, super::aggregates::has_groups),
         Node::From(clause) => !clause.joins.is_empty(),
+        Node::Expr(expr) => matches!(expr, Expr::Exists(_) | Expr::InSelect { .. }),
         _ => false,
     })
 }

@@ -165,3 +165,19 @@ fn an_index_with_one_expression_inside_another_covers_no_query_that_reads_the_co
          SELECT t.n, length(lower(u.a)), u.a FROM t LEFT JOIN u ON lower(u.a) = 'bb' AND n = 1",
     );
 }
+
+#[test]
+fn an_indexed_expression_keeps_its_value_beside_not_exists() {
+    Twins::with(
+        "CREATE TABLE t (m INT, s TEXT); CREATE INDEX folded ON t (lower(s)); INSERT INTO t VALUES (NULL, 'Abc'), (1, 'B');
+         CREATE TABLE u (n INT); INSERT INTO u VALUES (1); CREATE TABLE log (x);
+         CREATE TRIGGER g AFTER INSERT ON u BEGIN
+             INSERT INTO log SELECT lower(s) FROM t WHERE NOT EXISTS (SELECT 1 FROM u WHERE n = m) ORDER BY 1;
+         END",
+    )
+    .same(
+        "SELECT lower(s) FROM t WHERE NOT EXISTS (SELECT 1 FROM u WHERE n = m) ORDER BY 1
+         INSERT INTO u VALUES (2)
+         SELECT * FROM log",
+    );
+}

@@ -165,6 +165,8 @@ fn what_sqlite_refuses_is_refused() {
         !SELECT * FROM t, (SELECT x FROM u WHERE x = t.id) s WHERE t.id = 1
         !SELECT (SELECT sum(x) FROM u WHERE x = t.n) FROM t ORDER BY max(rank() OVER ())
         !SELECT id FROM t WHERE 0 AND substr(a)
+        !SELECT t.id FROM t LEFT JOIN u ON u.id = t.id AND u.x COLLATE absent = 'a'
+        !SELECT id FROM t ORDER BY id, a COLLATE absent
         !UPDATE u SET nope = 1 WHERE 0
         !UPDATE u SET (a, x) = (1) WHERE 0
         !UPDATE u SET (a, x) = (SELECT 1) WHERE 0

@@ -284,7 +284,7 @@ impl Writer<'_> {
     /// Makes a value of a REPLACE fail if it is NULL and must not be. The engine would store the column's default.
     fn refuse_null(&mut self, column: &ColumnDefinition, value: &mut Sql) {
         let is_known = value.is_null() || value.as_number().is_some();
-        if !(is_known || column.nullable || column.auto_increment) && !self.site().is_in_schema {
+        if !(is_known || column.nullable || column.auto_increment || self.site().is_in_schema) {
             let error = errors::BAD_NULL.text(&format!("Column '{}' cannot be null", column.name));
             let error = self.bind_value(error);
             *value = compose("coalesce({}, mysql_warn(NULL, {}, 1))", &[value, &error]);

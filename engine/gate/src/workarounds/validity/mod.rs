@@ -24,6 +24,7 @@ use crate::error::Result;
 use crate::functions::{FunctionRule, function_rule};
 use crate::schema_facts::{SchemaFacts, key};
 use crate::syntax::sql_error;
+use crate::types::Collation;
 use crate::walk::{self, Node, Reach, Tree, Visitor};
 
 /// Why a statement is invalid.
@@ -73,6 +74,7 @@ pub(crate) fn is_due(statement: &Stmt, facts: &SchemaFacts) -> bool {
         {
             false
         }
+        Node::Expr(Expr::Collate(_, name)) => is_collation(name),
         // The engine drops the other side without reading it.
         Node::Expr(Expr::Binary(left, Operator::And | Operator::Or, right)) => ![left, right]
             .iter()
@@ -489,6 +491,9 @@ impl Visitor for Check<'_, '_> {
         match expr {
             Expr::Id(_) | Expr::Qualified(..) | Expr::DoublyQualified(..) => self.name(expr),
             Expr::FunctionCall { .. } | Expr::FunctionCallStar { .. } => return self.call(expr),
+            Expr::Collate(_, name) if !is_collation(name) => {
+                self.report(format!("no such collation sequence: {}", name.as_str()))
+            }
             Expr::Raise(..) => {
                 self.report("RAISE() may only be used within a trigger-program".into())
             }
@@ -521,6 +526,12 @@ impl Visitor for Check<'_, '_> {
     fn conflict_target(&mut self, _: &mut UpsertIndex) -> Result<()> {
         Ok(())
     }
+}
+
+/// True for one of SQLite's collations, and for a name that the engine may take as a locale, such as `de-CH`.
+fn is_collation(name: &Name) -> bool {
+    let language = name.as_str().split(['-', '_']).next().unwrap_or_default();
+    Collation::of(name.as_str()) != Collation::Other || (2..=3).contains(&language.len())
 }
 
 /// Returns the folded names of the tables, views and WITH tables that a tree reads.
