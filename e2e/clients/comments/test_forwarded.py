@@ -130,7 +130,7 @@ class Forwarded(pairs.OnPair):
             client.connection.request("POST", "/v3/pipeline", json.dumps({"requests": requests}))
             client.connection.getresponse().read()
         session.script("CREATE TABLE other (k INTEGER PRIMARY KEY)", "INSERT INTO other SELECT id FROM owner")
-        self.assertEqual(self.code_of(session, "DROP TABLE owner"), "TIDEGATE_REFUSED")
+        self.assertEqual(self.code_of(session, "DROP TABLE owner"), "SQLITE_CONSTRAINT_FOREIGNKEY")
         self.assertEqual(session.value("SELECT count(*) FROM pet"), 1)
 
     def test_pragmas_apply_only_to_their_stream(self):

@@ -34,7 +34,7 @@ pub(super) struct Inspector<'f> {
     /// It has an expression that needs one.
     pub needs_search: bool,
     /// Signs that the engine would answer it wrongly.
-    suspects: Suspects,
+    pub(super) suspects: Suspects,
     /// Signs that it would answer it slowly.
     pub slow: Signs,
 }

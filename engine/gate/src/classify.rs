@@ -212,6 +212,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     walk::statement(statement, &mut inspector)?;
     if !matches!(target.action, Action::Insert { .. }) {
         inspector.slow.table(&target.table, facts);
+        inspector.suspects.target(statement, &target.table, facts);
     }
     inspector.rewritten |= null_conflicts::lower(statement, facts)?;
     inspector.rewritten |= conflict_clauses::lower_upsert(statement, facts);

@@ -54,9 +54,8 @@ impl Mending {
             open.extend(trigger.reads.iter().map(String::as_str));
             if trigger.body.has_rare_form
                 || trigger.body.minds_indexes
-                    && trigger
-                        .reads
-                        .iter()
+                    && (trigger.reads.iter())
+                        .chain(trigger.commands.iter().map(|it| &it.table))
                         .any(|it| facts.has_expression_index(it))
             {
                 mending.triggers.insert(key(&trigger.name));

@@ -34,7 +34,9 @@ impl TriggerBody {
             has_rare_form: has(rare_forms::is_rare_form)
                 || has(indexed_json::is_suspect)
                 || stored_listings::are_read(trigger),
-            minds_indexes: minds_indexes(trigger),
+            minds_indexes: minds_indexes(trigger)
+                || (commands.iter())
+                    .any(|it| matches!(it, TriggerCmd::Update { from: Some(_), .. })),
             gives_commands: commands.iter().any(gives_command),
         }
     }

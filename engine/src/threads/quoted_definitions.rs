@@ -186,6 +186,9 @@ fn strings_of(
             is_complete &= strings.is_some();
             found.extend(strings.into_iter().flatten());
         }
+        // The engine takes a word in WHEN for a column of the trigger's table, and then cannot find it.
+        let own = facts.table(&row.table).filter(|_| kind == "trigger");
+        found.retain(|word| !own.is_some_and(|it| it.columns.iter().any(|c| names::same(c, word))));
         all.extend((!statements.is_empty()).then(|| Strings {
             kind: kind.clone(),
             name: name.clone(),

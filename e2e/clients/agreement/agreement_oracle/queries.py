@@ -317,8 +317,10 @@ class Queries(Expressions):
         by_identity = bool(rows.identity) and not by_results and self.dice.chance(0.6)
         if by_results or (is_ordered and not by_identity):
             query.is_folded = is_outermost and self.schema.has_capitals
-            for member in () if is_outermost else (query, *members):
-                member.results = {name: self.settled(it) for name, it in member.results.items()}
+            for member in query, *members:
+                # A compound may sort by a finer collation than that by which DISTINCT has chosen one of equal texts.
+                if not is_outermost or (members and is_ordered and member.is_distinct):
+                    member.results = {name: self.settled(it) for name, it in member.results.items()}
         for member in members:
             query.tail += f" {self.dice.pick(('UNION ALL', 'UNION', 'UNION ALL', 'EXCEPT', 'INTERSECT'))} {member}"
         if is_ordered:

@@ -10,7 +10,7 @@ use std::rc::Rc;
 use turso_parser::ast::*;
 
 use super::aggregates::{calls_aggregate, may_pick};
-use super::forms::{arm_alone, bare, excluded, is_numeric_cast};
+use super::forms::{arm_alone, bare, excluded, is_numeric_cast, merges_columns};
 use super::scope::{Scope, Source, has_row_id};
 use crate::error::Result;
 use crate::names;
@@ -313,6 +313,7 @@ fn only_filters(select: &Select) -> bool {
         && select.body.compounds.is_empty()
         && select.order_by.is_empty()
         && select.limit.is_none()
+        && !merges_columns(select)
 }
 
 fn strip(results: &[ResultOf]) -> Rc<[Column]> {

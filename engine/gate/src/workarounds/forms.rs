@@ -156,3 +156,16 @@ pub(super) fn excluded(expr: &Expr) -> Option<&Name> {
         _ => None,
     }
 }
+
+/// True if a join anywhere in a tree has USING or NATURAL.
+pub(super) fn merges_columns(tree: &impl Tree) -> bool {
+    let merges = |join: &JoinedSelectTable| {
+        matches!(join.constraint, Some(JoinConstraint::Using(_)))
+            || matches!(join.operator, JoinOperator::TypedJoin(Some(kind)) if kind.contains(JoinType::NATURAL))
+    };
+    walk::any_node(
+        tree,
+        Reach::Subqueries,
+        |node| matches!(node, walk::Node::From(clause) if clause.joins.iter().any(merges)),
+    )
+}

@@ -20,17 +20,47 @@ pub(super) fn fix(
     order_by: &[SortedColumn],
     scope: &Scope<'_>,
 ) -> Result<bool> {
-    // The engine turns EXISTS and IN into joins.
     let is_join = matches!(core, OneSelect::Select { from: Some(from), where_clause, .. }
-        if !from.joins.is_empty() || walk::has_select(where_clause));
-    if !is_join || !moved_indexes::has_indexed_expression(core, order_by, scope) {
-        return Ok(false);
-    }
-    let guard = guard_of(scope, |table| scope.facts.has_expression_index(table));
-    match (core, guard) {
-        (OneSelect::Select { where_clause, .. }, Some(guard)) => add(where_clause, &guard),
+        if joins(!from.joins.is_empty(), where_clause));
+    let is_needed = is_join && moved_indexes::has_indexed_expression(core, order_by, scope);
+    match core {
+        OneSelect::Select { where_clause, .. } if is_needed => guard(where_clause, scope),
         _ => Ok(false),
     }
+}
+
+/// Rewrites an UPDATE or a DELETE whose tables are the innermost ones of the scope.
+pub(super) fn fix_write(statement: &mut Stmt, scope: &Scope<'_>) -> Result<bool> {
+    let is_indexed = moved_indexes::is_in_write(&*statement, scope);
+    let (has_from, condition) = match statement {
+        Stmt::Update(update) => (update.from.is_some(), &mut update.where_clause),
+        Stmt::Delete { where_clause, .. } => (false, where_clause),
+        _ => return Ok(false),
+    };
+    Ok(is_indexed && joins(has_from, condition) && guard(condition, scope)?)
+}
+
+/// Rewrites such a statement of a trigger.
+pub(super) fn fix_command(command: &mut TriggerCmd, scope: &Scope<'_>) -> Result<bool> {
+    let is_indexed = moved_indexes::is_in_write(&*command, scope);
+    let (has_from, condition) = match command {
+        TriggerCmd::Update {
+            from, where_clause, ..
+        } => (from.is_some(), where_clause),
+        TriggerCmd::Delete { where_clause, .. } => (false, where_clause),
+        _ => return Ok(false),
+    };
+    Ok(is_indexed && joins(has_from, condition) && guard(condition, scope)?)
+}
+
+/// The engine also turns EXISTS and IN into joins.
+fn joins(has_several_tables: bool, condition: &Option<Box<Expr>>) -> bool {
+    has_several_tables || walk::has_select(condition)
+}
+
+fn guard(condition: &mut Option<Box<Expr>>, scope: &Scope<'_>) -> Result<bool> {
+    let guard = guard_of(scope, |table| scope.facts.has_expression_index(table));
+    guard.map_or(Ok(false), |guard| add(condition, &guard))
 }
 
 /// True when an index may have this expression or a part of it. The engine uses one only for the very expression.

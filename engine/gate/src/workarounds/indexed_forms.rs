@@ -157,6 +157,7 @@ impl<'f> Mender<'f> {
     pub fn command(&mut self, command: &mut TriggerCmd) -> Result<()> {
         self.0.push_command(command);
         walk::command(command, self)?;
+        indexed_expressions::fix_command(command, &self.0)?;
         self.0.pop();
         Ok(())
     }

@@ -8,7 +8,7 @@ use turso_parser::ast::*;
 
 use super::aliases::name_sources;
 use super::columns::Column;
-use super::forms::is_column;
+use super::forms::{is_column, merges_columns};
 use super::json_subqueries::{passed_on, places_of_values};
 use super::latest::name_stars;
 use super::parsed::expr_of;
@@ -18,7 +18,7 @@ use super::views;
 use crate::calls::call;
 use crate::error::Result;
 use crate::schema_facts::SchemaFacts;
-use crate::walk::{self, Reach, Visitor};
+use crate::walk::{self, Reach, Tree, Visitor};
 
 const TWIN: &str = "~json";
 
@@ -33,9 +33,13 @@ pub(super) fn is_suspect(expr: &Expr) -> bool {
 
 /// Rewrites a whole statement or query, if one of its calls reads such a column.
 pub(super) fn fix(mut reader: Reader<'_>, facts: &SchemaFacts) -> Result<bool> {
+    // USING would not merge the twins of its columns, and NATURAL would compare them.
+    fn may_need(tree: &impl Tree) -> bool {
+        walk::any(tree, Reach::Subqueries, is_suspect) && !merges_columns(tree)
+    }
     let has_call = match &reader {
-        Reader::Select(select) => walk::any(&**select, Reach::Subqueries, is_suspect),
-        Reader::Change(statement) => walk::any(&**statement, Reach::Subqueries, is_suspect),
+        Reader::Select(select) => may_need(&**select),
+        Reader::Change(statement) => may_need(&**statement),
     };
     let mut run = |rewrites| {
         let mut pass = Pass {
@@ -177,11 +181,21 @@ impl Visitor for Pass<'_> {
         if !self.rewrites {
             return Ok(());
         }
-        let sources = self.scope.sources_of(clause);
+        let mut passing = Vec::new();
+        for source in walk::sources(clause) {
+            if let SelectTable::Table(name, ..) = &*source {
+                let alone = FromClause {
+                    select: Box::new(source.clone()),
+                    joins: Vec::new(),
+                };
+                let is_passing = self.scope.sources_of(&alone).iter().any(has_twin);
+                passing.extend(is_passing.then(|| name.clone()));
+            }
+        }
         views::replace_each(clause, |name| {
             let view = name.name.as_str();
             let is_table = name.namespace.is_none() && self.scope.is_with_table(view);
-            match !is_table && sources.iter().any(has_twin) {
+            match !is_table && passing.contains(name) {
                 true => views::definition(view, &self.scope, true),
                 false => Ok(None),
             }

@@ -416,7 +416,7 @@ impl Visitor for Picking<'_, '_> {
         }
         let mut inner = Aggregates::default();
         walk::expr(expr, &mut inner)?;
-        if !inner.found.is_empty() || is_window(expr) {
+        if !inner.found.is_empty() || walk::any(&*expr, walk::Reach::Own, is_window) {
             return walk::parts(expr, self);
         }
         let collation = match self.scope.kind_of(expr).collation {

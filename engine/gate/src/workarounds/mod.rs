@@ -312,6 +312,8 @@ impl<'f> Pass<'f> {
         self.changed |=
             ReadTwice.apply(|| Ok(read_twice::materialize(Reader::Change(statement))))?;
         self.parts_of(statement)?;
+        self.changed |=
+            IndexedExpressions.apply(|| indexed_expressions::fix_write(statement, &self.scope))?;
         self.changed |= LentToLimits
             .apply(|| lent_tables::fix_limits(Reader::Change(statement), &mut self.copied))?;
         self.changed |= ReadTwiceCorrelated.apply(|| {

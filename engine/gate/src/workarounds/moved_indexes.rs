@@ -19,7 +19,7 @@ use super::scope::Scope;
 use crate::error::Result;
 use crate::object_traits::{IndexedTerm, Shape};
 use crate::schema_facts::{SchemaFacts, key};
-use crate::walk::{self, Reach, Visitor};
+use crate::walk::{self, Reach, Tree, Visitor};
 
 impl IndexedTerm {
     /// Two expressions that the engine takes for the same one give the same term.
@@ -83,6 +83,12 @@ pub(super) fn has_indexed_expression(
     walk::any(core, Reach::Own, test) || walk::any(order_by, Reach::Own, test)
 }
 
+/// True when an index of a table in the scope has an expression of this UPDATE or DELETE.
+pub(super) fn is_in_write(write: &impl Tree, scope: &Scope<'_>) -> bool {
+    Hiding::beside(&[], scope)
+        .is_some_and(|it| walk::any(write, Reach::Own, |expr| it.is_indexed(expr)))
+}
+
 /// Rewrites the condition of one of a table's CHECK constraints.
 pub(crate) fn fix_check(condition: &mut Expr, table: &str, facts: &SchemaFacts) -> Result<bool> {
     let mut hiding = Hiding {
@@ -125,18 +131,22 @@ struct Hiding<'a, 'f> {
 }
 
 impl<'a, 'f> Hiding<'a, 'f> {
-    /// Returns `None` unless one of the SELECT's tables has an index on an expression.
     fn of(core: &OneSelect, scope: &'a Scope<'f>) -> Option<Self> {
+        match core {
+            OneSelect::Select { columns, .. } => Self::beside(columns, scope),
+            OneSelect::Values(_) => None,
+        }
+    }
+
+    /// Returns `None` unless one of the innermost tables has an index on an expression.
+    fn beside(results: &[ResultColumn], scope: &'a Scope<'f>) -> Option<Self> {
         let tables = scope.sources().iter().flat_map(|source| &source.table);
         let indexes = tables.flat_map(|table| scope.facts.indexes_of(table));
         let terms = Vec::from_iter(indexes.flat_map(|index| &index.expressions));
-        let OneSelect::Select { columns, .. } = core else {
-            return None;
-        };
         (!terms.is_empty()).then(|| Self {
             terms,
             kept: Vec::new(),
-            results: columns.clone(),
+            results: results.to_vec(),
             scope,
             has_changed: false,
         })

@@ -143,6 +143,13 @@ impl Suspects {
             || left_joins::is_suspect(clause);
     }
 
+    /// The table of an UPDATE or a DELETE, which the engine joins with those of its FROM clause and its subqueries.
+    pub fn target(&mut self, statement: &Stmt, name: &str, facts: &SchemaFacts) {
+        let has_from = matches!(statement, Stmt::Update(update) if update.from.is_some());
+        self.seen |= (has_from || self.has_select)
+            && (self.has_expression_index || facts.has_expression_index(name));
+    }
+
     /// A table that is read.
     pub fn table(&mut self, name: &str, facts: &SchemaFacts) {
         self.seen |= facts.is_suspect_view(name);

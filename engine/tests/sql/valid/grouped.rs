@@ -181,3 +181,20 @@ fn an_indexed_expression_keeps_its_value_beside_not_exists() {
          SELECT * FROM log",
     );
 }
+
+#[test]
+fn a_write_that_joins_reads_an_indexed_expression_of_its_own_row() {
+    const UPDATE: &str = "UPDATE t SET id = t.id + 10 FROM wanted AS w JOIN t AS o ON lower(o.code) = w.code WHERE t.code <> 'x'";
+    Twins::with(&format!(
+        "CREATE TABLE wanted (id INT, code TEXT, PRIMARY KEY (id, code)); INSERT INTO wanted VALUES (5, 'it');
+         CREATE TABLE t (id INT, code TEXT); INSERT INTO t VALUES (1, 'Abc'), (8, 'it');
+         CREATE TABLE signal (n); CREATE TRIGGER g AFTER INSERT ON signal BEGIN {UPDATE}; END;
+         CREATE UNIQUE INDEX folded ON t (lower(code))"
+    ))
+    .same(&format!(
+        "{UPDATE}
+         INSERT INTO signal VALUES (1)
+         SELECT * FROM t
+         DELETE FROM t WHERE NOT EXISTS (SELECT 1 FROM wanted WHERE wanted.id = t.id) RETURNING lower(code)"
+    ));
+}

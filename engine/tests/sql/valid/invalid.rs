@@ -165,8 +165,8 @@ fn what_sqlite_refuses_is_refused() {
         !SELECT * FROM t, (SELECT x FROM u WHERE x = t.id) s WHERE t.id = 1
         !SELECT (SELECT sum(x) FROM u WHERE x = t.n) FROM t ORDER BY max(rank() OVER ())
         !SELECT id FROM t WHERE 0 AND substr(a)
-        !SELECT t.id FROM t LEFT JOIN u ON u.id = t.id AND u.x COLLATE absent = 'a'
         !SELECT id FROM t ORDER BY id, a COLLATE absent
+        !SELECT id FROM t ORDER BY count(*) OVER (PARTITION BY (SELECT 1, 2))
         !UPDATE u SET nope = 1 WHERE 0
         !UPDATE u SET (a, x) = (1) WHERE 0
         !UPDATE u SET (a, x) = (SELECT 1) WHERE 0
@@ -192,6 +192,7 @@ fn what_only_looks_like_a_mistake_runs() {
         SELECT sum(count(*)) OVER () FROM t GROUP BY g
         SELECT sum(g) OVER w FROM t GROUP BY g WINDOW w AS (ORDER BY max(n)) ORDER BY 1
         SELECT g, (SELECT count(*) FROM u WHERE x = sum(t.n)) FROM t GROUP BY g
+        SELECT max(n), 2 * sum(id) OVER () FROM (SELECT * FROM t) GROUP BY g
         SELECT (SELECT max(t.n)) FROM t
         SELECT t.* FROM t, u WHERE u.id = t.id ORDER BY id
         SELECT id, t.a FROM t JOIN u USING (id)

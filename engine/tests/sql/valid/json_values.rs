@@ -65,3 +65,11 @@ fn a_table_that_sorts_or_removes_duplicates_gives_text() {
          SELECT json_array(v) FROM (SELECT DISTINCT v FROM plain)"
     ));
 }
+
+#[test]
+fn a_column_that_a_join_merges_keeps_the_values_of_both_tables() {
+    Twins::with("CREATE TABLE tags (tag TEXT); INSERT INTO tags VALUES ('b'), ('c')").same(
+        r#"WITH n AS (SELECT value AS tag FROM json_each('["a", "b"]')) SELECT json_array(tag) FROM n FULL JOIN tags USING (tag)
+           WITH n AS (SELECT value FROM json_each('[1, 2]')), m AS (SELECT value FROM json_each('[2.0]')) SELECT json_array(value) FROM n NATURAL JOIN m"#,
+    );
+}

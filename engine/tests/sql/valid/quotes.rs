@@ -66,7 +66,10 @@ const DEFINITIONS: [(&str, &str); 11] = [
         "SELECT * FROM made",
     ),
     ("CREATE TABLE made (id, s, g AS (%))", "SELECT * FROM made"),
-    ("ALTER TABLE t ADD c CHECK (% IS NOT 9)", "SELECT * FROM t"),
+    (
+        "ALTER TABLE t ADD c CHECK (% IS NOT 9)",
+        "SELECT % AS x FROM t",
+    ),
     ("CREATE INDEX i ON t (a) WHERE % > 1", "SELECT * FROM t"),
     (
         "CREATE TRIGGER g AFTER DELETE ON one BEGIN UPDATE t SET b = % WHERE id = old.n; END",
@@ -143,12 +146,12 @@ fn a_generated_word_in_double_quotes_is_a_column_or_an_error() {
 fn a_generated_definition_is_refused_if_sqlite_could_not_use_it() {
     let mut twins = with_stored_strings();
     for seed in seeds(0, sized(60, 250, 1_000)) {
-        let mut rng = Rng::new(seed);
-        let (form, usage) = rng.pick(&DEFINITIONS);
-        let sql = filled(form, &mut rng);
+        let (form, usage) = Rng::new(seed).pick(&DEFINITIONS);
+        // Both get the same words.
+        let [sql, usage] = [form, usage].map(|it| filled(it, &mut Rng::new(!seed)));
         twins.run("BEGIN");
         let is_usable =
-            twins.sqlite.execute_batch(&sql).is_ok() && twins.sqlite.prepare(usage).is_ok();
+            twins.sqlite.execute_batch(&sql).is_ok() && twins.sqlite.prepare(&usage).is_ok();
         match twins.ask(&sql, Params::default()) {
             Ok(_) if is_usable => twins.same(&format!("{usage}\nSELECT * FROM t")),
             Err(error) if !is_usable && error.to_string().contains("sql.strict_quotes") => {}
@@ -173,7 +176,8 @@ fn stored_strings_keep_their_meaning_through_alter_table() {
         "would become a column",
         "ALTER TABLE t ADD due
          ALTER TABLE t RENAME d TO due
-         ALTER TABLE u ADD due",
+         ALTER TABLE u ADD due
+         ALTER TABLE task ADD due",
     );
     twins.same(
         "SELECT * FROM t, u, plain

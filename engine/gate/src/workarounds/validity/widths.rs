@@ -56,7 +56,13 @@ impl Check<'_, '_> {
             | Expr::IsNull(inner)
             | Expr::NotNull(inner)
             | Expr::Unary(_, inner) => (vec![], vec![inner]),
-            Expr::FunctionCall { args, .. } => (vec![], args.iter().map(|it| &**it).collect()),
+            Expr::FunctionCall {
+                args, filter_over, ..
+            } => {
+                let args = args.iter().map(|it| &**it);
+                (vec![], args.chain(terms_of(filter_over)).collect())
+            }
+            Expr::FunctionCallStar { filter_over, .. } => (vec![], terms_of(filter_over).collect()),
             _ => return,
         };
         single.into_iter().for_each(|it| self.expect_width(it, 1));
@@ -184,4 +190,18 @@ impl Check<'_, '_> {
         self.scope.pop();
         width
     }
+}
+
+/// Returns the condition of a call's FILTER, and the terms of its window.
+fn terms_of(tail: &FunctionTail) -> impl Iterator<Item = &Expr> {
+    let window = tail.over_clause.iter().filter_map(|over| match &**over {
+        Over::Window(window) => Some(window),
+        Over::Name(_) => None,
+    });
+    let terms = window.flat_map(|it| {
+        it.partition_by
+            .iter()
+            .chain(it.order_by.iter().map(|it| &it.expr))
+    });
+    tail.filter_clause.iter().chain(terms).map(|it| &**it)
 }
