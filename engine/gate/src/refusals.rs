@@ -452,8 +452,8 @@ pub(crate) const ROW_VALUE_IN: Refusal = Refusal {
 
 pub(crate) const RIGHT_JOIN_CONDITION: Refusal = Refusal {
     reason: "right_join_condition",
-    what: "beside a FULL JOIN, or a RIGHT JOIN with USING: a subquery in the ON of a later join, or one \
-              in WHERE that joins tables itself",
+    what: "beside a FULL JOIN, or a RIGHT JOIN with USING: a subquery in the ON of a later join, one \
+              in WHERE that joins tables itself, or a correlated one among the results of GROUP BY",
     why: "the engine evaluates the subquery wrongly for rows without a partner",
     instead: "put the RIGHT or FULL JOIN into a subquery in FROM, or use LEFT JOIN",
 };

@@ -511,6 +511,10 @@ impl<'a> Scanner<'a> {
         if self.depth == 0 {
             self.is_behind_values = is(&"VALUES") || is(&"VALUE");
         }
+        // The bracket holds a subquery, and a number behind GROUP BY or ORDER BY is the place of a column.
+        if is(&"BY") {
+            self.list = self.list.filter(|depth| *depth != self.depth);
+        }
         match self.select_list {
             None if is(&"SELECT") => self.select_list = Some(self.depth),
             Some(depth) if depth == self.depth && is(&"FROM") => self.select_list = None,

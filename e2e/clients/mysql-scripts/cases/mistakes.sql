@@ -27,3 +27,10 @@ SELECT * FROM t ORDER BY id
 => '1' | 'b'
 => '2' | 'a'
 => '3' | 'A'
+SELECT id FROM t WHERE id IN (SELECT id FROM t ORDER BY id, 2)
+=> error 1054
+-- That number is a position in a valid statement too.
+SELECT id FROM t WHERE (1, id) IN (SELECT 1 AS one, id FROM t GROUP BY one, 2) ORDER BY id
+=> '1'
+=> '2'
+=> '3'

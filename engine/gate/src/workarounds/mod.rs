@@ -111,6 +111,9 @@ pub use list::GateWorkaround;
 pub use released::Workaround;
 pub(super) use suspects::{Suspects, minds_indexes, of_select};
 
+/// Rewrites nest a statement's SELECTs a few times as deep. Beyond this depth one of them is repeating itself.
+const REWRITTEN_DEPTH_MAX: usize = 500;
+
 /// Refuses a RETURNING clause that would be answered wrongly.
 pub(super) fn check_returning(statement: &Stmt) -> Result<()> {
     match ReturnedSubqueries.is_on() {
@@ -482,6 +485,9 @@ impl Visitor for Pass<'_> {
     }
 
     fn select(&mut self, select: &mut Select) -> Result<()> {
+        if self.scope.depth() > REWRITTEN_DEPTH_MAX {
+            return Err(crate::refusals::NESTING.refuse(""));
+        }
         self.changed |=
             TriggerRows.apply(|| Ok(trigger_rows::fix_with(&mut select.with, &self.scope)))?;
         self.changed |= LentTables.apply(|| lent_tables::fix(select, &mut self.copied))?;

@@ -21,7 +21,7 @@ use super::volatile_tables::is_computed_once;
 use crate::error::Result;
 use crate::names;
 use crate::schema_facts::key;
-use crate::walk::{self, Visitor};
+use crate::walk::{self, Node, Reach, Visitor};
 use crate::weights::{count_copy, weight_of};
 
 /// What a WITH clause stands before.
@@ -61,22 +61,39 @@ impl Reader<'_> {
 
 /// Rewrites a WITH clause before its parts: materializes the tables that another of them reads twice.
 pub(super) fn materialize(mut reader: Reader<'_>) -> bool {
-    let Some(Some(with)) = reader.clause() else {
+    let Some(mut with) = reader.clause().and_then(Option::take) else {
         return false;
     };
+    // The WITH tables of the subqueries behind the clause count too.
+    let mut read_twice = BTreeSet::new();
+    let note = |node: Node<'_>| {
+        if let Node::WithTable(table) = node {
+            read_twice.extend(read_twice_by(table));
+        }
+    };
+    match &reader {
+        Reader::Select(select) => walk::each_node(&**select, Reach::Subqueries, note),
+        Reader::Change(statement) => walk::each_node(&**statement, Reach::Subqueries, note),
+    }
     let mut changed = false;
     // From the last: a table's readers come after it.
-    let mut read_twice = BTreeSet::new();
     for table in with.ctes.iter_mut().rev() {
         let name = key(table.tbl_name.as_str());
         if table.materialized != Materialized::Yes && read_twice.contains(&name) {
             table.materialized = Materialized::Yes;
             changed = true;
         }
-        let reads = weight_of(&table.select).reads.into_iter();
-        read_twice.extend(reads.filter_map(|(name, reads)| (reads.count > 1).then_some(name)));
+        read_twice.extend(read_twice_by(table));
+    }
+    if let Some(clause) = reader.clause() {
+        *clause = Some(with);
     }
     changed
+}
+
+fn read_twice_by(table: &CommonTableExpr) -> impl Iterator<Item = String> + use<> {
+    let reads = weight_of(&table.select).reads.into_iter();
+    reads.filter_map(|(name, reads)| (reads.count > 1).then_some(name))
 }
 
 /// Rewrites a WITH clause whose parts are rewritten: no two readers may share a join that is run for each. `copied` counts

@@ -2,13 +2,15 @@
 //!
 //! A row of the right table that has no partner goes on with NULLs in the place of the left one, in a
 //! second pass. A subquery in the condition of a later join still sees the last row of the left table
-//! there, and one in WHERE that joins tables itself finds none of its rows. `p RIGHT JOIN c` is `c LEFT
-//! JOIN p`, for which the engine does it rightly, so that is what runs. A FULL JOIN cannot be turned
-//! round.
+//! there, and so does one among the results of a group. One in WHERE that joins tables itself finds none
+//! of its rows. `p RIGHT JOIN c` is `c LEFT JOIN p`, for which the engine does it rightly, so that is
+//! what runs. A FULL JOIN cannot be turned round.
 
 use turso_parser::ast::*;
 
+use super::aggregates::calls_aggregate;
 use super::forms::keeps_right;
+use super::no_hash_join::is_correlated;
 use super::scope::{Scope, Source};
 use crate::error::Result;
 use crate::refusals;
@@ -20,6 +22,7 @@ pub(super) fn fix(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
         from: Some(from),
         columns,
         where_clause,
+        group_by,
         ..
     } = core
     else {
@@ -29,10 +32,11 @@ pub(super) fn fix(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
         return Ok(false);
     };
     let in_where = where_clause.as_deref().is_some_and(joins_in_subquery);
-    if !in_where && !from.joins[at + 1..].iter().any(asks) {
+    let sources = scope.sources_of(from);
+    let in_results = group_by.is_some() && asks_of_group(columns, &sources, scope);
+    if !in_where && !in_results && !from.joins[at + 1..].iter().any(asks) {
         return Ok(false);
     }
-    let sources = scope.sources_of(from);
     let is_plain = |source: &Source| source.merged.is_empty() && !source.name.is_empty();
     let is_right = !matches!(
         from.joins[at].operator,
@@ -82,6 +86,25 @@ pub(super) fn write_out_stars(columns: &mut Vec<ResultColumn>, sources: &[Source
             other => vec![other],
         });
     *columns = written.collect();
+}
+
+/// True when a subquery among the results reads these sources, outside any aggregate.
+fn asks_of_group(columns: &[ResultColumn], sources: &[Source], scope: &mut Scope<'_>) -> bool {
+    scope.push(sources.to_vec());
+    let asks = columns.iter().any(|column| {
+        let ResultColumn::Expr(value, _) = column else {
+            return false;
+        };
+        let mut value = (**value).clone();
+        walk::each_mut(&mut value, Reach::Own, |part| {
+            if calls_aggregate(part) {
+                *part = Expr::Literal(Literal::Null);
+            }
+        });
+        is_correlated(&value, scope)
+    });
+    scope.pop();
+    asks
 }
 
 /// True when the condition of a join holds a subquery.

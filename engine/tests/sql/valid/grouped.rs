@@ -198,3 +198,18 @@ fn a_write_that_joins_reads_an_indexed_expression_of_its_own_row() {
          DELETE FROM t WHERE NOT EXISTS (SELECT 1 FROM wanted WHERE wanted.id = t.id) RETURNING lower(code)"
     ));
 }
+
+#[test]
+fn a_subquery_of_a_group_sees_the_nulls_of_a_right_join_or_is_refused() {
+    let mut twins = Twins::with(
+        "CREATE TABLE a (id INT); INSERT INTO a VALUES (5); CREATE TABLE b (id INT); INSERT INTO b VALUES (3)",
+    );
+    twins.same(
+        "SELECT b.id, (SELECT o.id FROM a AS o WHERE o.id <> b.id) FROM b RIGHT JOIN a ON a.id = b.id GROUP BY 1
+         SELECT b.id, sum(EXISTS (SELECT 1 FROM a AS o WHERE o.id <> b.id)) FROM b FULL JOIN a ON a.id = b.id GROUP BY 1",
+    );
+    twins.fail_with(
+        "rows without a partner",
+        "SELECT b.id, EXISTS (SELECT 1 FROM a AS o WHERE o.id <> b.id) FROM b FULL JOIN a ON a.id = b.id GROUP BY 1",
+    );
+}

@@ -167,6 +167,7 @@ fn what_sqlite_refuses_is_refused() {
         !SELECT id FROM t WHERE 0 AND substr(a)
         !SELECT id FROM t ORDER BY id, a COLLATE absent
         !SELECT id FROM t ORDER BY count(*) OVER (PARTITION BY (SELECT 1, 2))
+        !SELECT count(*) FROM t ORDER BY count(*) FILTER (WHERE (SELECT 1 FROM absent))
         !UPDATE u SET nope = 1 WHERE 0
         !UPDATE u SET (a, x) = (1) WHERE 0
         !UPDATE u SET (a, x) = (SELECT 1) WHERE 0
@@ -193,6 +194,7 @@ fn what_only_looks_like_a_mistake_runs() {
         SELECT sum(g) OVER w FROM t GROUP BY g WINDOW w AS (ORDER BY max(n)) ORDER BY 1
         SELECT g, (SELECT count(*) FROM u WHERE x = sum(t.n)) FROM t GROUP BY g
         SELECT max(n), 2 * sum(id) OVER () FROM (SELECT * FROM t) GROUP BY g
+        SELECT id FROM t ORDER BY (SELECT count(*) FROM sqlite_schema), id
         SELECT (SELECT max(t.n)) FROM t
         SELECT t.* FROM t, u WHERE u.id = t.id ORDER BY id
         SELECT id, t.a FROM t JOIN u USING (id)

@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use turso_parser::ast::*;
 
 use super::aggregates::calls_aggregate;
+use super::columns::known_function;
 use super::forms::{alias_of, bare, position};
 use super::latest::is_window;
 use super::list::GateWorkaround::Spellings;
@@ -353,6 +354,7 @@ impl<'f, 'v> Check<'f, 'v> {
     fn view(&mut self, name: &str, hint: Option<&Indexed>) -> Result<()> {
         let facts = self.scope.facts;
         let Some((select, _)) = facts.view(name).filter(|_| !self.scope.is_declared(name)) else {
+            self.check_exists(name);
             return Ok(());
         };
         if let Some(Indexed::IndexedBy(index)) = hint {
@@ -366,6 +368,19 @@ impl<'f, 'v> Check<'f, 'v> {
             }
         }
         Ok(())
+    }
+
+    /// The engine reports an unknown table itself, unless it drops the ORDER BY in which that stands.
+    fn check_exists(&mut self, name: &str) {
+        let is_known = self.scope.facts.table(name).is_some()
+            || self.scope.is_declared(name)
+            || !crate::names::is_user(name)
+            || key(name).starts_with("pragma_")
+            || known_function(name).is_some();
+        let is_sorting = self.levels.iter().any(|it| it.clause == Clause::OrderBy);
+        if is_sorting && self.knows_columns && !is_known {
+            self.report(format!("no such table: {name}"));
+        }
     }
 
     fn conditions(
