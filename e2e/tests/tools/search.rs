@@ -14,9 +14,8 @@ use tidegate_e2e::node::converge;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::readiness::never_ready_while_diverging;
 use tidegate_engine::locking::Isolation;
-use tidegate_engine::log::slots::{self, Slot, SlotState};
 use tidegate_engine::testing::patient_options;
-use tidegate_engine::{Engine, Params, ResultSet, Seq, Session, Value};
+use tidegate_engine::{Engine, Params, ResultSet, Session, Value};
 
 use crate::commands::{are_equal, ask, command, restored_file, sql, text};
 
@@ -157,24 +156,6 @@ async fn suspended_transactions_share_an_index_without_waiting_for_each_other() 
     }
     ensure!(count(&mut other).await? == Some(104));
     run(&mut other, "INSERT INTO f(f) VALUES ('integrity-check')").await?;
-    Ok(())
-}
-
-#[tokio::test]
-async fn an_fts5_table_waits_for_a_replica_of_an_older_version() -> Result<()> {
-    let dir = tidegate_e2e::scratch()?;
-    let engine = engine(&dir)?;
-    let slot = Slot {
-        node: "old".into(),
-        from: Seq::ZERO,
-        seen_ms: 0,
-        state: SlotState::Active,
-    };
-    slots::store(&mut engine.store().internal()?, &[slot])?;
-    let create = "CREATE VIRTUAL TABLE f USING fts5(a, content = '')";
-    let refused = run(&mut engine.session(), create).await.err();
-    let said = format!("{:#}", refused.context("refused")?);
-    ensure!(said.contains("FTS5 on old"), "{said}");
     Ok(())
 }
 

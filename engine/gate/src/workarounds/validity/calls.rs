@@ -96,6 +96,7 @@ impl Check<'_, '_> {
 
     fn use_aggregate(&mut self, level: usize, subject: &str) {
         let level = &mut self.levels[level];
+        level.has_plain_aggregate |= !level.is_in_window;
         let advice = match level.clause {
             _ if self.has_stray_aggregate => {
                 level.has_groups = true;

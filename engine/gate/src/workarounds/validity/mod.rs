@@ -128,6 +128,8 @@ struct Level {
     clause: Clause,
     /// It has GROUP BY, or an aggregate among the results seen so far.
     has_groups: bool,
+    /// One of those aggregates stands outside any window function, without which SQLite allows no HAVING alone.
+    has_plain_aggregate: bool,
     /// The results seen so far.
     results: Vec<Output>,
     is_in_aggregate: bool,
@@ -220,6 +222,7 @@ impl<'f, 'v> Check<'f, 'v> {
         self.levels.push(Level {
             clause: Clause::Rows,
             has_groups: false,
+            has_plain_aggregate: false,
             results: Vec::new(),
             is_in_aggregate: false,
             is_in_window: false,
@@ -461,7 +464,8 @@ impl<'f, 'v> Check<'f, 'v> {
             for (at, term) in by.exprs.iter_mut().enumerate() {
                 self.term(term, at, columns)?;
             }
-            if !std::mem::replace(&mut self.level().has_groups, true) {
+            self.level().has_groups = true;
+            if by.exprs.is_empty() && !self.level().has_plain_aggregate {
                 self.report_for_sqlite("HAVING clause on a non-aggregate query".into());
             }
             self.level().clause = Clause::Having;
