@@ -127,7 +127,10 @@ class Expressions(Chooser, ABC):
     def term(self, scope: Scope, depth: int = 1) -> Expression:
         """Returns a value to sort or group by. It is no constant, which would be read as a column's number."""
         value = self.any_value(scope.local(), depth)
-        if re.search(r"[@\w]\.[a-z]|count\(|OVER", value.sql) or self.fault:
+        if re.search(r"[@\w]\.[a-z]|count\(|OVER", value.sql):
+            return value
+        # The value may hold the planted fault. A negative constant is none, and only SQLite reads it as a number.
+        if self.fault and not re.fullmatch(r"[(«]*-\d+[»)]*", value.sql):
             return value
         return scope.values[0] if scope.values else Expression("count(*)", Kind.INTEGER)
 
