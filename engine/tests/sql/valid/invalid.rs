@@ -169,6 +169,7 @@ fn what_sqlite_refuses_is_refused() {
         !SELECT id FROM t ORDER BY count(*) OVER (PARTITION BY (SELECT 1, 2))
         !SELECT count(*) FROM t ORDER BY count(*) FILTER (WHERE (SELECT 1 FROM absent))
         !SELECT max(count(*)) OVER () FROM t HAVING 1
+        !SELECT id FROM t WHERE ((SELECT count(*), 1 FROM u), n) > (2, 1)
         !UPDATE u SET nope = 1 WHERE 0
         !UPDATE u SET (a, x) = (1) WHERE 0
         !UPDATE u SET (a, x) = (SELECT 1) WHERE 0

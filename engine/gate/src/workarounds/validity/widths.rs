@@ -52,6 +52,9 @@ impl Check<'_, '_> {
                 rhs: right,
                 ..
             } => (vec![], vec![left, right]),
+            Expr::Parenthesized(members) if members.len() > 1 => {
+                (vec![], members.iter().map(|it| &**it).collect())
+            }
             Expr::Cast { expr: inner, .. }
             | Expr::IsNull(inner)
             | Expr::NotNull(inner)
