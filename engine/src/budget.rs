@@ -86,7 +86,7 @@ impl Account {
     pub(crate) fn try_add(&self, bytes: usize, budget: usize) -> bool {
         let allowance = self.allowance(budget);
         let add = |own: usize| Some(own + bytes).filter(|own| *own <= allowance);
-        let fits = self.bytes.fetch_update(Relaxed, Relaxed, add).is_ok();
+        let fits = self.bytes.try_update(Relaxed, Relaxed, add).is_ok();
         if fits {
             self.total().fetch_add(bytes, Relaxed);
         }

@@ -219,7 +219,7 @@ impl Budget {
         };
         let grown = self
             .reserved
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, grow);
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, grow);
         if grown.is_err() {
             self.shortages.fetch_add(1, Ordering::Relaxed);
         }

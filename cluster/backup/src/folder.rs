@@ -68,7 +68,7 @@ pub fn single(at: &str) -> Option<(&str, String)> {
     ClusterId::parse(cluster)?;
     let is_base = kind == BASES || kind == COPIES;
     let name = format!("{cluster}/{kind}/{state}/{BASE}");
-    Some((parts.next()?, name)).filter(|_| is_base)
+    is_base.then_some((parts.next()?, name))
 }
 
 impl Folder {

@@ -1,7 +1,7 @@
 //! What the tables of nodes, shards and databases share.
 
 use comfy_table::presets::NOTHING;
-use comfy_table::{Cell, CellAlignment, Table, TableComponent};
+use comfy_table::{Cell, CellAlignment, Table};
 use serde_json::Value;
 
 use super::compact::size;
@@ -34,8 +34,8 @@ pub(super) fn note(sentence: &str) -> String {
 /// A table without lines between its rows. The columns from `numbers` on are aligned to the right.
 pub(super) fn table(heads: &[&str], numbers: usize) -> Table {
     let mut table = Table::new();
-    table.load_preset(NOTHING).set_header(heads);
-    table.set_style(TableComponent::HeaderLines, '─');
+    table.load_style(NOTHING).set_header(heads);
+    table.style_mut().header_separator.fill = Some('─');
     for column in table.column_iter_mut().skip(numbers) {
         column.set_cell_alignment(CellAlignment::Right);
     }

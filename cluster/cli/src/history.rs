@@ -34,7 +34,7 @@ pub async fn run(args: HistoryArgs, output: Output) -> Result<Exit, Failure> {
 
 fn show(history: &Value) -> String {
     let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
+    table.load_style(UTF8_HORIZONTAL_ONLY);
     table.set_header(["epoch", "primary", "since", "opened (UTC)", "starts", "why"]);
     for epoch in history["epochs"].as_array().into_iter().flatten() {
         let word = |name: &str| epoch[name].as_str().unwrap_or_default().to_owned();

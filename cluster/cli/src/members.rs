@@ -146,7 +146,7 @@ fn unreachable(control: &Value, asked: &str) -> Vec<String> {
 
 fn show(control: &Value) -> String {
     let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
+    table.load_style(UTF8_HORIZONTAL_ONLY);
     table.set_header(["node", "address", "is", "votes", "in sync", "reachable"]);
     for member in control["members"].as_array().into_iter().flatten() {
         let word = |name: &str| member[name].as_str().unwrap_or_default().to_owned();

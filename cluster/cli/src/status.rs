@@ -108,7 +108,7 @@ fn show(status: &Value) -> String {
         word(&status["primary"]),
     );
     let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
+    table.load_style(UTF8_HORIZONTAL_ONLY);
     table.set_content_arrangement(ContentArrangement::Dynamic);
     table.set_width(WIDTH);
     table.set_header(["node", "role", "state", "applied", "lag", "proof"]);

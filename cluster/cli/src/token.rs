@@ -236,7 +236,7 @@ fn describe(listed: &Listed) -> serde_json::Value {
 
 fn table(entries: &[Listed]) -> Table {
     let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
+    table.load_style(UTF8_HORIZONTAL_ONLY);
     let needed = |it| level(it).map_or(3 + usize::from(named(it).is_some()), |_| 5);
     let columns = entries.iter().map(needed).fold(3, usize::max);
     table.set_header(&["name", "role", "last day (UTC)", "databases", "freshness"][..columns]);

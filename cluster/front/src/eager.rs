@@ -48,7 +48,7 @@ impl Wake for Alarm {
         let note = |state| (state != RESTS).then_some(WAS_WOKEN);
         let noted = self
             .state
-            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, note);
+            .try_update(Ordering::SeqCst, Ordering::SeqCst, note);
         if noted.is_err() {
             self.task.wake_by_ref();
         }

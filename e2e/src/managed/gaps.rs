@@ -37,7 +37,7 @@ impl fmt::Display for Gaps {
             "until another led",
             "without writes",
         ];
-        table.load_preset(ASCII_MARKDOWN).set_header(header);
+        table.load_style(ASCII_MARKDOWN).set_header(header);
         let mut all = Vec::new();
         for (fault, gaps) in &self.0 {
             table.add_row(row(fault.name(), gaps));

@@ -56,7 +56,7 @@ impl Freshness {
 }
 
 async fn tick(primary: Client, shared: Arc<Shared>) {
-    for tick in 1.. {
+    for tick in 1..=i64::MAX {
         let sql = "UPDATE clock SET tick = ? WHERE id = 1";
         if primary
             .execute(sql, &[integer(tick)])

@@ -166,7 +166,7 @@ fn keep(dir: &Path, cells: Vec<String>) -> Result<()> {
 
 fn table(rows: impl IntoIterator<Item = Vec<String>>) -> Table {
     let mut table = Table::new();
-    table.load_preset(ASCII_MARKDOWN).set_header(COLUMNS);
+    table.load_style(ASCII_MARKDOWN).set_header(COLUMNS);
     table.add_rows(rows);
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);

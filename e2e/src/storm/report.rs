@@ -326,7 +326,7 @@ impl fmt::Display for Report {
 fn table(columns: &[&str]) -> Table {
     let mut table = Table::new();
     table
-        .load_preset(ASCII_MARKDOWN)
+        .load_style(ASCII_MARKDOWN)
         .set_header(columns.to_vec());
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);

@@ -1,6 +1,6 @@
 //! AES_ENCRYPT and AES_DECRYPT in MySQL's default mode, `aes-128-ecb`, and RANDOM_BYTES.
 
-use aes::cipher::{BlockDecrypt, BlockEncrypt, KeyInit};
+use aes::cipher::{BlockCipherDecrypt, BlockCipherEncrypt, KeyInit};
 use aes::{Aes128, Block};
 use sha2::{Digest, Sha256};
 

@@ -3,7 +3,7 @@
 //! Nothing of ours is protected by them.
 
 use md5::Md5;
-use sha1::{Digest as _, Sha1};
+use sha1::Sha1;
 use sha2::{Digest as _, Sha224, Sha256, Sha384, Sha512};
 
 use super::convert::{bytes, from_bytes, integer, text};

@@ -108,14 +108,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_json_array_insert", (4, MANY), array_insert),
     function("mysql_json_array", (0, MANY), |a| {
         let as_mysql = needs_mysql_form(a.as_chunks().0);
-        let all = a.chunks_exact(2).map(|pair| match as_mysql {
+        let all = a.as_chunks::<2>().0.iter().map(|pair| match as_mysql {
             true => placed(&pair[0], &pair[1], true),
             false => made(&pair[0], &pair[1]),
         });
         printed(&Json::Array(all.collect::<Result<_, _>>()?))
     }),
     function("mysql_json_object", (0, MANY), |a| {
-        let pairs = a.chunks_exact(3).map(|pair| {
+        let pairs = a.as_chunks::<3>().0.iter().map(|pair| {
             string(&pair[0])?;
             let key = text(&pair[0]).ok_or_else(|| {
                 errors::JSON_DOCUMENT_NULL_KEY

@@ -178,7 +178,7 @@ impl Activity {
     pub fn id(&self) -> u32 {
         let assign = |id| (id == 0).then(next_id);
         let id = &self.0.id;
-        id.fetch_update(Ordering::Relaxed, Ordering::Relaxed, assign)
+        id.try_update(Ordering::Relaxed, Ordering::Relaxed, assign)
             .ok();
         id.load(Ordering::Relaxed)
     }

@@ -85,7 +85,7 @@ impl Best {
     fn begin(&mut self, packed: &[u8]) {
         let mut parts = Parts(packed);
         if let Some(Part::Text(letters)) = parts.next() {
-            self.rules = letters.chunks_exact(3).map(Rule::of).collect();
+            self.rules = letters.as_chunks().0.iter().map(Rule::of).collect();
         }
         self.count = match parts.next() {
             Some(Part::Number(Value::Numeric(count))) if count.to_f64() >= 0.0 => {
@@ -103,7 +103,7 @@ impl Best {
 }
 
 impl Rule {
-    fn of(letters: &[u8]) -> Self {
+    fn of(letters: &[u8; 3]) -> Self {
         Self {
             descends: letters[0] == b'D',
             nulls_lead: letters[1] == b'F',

@@ -22,7 +22,9 @@ pub(super) fn require(engine: &Engine, loan: &Loan<'_>) -> Result<Usage> {
     let (usage, dir) = (engine.usage()?, engine.store().dir());
     let needed = usage.used_bytes() + margin(engine.store());
     let free = || disk::room(dir).map(|space| space.free_bytes);
-    let mut next = Some(1).filter(|_| free().is_ok_and(|free| free + usage.free_bytes >= needed));
+    let mut next = free()
+        .is_ok_and(|free| free + usage.free_bytes >= needed)
+        .then_some(1);
     while let Some(from) = next
         && disk::space(dir)?.free_bytes < needed
     {

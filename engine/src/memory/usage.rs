@@ -35,8 +35,12 @@ static PAGE_BYTES: LazyLock<usize> = LazyLock::new(|| {
     let vector = std::fs::read("/proc/self/auxv").unwrap_or_default();
     let words = vector.as_chunks().0.iter().copied();
     let words: Vec<usize> = words.map(usize::from_ne_bytes).collect();
-    let found = words.chunks_exact(2).find(|pair| pair[0] == AT_PAGESZ);
-    found.map_or(4_096, |pair| pair[1])
+    let found = words
+        .as_chunks()
+        .0
+        .iter()
+        .find(|[key, _]| *key == AT_PAGESZ);
+    found.map_or(4_096, |[_, size]| *size)
 });
 
 /// What the calling thread has used since it began.

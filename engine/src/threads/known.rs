@@ -153,7 +153,7 @@ impl Known {
         let one_less = |runs: u32| runs.checked_sub(1);
         let left = self
             .elsewhere
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_less);
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, one_less);
         left.is_err()
     }
 

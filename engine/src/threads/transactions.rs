@@ -194,7 +194,7 @@ impl Transactions {
     pub(crate) fn take_idle_thread(&self) -> bool {
         let take = |n: u64| n.checked_sub(1);
         self.idle_threads
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, take)
+            .try_update(Ordering::AcqRel, Ordering::Acquire, take)
             .is_ok()
     }
 

@@ -103,7 +103,7 @@ fn write_until_killed(dir: &str) {
         for client in 0..CLIENTS {
             let mut session = engine.session();
             clients.spawn(async move {
-                for n in 0.. {
+                for n in 0..1_000_000 {
                     let n = (round * CLIENTS + client) * 1_000_000 + n;
                     let params = Params::positional([Value::from(n)]);
                     let sql = "INSERT INTO t VALUES (?)";

@@ -37,7 +37,7 @@ pub(super) fn report(found: &Found, output: Output) {
 
 fn table_of(verdicts: &[Value]) -> Table {
     let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
+    table.load_style(UTF8_HORIZONTAL_ONLY);
     let has_names = verdicts.iter().any(|v| v["database"].is_string());
     let has_shards = verdicts.iter().any(|v| v["shard"].is_string());
     if has_shards {

@@ -23,7 +23,7 @@ pub(super) fn text(review: &Review) -> String {
         list(&review.nodes)
     );
     let mut table = Table::new();
-    table.load_preset(UTF8_HORIZONTAL_ONLY);
+    table.load_style(UTF8_HORIZONTAL_ONLY);
     let rows = review.findings.iter().chain(&review.notes);
     table.add_rows(rows.map(|it| row(it, review)));
     table.set_constraints(

@@ -71,6 +71,7 @@ impl Way {
         (store + network.links.round_trip(url).unwrap_or_default()).min(network.lease)
     }
 
+    #[expect(clippy::result_large_err, reason = "openraft prescribes the error")]
     async fn call<A, E>(&self, call: ConsensusCall, option: RPCOption) -> Result<A, Failure<E>>
     where
         A: DeserializeOwned,

@@ -124,6 +124,7 @@ impl Log {
     }
 
     /// Changes the log, in its file first.
+    #[expect(clippy::result_large_err, reason = "openraft prescribes the error")]
     async fn change(&self, change: impl FnOnce(&mut Entries)) -> Result<()> {
         let mut next = self.lock().clone();
         change(&mut next);
@@ -216,6 +217,7 @@ impl Machine {
         self.agreed.subscribe()
     }
 
+    #[expect(clippy::result_large_err, reason = "openraft prescribes the error")]
     async fn adopt(&mut self, next: Agreed) -> Result<()> {
         let written = replace(&self.files, "state", next.clone()).await;
         written.map_err(|e| failed(ErrorSubject::StateMachine, e))?;

@@ -41,7 +41,7 @@ impl Membership {
         }
         drop(timeout(FIRST_GREETINGS_MAX, self.greet_all(term, None)).await);
         self.catalog.end_greetings(term).await;
-        for round in 0_usize.. {
+        for round in 0..=usize::MAX {
             sleep(GREET_EVERY).await;
             let nodes = self.host.own_nodes();
             let (own, others) = {

@@ -134,8 +134,10 @@ pub fn parameters(
     if fields.byte().ok_or_else(malformed)? == 1 {
         let sent = fields.take(2 * long.len()).ok_or_else(malformed)?;
         *types = sent
-            .chunks_exact(2)
-            .map(|pair| (pair[0], pair[1]))
+            .as_chunks()
+            .0
+            .iter()
+            .map(|&[kind, flags]| (kind, flags))
             .collect();
     }
     if types.len() != long.len() {

@@ -263,7 +263,7 @@ impl<'a> Reader<'a> {
                 .taken
                 .last()
                 .is_some_and(|it| it.place.start == token.at);
-            before = Some(token).filter(|_| !was_taken);
+            before = (!was_taken).then_some(token);
         }
         Some(())
     }

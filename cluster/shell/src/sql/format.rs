@@ -59,7 +59,7 @@ pub fn rows(answer: &Answer, mode: Mode, table: &str) -> String {
 
 fn grid(answer: &Answer) -> String {
     let mut table = Table::new();
-    table.load_preset(UTF8_FULL_CONDENSED);
+    table.load_style(UTF8_FULL_CONDENSED);
     table.set_content_arrangement(ContentArrangement::Dynamic);
     // Known on a terminal only.
     let width = table.width().map_or(usize::MAX, usize::from);
@@ -164,7 +164,7 @@ fn insert(answer: &Answer, table: &str) -> String {
 fn markdown(answer: &Answer) -> String {
     let safe = |text: String| text.replace('|', "\\|").replace('\n', "<br>");
     let mut table = Table::new();
-    table.load_preset(ASCII_MARKDOWN);
+    table.load_style(ASCII_MARKDOWN);
     table.set_header(answer.columns.iter().map(|name| safe(visible(name))));
     for row in &answer.rows {
         table.add_row(row.iter().map(|value| safe(cell(value))));

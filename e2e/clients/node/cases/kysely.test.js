@@ -4,7 +4,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { LibsqlDialect } from "@libsql/kysely-libsql";
-import { Kysely, Migrator, sql } from "kysely";
+import { Kysely, sql } from "kysely";
+import { Migrator } from "kysely/migration";
 
 const base = process.env.TIDEGATE_URL ?? "http://127.0.0.1:8080";
 

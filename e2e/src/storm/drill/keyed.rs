@@ -48,7 +48,7 @@ impl Drill {
         tokio::spawn(consumer.follow(String::new(), "keyed", targets.clone(), seed));
         tokio::spawn(async move {
             let mut rng = Rng::new(seed);
-            for id in 1_000_u64.. {
+            for id in 1_000..=u64::MAX {
                 tokio::time::sleep(PERIOD).await;
                 let _turn = turn.read().await;
                 let clients: Vec<_> = targets.borrow().values().cloned().collect();

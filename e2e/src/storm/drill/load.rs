@@ -88,7 +88,7 @@ impl Load {
         let readers = self.readers.clone();
         tokio::spawn(async move {
             let mut rng = Rng::new(seed);
-            for key in 1.. {
+            for key in 1..=i64::MAX {
                 tokio::time::sleep(if is_light { PERIOD * 4 } else { PERIOD }).await;
                 let turn = turn.clone().read_owned().await;
                 let all: Vec<_> = targets.borrow().clone().into_iter().collect();
@@ -158,7 +158,7 @@ impl Load {
 /// Gives `staging` enough rows to be cleared with one record, and clears it, by turns. Either may fail.
 async fn fill_and_clear(targets: Targets, turn: Arc<RwLock<()>>, period: Duration, seed: u64) {
     let mut rng = Rng::new(seed);
-    for round in 0_u64.. {
+    for round in 0..=u64::MAX {
         tokio::time::sleep(period).await;
         let _turn = turn.read().await;
         let sql = match round % 2 {

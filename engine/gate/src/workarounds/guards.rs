@@ -82,7 +82,7 @@ impl Guards {
 impl SchemaFacts {
     /// Those of a table and of its indexes.
     pub(crate) fn guards_of<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a Guards> {
-        let table = Some(table).filter(|_| self.has_guards);
+        let table = self.has_guards.then_some(table);
         let own = table.and_then(|it| self.table(it)).map(|it| &it.guards);
         let indexes = table.into_iter().flat_map(|it| self.indexes_of(it));
         own.into_iter().chain(indexes.map(|it| &it.guards))

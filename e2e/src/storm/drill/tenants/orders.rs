@@ -23,7 +23,7 @@ impl Tenants {
         turn: Arc<RwLock<()>>,
         mut rng: Rng,
     ) {
-        for round in 0_u64.. {
+        for round in 0..=u64::MAX {
             let turn = turn.read().await;
             let is_in_doubt = self.notes().in_doubt.contains(name);
             if let Some(visit) = self

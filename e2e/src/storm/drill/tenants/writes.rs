@@ -30,7 +30,7 @@ impl Tenants {
         mut rng: Rng,
     ) {
         let places = Arc::new(Semaphore::new(AT_ONCE));
-        for key in 1.. {
+        for key in 1..=i64::MAX {
             sleep(if is_light { PERIOD * 2 } else { PERIOD }).await;
             let place = places.clone().acquire_owned().await;
             let turn = turn.clone().read_owned().await;
