@@ -230,6 +230,6 @@ fn children(page: &[u8]) -> Vec<usize> {
 /// Frames behind this offset are left over from before the log's restart.
 fn end_of_log(bytes: &[u8]) -> usize {
     let frames = bytes.get(LOG_HEADER..).unwrap_or_default();
-    let is_live = |frame: &&[u8]| frame[8..16] == bytes[SALTS];
+    let is_live = |frame: &&[u8; FRAME]| frame[8..16] == bytes[SALTS];
     LOG_HEADER + FRAME * frames.as_chunks::<FRAME>().0.iter().take_while(is_live).count()
 }
