@@ -161,7 +161,3 @@ pub fn pipeline(statements: &[(&str, String)]) -> Bytes {
     body.push_str("{\"type\":\"close\"}]}");
     Bytes::from(body)
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Endpoint as Door;

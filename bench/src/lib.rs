@@ -25,7 +25,3 @@ pub mod suite;
 pub mod targets;
 pub mod turns;
 pub mod visits;
-
-// Released names.
-#[doc(hidden)]
-pub use {client_latency as doors, targets as bars};

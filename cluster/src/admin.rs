@@ -19,22 +19,21 @@ use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_backup::copy::{self, Refused};
+use tidegate_control::control::Control;
+use tidegate_control::orders::{self, AdminCommand, Asked, Outcome};
+use tidegate_control::roles::promotion::Accept;
 use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
+use tidegate_node::config::BackupConfig;
+use tidegate_node::history;
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::{Role, StatusReceiver};
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::Followers;
 use tidegate_replica::source::slots::{self, Forgotten};
 use tokio::sync::{mpsc, watch};
-
-use crate::backup::copy::{self, Refused};
-use crate::config::BackupConfig;
-use crate::control::Control;
-use crate::history;
-use crate::mounted::EngineSlot;
-use crate::orders::{self, AdminCommand, Asked, Outcome};
-use crate::roles::promotion::Accept;
-use crate::status::{Role, StatusReceiver};
 
 /// What stands behind the calls.
 pub struct Admin {

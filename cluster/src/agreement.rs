@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tidegate_node::config::backup::BUCKET;
-use tidegate_node::config::{Config, Extra, KEYS, Mode, Scope, Synchronous};
+use tidegate_node::config::{Config, KEYS, Mode, Scope, Synchronous};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// A witness only votes, so no other key has an effect on it.
 const OF_WITNESSES: [&str; 3] = ["cluster.name", "cluster.mode", "cluster.lease"];
 
 /// Returns a digest for each key that the key table marks, and that has an effect on this node.
-pub(crate) fn digests(config: &Config, extra: &Extra) -> BTreeMap<&'static str, u32> {
+pub(crate) fn digests(config: &Config) -> BTreeMap<&'static str, u32> {
     KEYS.iter()
         .filter(|key| key.scope == Scope::Cluster)
         .filter(|key| !config.cluster.is_witness || OF_WITNESSES.contains(&key.path))
         .filter_map(|key| {
-            let text = format!("{}={}", key.path, meaning(key.path, config, extra)?);
+            let text = format!("{}={}", key.path, meaning(key.path, config)?);
             // A sample of Prometheus cannot hold 64 bits exactly.
             Some((key.path, xxh3_64(text.as_bytes()) as u32))
         })
@@ -27,8 +27,8 @@ pub(crate) fn digests(config: &Config, extra: &Extra) -> BTreeMap<&'static str, 
 }
 
 /// Returns the value that the node works with, or `None` if the key has no effect.
-fn meaning(path: &str, config: &Config, extra: &Extra) -> Option<Value> {
-    let (cluster, sql, databases) = (&config.cluster, &config.sql, &extra.databases);
+fn meaning(path: &str, config: &Config) -> Option<Value> {
+    let (cluster, sql, databases) = (&config.cluster, &config.sql, &config.databases);
     let backup = config.backup.as_ref();
     let micros = |time: Duration| json!(time.as_micros() as u64);
     Some(match path {
@@ -38,10 +38,15 @@ fn meaning(path: &str, config: &Config, extra: &Extra) -> Option<Value> {
         "cluster.ack_when_alone" => json!(cluster.goes_on),
         "cluster.lease" if cluster.mode == Mode::Managed => micros(cluster.lease),
         "cluster.priorities" => {
-            let raised: Vec<_> = extra.priorities.iter().filter(|it| *it.1 > 0).collect();
+            let raised: Vec<_> = config
+                .cluster
+                .priorities
+                .iter()
+                .filter(|it| *it.1 > 0)
+                .collect();
             json!(raised)
         }
-        "cluster.switch_back_after" => micros(extra.switch_back_after.unwrap_or_default()),
+        "cluster.switch_back_after" => micros(config.cluster.switch_back_after.unwrap_or_default()),
         "sql.foreign_keys" => json!(sql.foreign_keys),
         "sql.synchronous" => json!(sql.synchronous == Synchronous::Full),
         "sql.sql_bytes_max" => json!(sql.sql_bytes_max),
@@ -60,8 +65,8 @@ fn meaning(path: &str, config: &Config, extra: &Extra) -> Option<Value> {
         "databases.restrict_jwts" => json!(databases.restrict_jwts),
         "databases.host_suffix" => json!(databases.host_suffix),
         "mysql.database" => json!(config.mysql.database),
-        "mysql.time_zone" => json!(extra.mysql_time_zone.to_lowercase()),
-        "mysql.sql_mode" => json!(extra.mysql_sql_mode.to_lowercase()),
+        "mysql.time_zone" => json!(config.mysql.time_zone.to_lowercase()),
+        "mysql.sql_mode" => json!(config.mysql.sql_mode.to_lowercase()),
         // A digest of the place would confirm a guess of it. The alarm `archive_not_shared` compares the places.
         "backup.to" => json!(backup.map(|it| it.to.starts_with(BUCKET))),
         "backup.every" => micros(backup?.pace.every),
@@ -90,15 +95,11 @@ mod tests {
         backup.to = "/archive"
     "#;
 
-    fn resolved(low: &Low) -> (Config, Extra) {
-        (Config::resolve(low).unwrap(), Extra::resolve(low).unwrap())
-    }
-
     #[test]
     fn every_marked_key_has_a_digest_that_follows_its_value() {
         let member = Low::from_toml(Path::new("member.toml"), MEMBER).unwrap();
-        let (config, extra) = resolved(&member);
-        let before = digests(&config, &extra);
+        let config = Config::resolve(&member).unwrap();
+        let before = digests(&config);
         for key in KEYS.iter().filter(|key| key.scope == Scope::Cluster) {
             let other = match key.kind {
                 Kind::Flag if key.default == "true" => "false",
@@ -112,12 +113,12 @@ mod tests {
             };
             let mut low = member.clone();
             low.set(key, vec![other.to_owned()], Origin::Default);
-            let (mut config, extra) = resolved(&low);
+            let mut config = Config::resolve(&low).unwrap();
             // The other settings of a member are invalid in static mode.
             if key.path == "cluster.mode" {
                 config.cluster.mode = Mode::Static;
             }
-            let after = digests(&config, &extra);
+            let after = digests(&config);
             assert_ne!(before.get(key.path), after.get(key.path), "{}", key.path);
         }
     }

@@ -8,9 +8,9 @@ use tidegate_cli::{ServeArgs, fit_into};
 use tidegate_node::options::to_usize;
 use tidegate_node::{capacity, deadlines, stderr};
 
-use crate::autosize::{Limits, Sizes};
 use crate::daemon::{self, Error};
 use crate::{preflight, telemetry};
+use tidegate_node::autosize::{Limits, Sizes};
 
 /// For the runtime's threads to end.
 const THREADS_TIME: Duration = Duration::from_millis(500);
@@ -25,7 +25,7 @@ pub fn main() -> ExitCode {
 fn serve(args: ServeArgs) -> Result<Exit, Failure> {
     // A pipe could not be read a second time.
     let may_begin_again = args.flags.file.as_ref().is_none_or(|file| file.is_file());
-    let (config, extra, warnings) = args.flags.resolve_with_extra().map_err(Failure::usage)?;
+    let (config, warnings) = args.flags.resolve().map_err(Failure::usage)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);
     if may_begin_again {
@@ -50,7 +50,7 @@ fn serve(args: ServeArgs) -> Result<Exit, Failure> {
         .build()
         .map_err(Failure::failed)?;
     let others = deadlines::start(runtime.handle().clone()).map_err(Failure::failed)?;
-    let outcome = runtime.block_on(daemon::run_with(config, extra, args.until_stdin_closes));
+    let outcome = runtime.block_on(daemon::run(config, args.until_stdin_closes));
     // What is left was given its time; threads that still block end with the process. Those that are just
     // ending must be waited for: `pthread_detach` of glibc 2.36 may read a thread's stack after the thread has
     // freed it, and the process would end with a fault.

@@ -15,8 +15,7 @@ use tidegate_databases::{Database, Databases, Hold};
 use tidegate_engine::compaction::{Limits, Report, Step};
 use tidegate_engine::{Engine, Error, Role};
 use tidegate_front::routes::Mount;
-
-use crate::mounted::EngineSlot;
+use tidegate_node::mounted::EngineSlot;
 
 /// A shorter pause does not cover the syncs of the swap.
 const PAUSE_MS_MIN: u64 = 100;

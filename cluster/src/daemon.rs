@@ -23,15 +23,41 @@ mod stopping;
 
 pub use tidegate_node::error::Error;
 
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::middleware::from_fn_with_state;
 use axum::{Extension, Router};
+use parking_lot::Mutex;
+use tidegate_access::reload;
+use tidegate_access::tls;
+use tidegate_backup::archiver::Archiver;
+use tidegate_control::control::assignment::Assignment;
+use tidegate_control::control::files::{CONTROL_DIR, Files};
+use tidegate_control::control::recovery::Outset;
+use tidegate_control::control::service::Service;
+use tidegate_control::control::{self, Control, Links};
+use tidegate_control::roles::peers::{self, Asker, Sightings};
+use tidegate_control::roles::{self, RoleHandle, RoleKeeper};
 use tidegate_databases::Databases;
 use tidegate_engine::protocol::Members;
 use tidegate_engine::{Lease, Seq};
+use tidegate_front as front;
+use tidegate_front::authentication::Authentication;
+use tidegate_front::body::BodyBudget;
+use tidegate_front::guards::Guards;
+use tidegate_front::hrana::streams::Streams;
+use tidegate_front::local::{LocalListener, SOCKET};
+use tidegate_front::session::{ForwardLimits, Forwarder};
+use tidegate_front::{Frontend, listener};
+use tidegate_node::autosize::{Limits, Sizes};
+use tidegate_node::config::{ClusterConfig, Config, Mode};
+use tidegate_node::mounted::EngineSlot;
 use tidegate_node::options::{engine_options, to_usize};
+use tidegate_node::status::readiness::Bounds;
+use tidegate_node::status::replication_status::{self, LagBounds};
+use tidegate_node::status::{NodeStatus, StatusSender};
+use tidegate_node::tasks::Tasks;
 use tidegate_node::unfinished::Unfinished;
 use tidegate_node::{scratch, stderr};
 use tidegate_replica::backoff::BackoffLimits;
@@ -53,58 +79,19 @@ use tokio::time::timeout;
 use tonic::service::Routes;
 
 use crate::admin::{self, Admin};
-use crate::autosize::{Limits, Sizes};
-use crate::backup::archiver::Archiver;
-use crate::config::{ClusterConfig, Config, Extra, Mode, Transactions};
-use crate::control::assignment::Assignment;
-use crate::control::files::{CONTROL_DIR, Files};
-use crate::control::recovery::Outset;
-use crate::control::service::Service;
-use crate::control::{self, Control, Links};
 use crate::dashboard::{self, Dashboard};
 use crate::databases::{Resolver, Shared};
-use crate::front::authentication::Authentication;
-use crate::front::body::BodyBudget;
-use crate::front::hrana::streams::Streams;
-use crate::front::local::{LocalListener, SOCKET};
-use crate::front::session::{ForwardLimits, Forwarder};
-use crate::front::{self, Frontend, listener};
-use crate::guards::Guards;
 use crate::health::{self, Health, MemberDetails, PeerVersions};
 use crate::metrics::Metrics;
 use crate::monitor;
-use crate::mounted::EngineSlot;
-use crate::reload;
 use crate::repairs::{self, Repairs};
-use crate::roles::peers::{self, Asker, Sightings};
-use crate::roles::{self, RoleHandle, RoleKeeper};
 use crate::signals::Signals;
-use crate::status::readiness::Bounds;
-use crate::status::replication_status::{self, LagBounds};
-use crate::status::{NodeStatus, StatusSender};
-use crate::tasks::Tasks;
-use crate::tls;
 
 /// Runs a node until a signal, a fault, or if asked the end of standard input ends it.
 pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> {
-    run_with(config, Extra::default(), until_stdin_closes).await
-}
-
-/// The same, with the settings beside [`Config`].
-pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) -> Result<(), Error> {
-    if extra.sync_enabled {
-        tidegate_sync::check_build()
-            .map_err(|why| Error::Unsupported(format!("sync.enabled is set, but {why}")))?;
-    }
-    tidegate_engine::activity::slow_log::set_threshold(Some(extra.slow_statement));
-    let mut streaming = extra.streaming;
-    streaming.bytes_max = streaming.bytes_max.or(config.sql.result_bytes_max);
-    tidegate_engine::streaming::set_limits(streaming);
-    tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
-    tidegate_engine::quotes::set_strict(extra.strict_quotes);
-    tidegate_engine::damage::set_checksums(extra.checksums);
-    tidegate_engine::rights::protect_migrations(extra.databases.protect_migrations);
-    tidegate_engine::overlap::set(extra.overlap_syncs);
+    tidegate_engine::activity::slow_log::set_threshold(Some(config.log.slow_statement));
+    tidegate_engine::statement_gate::set_query_rewrites(config.sql.query_rewrites);
+    tidegate_engine::damage::set_checksums(config.scrub.checksums);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);
@@ -120,11 +107,11 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     for size in sizes.iter() {
         tracing::info!(key = size.key, value = size.value, origin = %size.origin, "sized");
     }
-    tidegate_node::capacity::establish(&config, extra.databases.configured_open_max(), &sizes);
+    tidegate_node::capacity::establish(&config, &sizes);
     Unfinished::check(&config.node.data_dir).map_err(Error::Unsupported)?;
     let scratch = std::env::temp_dir();
     scratch::check(&scratch).map_err(|error| Error::Scratch(scratch, error))?;
-    while serve(config.clone(), &extra, sizes.clone(), &mut signals).await? == Ended::ForRecovery {
+    while serve(config.clone(), sizes.clone(), &mut signals).await? == Ended::ForRecovery {
         tracing::info!("starting again, with a new Raft state");
     }
     Ok(())
@@ -141,19 +128,14 @@ enum Ended {
 }
 
 /// One life of a node.
-async fn serve(
-    config: Config,
-    extra: &Extra,
-    sizes: Sizes,
-    signals: &mut Signals,
-) -> Result<Ended, Error> {
+async fn serve(config: Config, sizes: Sizes, signals: &mut Signals) -> Result<Ended, Error> {
     let client = bind(config.listen.client)?;
     let peer = placing::bind(config.listen.peer)?;
     let health = placing::bind(config.listen.health)?;
-    let mysql = mysql::Sockets::bind(&config.mysql, extra)?;
-    let node = Node::new(config, extra, sizes)?;
+    let mysql = mysql::Sockets::bind(&config.mysql)?;
+    let node = Node::new(config, sizes)?;
     node.serve_health(health);
-    node.retain_for_feed(extra.changes_retention);
+    node.retain_for_feed(node.config.changes.retention);
     let is_empty = !node
         .config
         .node
@@ -161,7 +143,7 @@ async fn serve(
         .join(tidegate_engine::disk::DATABASE_FILE)
         .exists();
     let prepared = async {
-        node.consult_archive(extra.restore_if_empty).await?;
+        node.consult_archive(node.config.restore_if_empty).await?;
         node.prepare_recovery().await
     };
     let outset = tokio::select! {
@@ -172,21 +154,19 @@ async fn serve(
     let control = node.control(charges, outset).await?;
     let (mut keeper, role) = node.role_keeper(charged, control.as_ref());
     if let Some(control) = &control {
-        control.prefer(extra);
+        control.prefer(&node.config.cluster);
         keeper.record_losses(control.loss_accepted());
         keeper.record_rollbacks(control.rollback());
         node.watch_recoveries(control);
     }
-    if extra.is_ordinal {
+    if node.config.cluster.is_ordinal {
         keeper.await_peers();
     }
     let service = Service {
         control: control.clone(),
         orders: role.orders.clone(),
     };
-    let databases = node
-        .open_databases(&role, control.as_deref(), extra)
-        .await?;
+    let databases = node.open_databases(&role, control.as_deref()).await?;
     keeper.answer_for(databases.clone());
     let routes = service.routes_with(node.compact_in_turn(&databases));
     let repairs = node.repairs(&role, control.clone(), &databases);
@@ -202,7 +182,7 @@ async fn serve(
             () = signals.any() => return Ok(Ended::BySignal),
         }
         node.tasks.spawn("role", keeper.run());
-        node.archive(extra.restore_if_empty, is_empty, databases.clone());
+        node.archive(node.config.restore_if_empty, is_empty, databases.clone());
     } else {
         drop(keeper);
     }
@@ -240,8 +220,6 @@ const DIAL_WAIT_MAX: Duration = Duration::from_millis(200);
 /// The parts of a running node.
 struct Node {
     config: Config,
-    transactions: Transactions,
-    subscribers_max: usize,
     sizes: Sizes,
     status: StatusSender,
     id: NodeId,
@@ -280,7 +258,7 @@ struct Node {
 }
 
 impl Node {
-    fn new(config: Config, extra: &Extra, sizes: Sizes) -> Result<Self, Error> {
+    fn new(config: Config, sizes: Sizes) -> Result<Self, Error> {
         let status = NodeStatus::starting(&config.node.id, &config.cluster.name);
         let is_managed = config.cluster.mode == Mode::Managed;
         if !is_managed && Files::exist(&config.node.data_dir) {
@@ -316,9 +294,7 @@ impl Node {
         let tasks = Tasks::new();
         Ok(Self {
             tunnels: Tunnels::new(&config.node.id, settings, tasks.clone()),
-            transactions: extra.transactions,
-            subscribers_max: extra.subscribers_max,
-            dashboard: extra.dashboard.then(dashboard),
+            dashboard: config.http.dashboard.then(dashboard),
             config,
             sizes,
             status,
@@ -491,7 +467,7 @@ impl Node {
                 self.tasks.stopping(),
             )
             .in_cluster(&self.config.cluster)
-            .with_transactions(self.transactions),
+            .with_transactions(self.config.sql.transactions),
         )
     }
 
@@ -537,7 +513,7 @@ impl Node {
         let stopping = self.tasks.stopping();
         let (named, status) = (self.databases.clone(), self.status.subscribe());
         let are_ready = move || !matches!(named.get().and_then(|it| it.readiness()), Some(Err(_)));
-        let tell = replication_status::tell_peers_with(are_ready, status, facts, stopping);
+        let tell = replication_status::tell_peers(are_ready, status, facts, stopping);
         self.tasks.spawn("peer facts", tell);
         meetings
     }
@@ -673,8 +649,7 @@ impl Node {
         let others = others.merge(crate::openapi::router());
         let others = others.merge(self.start_scrubs(databases, &health.metrics));
         let auth = self.guards.desk.map(Authentication::new);
-        let with =
-            |more: Router| front::router_with(frontend.clone(), auth, others.clone().merge(more));
+        let with = |more: Router| front::router(frontend.clone(), auth, others.clone().merge(more));
         let mut shared = Shared {
             dashboard: None,
             gateway: gateway.clone(),

@@ -33,14 +33,14 @@ use axum::response::{IntoResponse, Redirect};
 use axum::routing::{any, get, post};
 use axum::{Json, Router};
 use serde_json::json;
+use tidegate_front::authentication::{Selected, sender};
 use tidegate_front::routes::Mount;
+use tidegate_front::{OwnPage, error_reply, json_reply};
+use tidegate_node::config::Config;
+use tidegate_node::status::StatusReceiver;
 use tidegate_replica::settings::Settings;
 use tonic::service::Routes;
 
-use crate::config::Config;
-use crate::front::authentication::{Selected, sender};
-use crate::front::{OwnPage, error_reply, json_reply};
-use crate::status::StatusReceiver;
 use calls::{Answer, Call, Callee};
 use origins::Origins;
 use relay::Relay;

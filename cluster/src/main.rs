@@ -6,6 +6,5 @@ use std::process::ExitCode;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
-    tidegate_cli::note_jemalloc();
     tidegate::cli::main()
 }

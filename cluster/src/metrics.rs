@@ -15,13 +15,15 @@ mod sync;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
+use tidegate_control::control::Control;
 use tidegate_databases::Databases;
 use tidegate_databases::report::Summary;
 use tidegate_databases::tally::Figures;
@@ -29,13 +31,12 @@ use tidegate_engine::Stats;
 use tidegate_engine::activity;
 use tidegate_engine::locking::TransactionStats;
 use tidegate_engine::stats::Histogram;
+use tidegate_mysql_server::counts::COUNTS;
+use tidegate_node::status::readiness::Check;
+use tidegate_node::status::{NodeStatus, Role};
 use tidegate_sync::{Mirrors, Report};
 
-use crate::control::Control;
-use crate::front::mysql::counts::COUNTS;
 use crate::scrub::Scrubber;
-use crate::status::readiness::{self, Bounds, Check};
-use crate::status::{NodeStatus, Role};
 use out::{Labels, Out};
 use setup::Setup;
 
@@ -68,17 +69,7 @@ impl Metrics {
         }
     }
 
-    /// All metrics of a node with this status, and of its engine once that is open.
-    pub fn text(&self, status: NodeStatus, bounds: &Bounds, engine: Option<Stats>) -> String {
-        let checks = readiness::checks(&status, bounds, Instant::now());
-        Scrape {
-            stats: engine,
-            ..self.scrape(status, checks, None)
-        }
-        .text()
-    }
-
-    /// The same for a node that may have named databases.
+    /// Adds the metrics of named databases.
     pub(crate) fn with(mut self, databases: Arc<OnceLock<Arc<Databases>>>) -> Self {
         self.databases.0.0 = databases;
         self
@@ -192,10 +183,7 @@ impl Metrics {
     /// between two scrapes is counted. Gives the counts to ready and to unready.
     pub fn observe(&self, checks: &[Check]) -> (u64, u64) {
         let ready = checks.iter().all(Check::passes);
-        let mut seen = self
-            .transitions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.transitions.lock();
         if ready != seen.ready {
             seen.ready = ready;
             match ready {

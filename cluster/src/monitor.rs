@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_access::auth::Authenticator;
+use tidegate_access::tls::{ClientTls, PeerTls};
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::{Engine, Error, Params, disk, watchdog};
+use tidegate_node::status::{Disk, Probe, Quarantine, Role, StatusSender};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::Authenticator;
 use crate::health::Health;
-use crate::status::{Disk, Probe, Quarantine, Role, StatusSender};
-use crate::tls::{ClientTls, PeerTls};
 
 const PERIOD: Duration = Duration::from_secs(1);
 

@@ -6,29 +6,26 @@ use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
-use tidegate_node::config::{Config, Extra, Problem};
+use tidegate_front::guards::Guards;
+use tidegate_mysql_server::NodeDefaults;
+use tidegate_node::autosize::{Limits, Sizes};
+use tidegate_node::config::{Config, Problem};
 use tidegate_node::options::to_usize;
 use tidegate_node::{capacity, scratch};
 
-use crate::autosize::{Limits, Sizes};
-use crate::front::mysql::NodeDefaults;
-use crate::guards::Guards;
 use crate::telemetry;
 
-/// Returns the faults of the values, and with `is_strict` also those that depend on this machine and this build.
-pub(crate) fn problems(config: &Config, extra: &Extra, is_strict: bool) -> Vec<Problem> {
+/// Returns the faults of the values, and with `is_strict` also those that depend on this machine.
+pub(crate) fn problems(config: &Config, is_strict: bool) -> Vec<Problem> {
     let mut all = Vec::new();
     all.extend(problem("log.level", telemetry::filter(&config.log)));
     all.extend(
-        NodeDefaults::of(extra)
+        NodeDefaults::of(&config.mysql)
             .err()
             .map(|(place, message)| Problem { place, message }),
     );
     if !is_strict {
         return all;
-    }
-    if extra.sync_enabled {
-        all.extend(problem("sync.enabled", tidegate_sync::check_build()));
     }
     let workers = to_usize(Sizes::derive(config, &Limits::read()).workers.value);
     all.extend(problem("threads", capacity::require_threads(workers)));

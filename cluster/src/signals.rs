@@ -1,6 +1,6 @@
 //! What tells a node to stop.
 //!
-//! SIGHUP has two meanings. It asks for a look at renewed files, which [`reload`](crate::reload) hears too; and it
+//! SIGHUP has two meanings. It asks for a look at renewed files, which [`reload`](tidegate_access::reload) hears too; and it
 //! is the last that a program hears from a terminal that was closed, whose node would else go on where nobody sees it.
 
 use std::io::IsTerminal;

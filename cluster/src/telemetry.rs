@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 
 use tidegate_engine::tenant::SPAN;
+use tidegate_node::config::{LogConfig, LogFormat};
 use tidegate_node::stderr::{Kind, Lines};
 use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::EnvFilter;
@@ -13,8 +14,6 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 
-use crate::config::{LogConfig, LogFormat};
-
 /// Libraries that are heard in full only when the level names them: what the consensus says at each step is for its
 /// own authors, and the engine writes down every statement with its values.
 ///
@@ -23,15 +22,6 @@ const QUIET: [(&str, &str); 3] = [
     ("openraft", "error"),
     ("openraft::replication", "off"),
     ("turso_core", "warn"),
-];
-
-/// Log targets of version 0.1.0 that are in other crates now. A filter may name either.
-const MOVED: [(&str, &str); 5] = [
-    ("tidegate_mysql_server", "front::mysql"),
-    ("tidegate_front", "front"),
-    ("tidegate_backup", "backup"),
-    ("tidegate_control::", "control roles orders"),
-    ("tidegate_access::", "auth enforcement reload tls"),
 ];
 
 /// Why logging could not be set up.
@@ -72,7 +62,7 @@ pub fn init(config: &LogConfig) -> Result<(), Error> {
 
 /// Parses `log.level`.
 pub(crate) fn filter(config: &LogConfig) -> Result<EnvFilter, ParseError> {
-    let mut level = with_moved_targets(&config.level);
+    let mut level = config.level.clone();
     for (library, its_level) in QUIET {
         let crate_name = library.split("::").next().unwrap_or(library);
         let is_quieter = its_level == "warn" && matches!(&*config.level, "error" | "off");
@@ -131,45 +121,5 @@ where
             .format_event(context, Writer::new(&mut line), event)?;
         let open = line.strip_suffix("}\n").ok_or(std::fmt::Error)?;
         writeln!(writer, "{open},{field}}}")
-    }
-}
-
-/// The filter, with each directive for a moved module repeated for its new target.
-fn with_moved_targets(filter: &str) -> String {
-    let mut all = filter.to_owned();
-    let directives = filter.split(',');
-    for path in directives.filter_map(|one| one.trim().strip_prefix("tidegate::")) {
-        let moved = MOVED.iter().find_map(|(to, modules)| {
-            let rest = modules.split(' ').find_map(|old| path.strip_prefix(old))?;
-            Some((to, if to.ends_with("::") { path } else { rest }))
-        });
-        if let Some((to, rest)) = moved {
-            all = format!("{all},{to}{rest}");
-        }
-    }
-    all
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_filter_for_a_module_follows_it_into_its_crate() {
-        for (old, new) in [
-            ("tidegate::backup=debug", "tidegate_backup=debug"),
-            (
-                "tidegate::roles::peers=off",
-                "tidegate_control::roles::peers=off",
-            ),
-            (
-                "tidegate::front::mysql::run=trace",
-                "tidegate_mysql_server::run=trace",
-            ),
-        ] {
-            assert_eq!(with_moved_targets(old), format!("{old},{new}"));
-        }
-        let unmoved = "warn,tidegate::daemon=info,tidegate=debug";
-        assert_eq!(with_moved_targets(unmoved), unmoved);
     }
 }

@@ -2,11 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use tidegate::front::error::codes_markdown;
+use tidegate_front::error::codes_markdown;
 
 #[test]
 fn the_page_of_configuration_is_what_the_table_of_keys_says() {
-    check(&path("configuration.md"), &tidegate::config::markdown());
+    check(
+        &path("configuration.md"),
+        &tidegate_node::config::markdown(),
+    );
 }
 
 #[test]

@@ -289,12 +289,16 @@ pub(crate) fn failure_of(error: &Value) -> Outcome {
     }
 }
 
+/// Begins a client that goes through no proxy, and does not load the system's certificates, which takes time.
+pub fn plain_http() -> reqwest::ClientBuilder {
+    reqwest::Client::builder().no_proxy().tls_certs_only([])
+}
+
 fn http(headers: HeaderMap, timeout: Duration) -> reqwest::Client {
-    reqwest::Client::builder()
+    plain_http()
         .default_headers(headers)
         .timeout(timeout)
         .tcp_nodelay(true)
-        .no_proxy()
         .build()
         .expect("a client without TLS needs nothing from outside")
 }

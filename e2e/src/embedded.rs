@@ -67,10 +67,7 @@ struct Page {
 impl Embedded {
     /// One of libSQL's kind and one of Turso's, without files.
     pub fn both() -> Result<[Self; 2]> {
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .timeout(PATIENCE)
-            .build()?;
+        let http = crate::client::plain_http().timeout(PATIENCE).build()?;
         let places = [
             Place::Frames {
                 generation: 0,

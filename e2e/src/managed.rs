@@ -154,7 +154,13 @@ impl Managed {
         let mut told = Vec::new();
         for node in &self.nodes[..self.with_rows] {
             let url = format!("{}/admin/v1/history", node.client().url());
-            let history: Value = reqwest::get(url).await?.json().await?;
+            let history: Value = crate::client::plain_http()
+                .build()?
+                .get(url)
+                .send()
+                .await?
+                .json()
+                .await?;
             let openings = history["openings"].as_array().context("openings")?.clone();
             let epochs: Vec<_> = openings.iter().map(|o| o["epoch"].as_u64()).collect();
             ensure!(

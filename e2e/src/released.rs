@@ -64,7 +64,6 @@ pub fn unpack_case(name: &str) -> Result<TempDir> {
 
 /// An archive of data directories, backups and other files that a release wrote.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Stored {
     /// One of [`ALL`].
     pub commit: &'static str,

@@ -278,7 +278,11 @@ async fn a_page_from_elsewhere_gives_no_orders() -> Result<()> {
     node.wait_ready(READY_LIMIT).await?;
     let order = |origin: &'static str| {
         let url = format!("{}/admin/v1/drain", node.client().url());
-        let request = reqwest::Client::new().post(url).header("origin", origin);
+        let request = tidegate_e2e::client::plain_http()
+            .build()
+            .unwrap()
+            .post(url)
+            .header("origin", origin);
         request.body("{}").send()
     };
     ensure!(order("https://elsewhere.example").await?.status() == 403);
@@ -318,7 +322,9 @@ async fn one_address_cannot_take_every_connection() -> Result<()> {
         ensure!(answer == *b"HTTP/1.1 101", "{}", answer.escape_ascii());
         held.push(socket);
     }
-    let from_there = reqwest::Client::builder().local_address(other).build()?;
+    let from_there = tidegate_e2e::client::plain_http()
+        .local_address(other)
+        .build()?;
     let ask = async || {
         from_there
             .get(format!("{}/version", client.url()))

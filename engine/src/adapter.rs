@@ -99,7 +99,6 @@ use crate::statement_gate::{Parameters, Tracing};
 use crate::sums::guard::Guard;
 use crate::value::{Value, ValueRef};
 pub(crate) use buffers::Unpooled;
-#[doc(hidden)]
 pub use buffers::keep_no_buffers;
 pub(crate) use cursor::{RowCursor, RowFunction};
 pub use interrupt::InterruptHandle;
@@ -386,20 +385,8 @@ impl Connection {
         outcome
     }
 
-    /// Runs a client's statement: binds by position and by name, leaves every other
-    /// parameter NULL, and gives the result's columns as they are when the statement ends
-    /// (one prepared before a change of the schema is prepared again by the engine).
-    pub fn run_bound(
-        &mut self,
-        sql: &str,
-        bindings: Bindings<'_>,
-        columns: Option<&mut Vec<Column>>,
-        each: impl FnMut(&Row<'_>) -> Result<()>,
-    ) -> Result<i64> {
-        self.run_rewritten(sql, bindings, None, None, columns, each)
-    }
-
-    /// The same for a rewrite of a text that has the parameters `written`.
+    /// Runs a client's statement, or the rewrite of one that has the parameters `written`. It gives the result's columns as
+    /// they are when the statement ends, because the engine prepares a statement again after a change of the schema.
     pub(crate) fn run_rewritten(
         &mut self,
         sql: &str,

@@ -24,11 +24,10 @@ use crate::error::{Error, Result};
 use crate::schema::triggers::Trigger;
 use crate::value::ValueRef;
 
-pub mod apply;
-pub mod batch_reader;
+pub(crate) mod apply;
+pub(crate) mod batch_reader;
 mod cache_budget;
 pub(crate) mod counters;
-#[doc(hidden)]
 pub mod deferred;
 pub mod finals;
 mod in_place;

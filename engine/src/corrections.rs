@@ -42,7 +42,6 @@ type Run = fn(&mut Connection, &str) -> Result<()>;
 
 /// What the step has done.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Corrected {
     /// The indexes and FTS5 tables whose entries have changed.
     pub rebuilt: Vec<String>,

@@ -10,7 +10,6 @@
 mod scrub;
 
 use std::path::Path;
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -20,7 +19,6 @@ pub use self::scrub::{Depth, Scrub, Scrubbed};
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::store::high_water::HIGH_WATER_FILE;
-#[doc(hidden)]
 pub use crate::sums::edits::{before_edit, forget_edit, name_pages, unaccepted_edit};
 use crate::sums::findings::Record;
 pub use crate::sums::findings::{Damage, Kind, discard_kept, kept};
@@ -37,7 +35,6 @@ const ACCEPTED: &str = "an operator has accepted the database as it is";
 
 /// How often a database is scrubbed. `Duration::MAX` means only when there is a reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Schedule {
     /// The interval between two readings of all pages.
     pub pages: Duration,
@@ -47,7 +44,6 @@ pub struct Schedule {
 
 /// The state of a database's checksums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[non_exhaustive]
 pub struct Checksums {
     /// Every page has one.
     pub is_complete: bool,
@@ -179,7 +175,6 @@ impl Engine {
     }
 
     /// The edited file may be served and copied, but the evidence stays until the edit is accepted. Blocks.
-    #[doc(hidden)]
     pub fn serve_edit(&self) -> Result<()> {
         let dir = self.store().dir();
         if let Some(change) = self.edit().and_then(|_| unlogged_change(dir)) {
@@ -189,7 +184,6 @@ impl Engine {
     }
 
     /// An operator has chosen this copy's rows over those of the others, which earlier backups may hold. Blocks.
-    #[doc(hidden)]
     pub fn accept_rows(&self) -> Result<()> {
         note_unlogged(self.store().dir(), ACCEPTED)?;
         forget_edit(self.store().dir())?;
@@ -216,8 +210,7 @@ impl Engine {
         note_unlogged(self.store().dir(), ACCEPTED)?;
         guard.abandon()?;
         if let Some(rolled_back) = self.rolled_back() {
-            let mark = self.shared().high_water.lock();
-            (mark.unwrap_or_else(PoisonError::into_inner)).reset(rolled_back.head)?;
+            self.shared().high_water.lock().reset(rolled_back.head)?;
         }
         self.accept_edit()?;
         damage.map_or(Ok(()), |damage| guard.clear(&damage))

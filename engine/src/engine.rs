@@ -7,9 +7,10 @@
 mod named;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use crate::adapter::{Connection, table_exists};
@@ -254,7 +255,7 @@ impl Engine {
     /// For how long a COMMIT or a checkpoint has been running.
     pub fn committing_for(&self) -> Option<Duration> {
         let since = self.shared.committing.lock();
-        let since = since.unwrap_or_else(PoisonError::into_inner);
+        let since = since;
         since.map(|since| since.elapsed())
     }
 
@@ -381,7 +382,6 @@ impl Engine {
     }
 
     /// Follows [`Self::source_floor`].
-    #[doc(hidden)]
     pub fn source_floors(&self) -> watch::Receiver<Seq> {
         self.shared.source_floor.subscribe()
     }
@@ -415,7 +415,6 @@ impl Engine {
     }
 
     /// Does the same with so many records in one transaction.
-    #[doc(hidden)]
     pub fn tick_by(&self, records: u64) -> Result<()> {
         let shared = self.shared.clone();
         let head = self.with_permit(move |_| {
@@ -457,7 +456,6 @@ impl Engine {
     }
 
     /// The receiver changes after [`Self::schema_version`] has.
-    #[doc(hidden)]
     pub fn schema_changes(&self) -> watch::Receiver<()> {
         self.shared.facts.replaced.subscribe()
     }
@@ -527,7 +525,7 @@ impl Engine {
 
     fn take_turn(&self) -> Result<(MutexGuard<'_, Maintenance>, MutexGuard<'_, ()>)> {
         let turn = self.shared.store.turn();
-        let turn = turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let turn = turn.lock();
         let maintenance = self.lock_maintenance();
         if self.role() != Role::Replica {
             return Err(Error::Closed);
@@ -588,7 +586,7 @@ impl Engine {
         self.shared.transactions.wait_for_threads();
         self.here.close();
         self.lock_maintenance().close(&self.shared);
-        let mut keeper = self.keeper.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut keeper = self.keeper.lock();
         *keeper = None;
     }
 
@@ -654,20 +652,15 @@ impl Engine {
     }
 
     fn lock_maintenance(&self) -> MutexGuard<'_, Maintenance> {
-        self.maintenance
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.maintenance.lock()
     }
 
     fn lock_high_water(&self) -> MutexGuard<'_, HighWater> {
-        self.shared
-            .high_water
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.shared.high_water.lock()
     }
 
     fn lock_threads(&self) -> MutexGuard<'_, Vec<Running>> {
-        self.threads.lock().unwrap_or_else(PoisonError::into_inner)
+        self.threads.lock()
     }
 }
 

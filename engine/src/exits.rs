@@ -17,7 +17,6 @@ use crate::sums::findings::{Kind, Record};
 const OUT_OF_DOUBT: &str = "it shows no rows until it follows a primary or is elected. Use another node, save its rows \
     with `tidegate backup --file`, or run `tidegate recover` if most members are lost for good";
 
-#[doc(hidden)]
 impl Store {
     /// Opens a connection that can only read, if this copy may serve the purpose.
     pub fn reader_for(&self, purpose: Purpose) -> Result<Connection> {

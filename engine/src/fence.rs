@@ -3,8 +3,10 @@
 //! A named database obeys its own fence and that of its node's `default`. So one step stops the writes of all, however
 //! many are open.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
+
+use parking_lot::Mutex;
 
 use crate::cause::Cause;
 use crate::error::{Error, Result};
@@ -25,12 +27,13 @@ struct State {
 impl Fence {
     /// Its engine has closed, so the node has left the role that it had.
     pub fn is_closed(&self) -> bool {
-        self.lock().is_closed
+        self.0.lock().is_closed
     }
 
     /// An error while nothing may be committed.
     pub fn check(&self) -> Result<()> {
-        self.lock()
+        self.0
+            .lock()
             .raised
             .clone()
             .map_or(Ok(()), |(why, _)| Err(Error::Fenced(why)))
@@ -38,7 +41,7 @@ impl Fence {
 
     /// The cause of the fence's refusals, or `None` while it refuses nothing. Winding down always ends in a moment.
     pub(crate) fn refuses_for(&self) -> Option<Option<Cause>> {
-        let state = self.lock();
+        let state = self.0.lock();
         match (&state.raised, &state.winding_down) {
             (Some((_, cause)), _) => Some(*cause),
             (None, Some((_, until))) if Instant::now() < *until => Some(Some(Cause::Handover)),
@@ -48,25 +51,21 @@ impl Fence {
 
     /// Runs `begin`, unless nothing new may begin. Winding down waits for it.
     pub(crate) fn admit<T>(&self, begin: impl FnOnce() -> T) -> Result<T> {
-        match &self.lock().winding_down {
+        match &self.0.lock().winding_down {
             Some((why, until)) if Instant::now() < *until => Err(Error::Fenced(why.clone())),
             _ => Ok(begin()),
         }
     }
 
     pub(crate) fn set(&self, why: Option<(String, Option<Cause>)>) {
-        self.lock().raised = why;
+        self.0.lock().raised = why;
     }
 
     pub(crate) fn wind_down(&self, why: Option<(String, Instant)>) {
-        self.lock().winding_down = why;
+        self.0.lock().winding_down = why;
     }
 
     pub(crate) fn close(&self) {
-        self.lock().is_closed = true;
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().is_closed = true;
     }
 }

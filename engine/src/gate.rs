@@ -4,8 +4,10 @@
 //! read transactions at this gate, wait (with a deadline) for the ones inside, truncate the
 //! log and open the gate again. Measured pause: 37–72 ms.
 
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 /// Counts read transactions, and holds new ones while it is closed.
 #[derive(Default)]
@@ -117,17 +119,14 @@ impl ReadGate {
     }
 
     fn wait_until(&self, limit: Duration, holds: fn(&State) -> bool) -> bool {
-        let waited = self
-            .changed
-            .wait_timeout_while(self.lock(), limit, |state| !holds(state));
-        holds(&waited.unwrap_or_else(PoisonError::into_inner).0)
+        let mut state = self.lock();
+        (self.changed).wait_while_for(&mut state, |state| !holds(state), limit);
+        holds(&state)
     }
 
     fn enter_for(self: &Arc<Self>, reader: Reader) -> Pass {
         let mut state = self.lock();
-        while state.closed {
-            state = self.wait(state);
-        }
+        self.changed.wait_while(&mut state, |state| state.closed);
         self.admit(state, reader)
     }
 
@@ -142,13 +141,7 @@ impl ReadGate {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn wait<'a>(&self, state: MutexGuard<'a, State>) -> MutexGuard<'a, State> {
-        self.changed
-            .wait(state)
-            .unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

@@ -48,47 +48,37 @@ mod counter_list;
 pub mod damage;
 mod defaults;
 pub mod disk;
-#[doc(hidden)]
 pub mod effort;
 pub mod ending;
 pub mod engine;
-#[doc(hidden)]
 pub mod exits;
 pub mod fence;
 pub mod freshness;
-pub mod gate;
+mod gate;
 mod known_names;
 pub mod lease;
 pub mod locking;
 pub mod log;
 pub mod memory;
-#[doc(hidden)]
 pub mod metering;
-#[doc(hidden)]
 pub mod mirror;
-#[doc(hidden)]
 pub mod oldest_release;
 mod opaque;
 pub mod options;
 mod overdraft;
-#[doc(hidden)]
 pub mod overlap;
-#[doc(hidden)]
 pub mod parsing;
-#[doc(hidden)]
 pub mod pool;
 pub mod preflight;
 pub mod progress;
 pub mod protocol;
-#[doc(hidden)]
 pub mod quotes;
 pub mod reals;
 mod renewal;
-#[doc(hidden)]
 pub mod request_cost;
 mod reserve;
 pub mod result;
-pub mod rights;
+mod rights;
 pub mod schema;
 pub mod schema_position;
 mod search;
@@ -97,29 +87,22 @@ pub mod snapshot;
 pub mod sqlite_file;
 pub mod stats;
 pub mod store;
-#[doc(hidden)]
 pub mod streaming;
 mod sums;
 mod supervision;
 pub mod tenant;
-#[doc(hidden)]
 pub mod testing;
 pub mod threads;
-#[doc(hidden)]
 pub mod watchdog;
 
 pub use budget::PlanShare;
 pub use tidegate_gate as statement_gate;
 pub use tidegate_mysql_functions as functions;
-#[doc(hidden)]
 pub use tidegate_sql::builtins;
-#[doc(hidden)]
 pub use tidegate_sql::duties;
 pub use tidegate_sql::forms::fingerprint as keys_fingerprint;
-#[doc(hidden)]
 pub use tidegate_sql::markers::with_defaults;
 use tidegate_sql::stored_text;
-#[doc(hidden)]
 pub use tidegate_sql::stored_text::carried::declared as declared_sql;
 pub use tidegate_sql::{ddl, error, names, statement_options, value};
 
@@ -147,19 +130,3 @@ pub use stats::Stats;
 pub use store::Store;
 pub use threads::shared::{Role, STACK_BYTES};
 pub use value::{Value, ValueRef};
-
-// Where programs written against the first release look for these.
-#[doc(hidden)]
-pub use batch::{apply, batch_reader, finals, plan, rejoin, spool};
-#[doc(hidden)]
-pub use checks::{catalogue, digest, integrity};
-#[doc(hidden)]
-pub use log::{logged, meta, openings, slots, trim, view};
-#[doc(hidden)]
-pub use schema::{declared, spelling, triggers};
-#[doc(hidden)]
-pub use snapshot::{adopt, quarantine, restored};
-#[doc(hidden)]
-pub use store::{high_water, staging};
-#[doc(hidden)]
-pub use threads::idempotency as once;

@@ -55,7 +55,6 @@ const UNLOCK_TABLES: &str = "PRAGMA tidegate_lock_release_tables";
 
 /// How a transaction that may write relates to others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Isolation {
     /// One after another, without conflicts.
     Serial,
@@ -71,7 +70,6 @@ pub enum Isolation {
 
 /// A request about locks that belong to the session and outlast its transactions.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum LockCommand {
     /// Takes a named lock, or takes it once more. Answers 1, or 0 at the timeout.
     Get {
@@ -109,7 +107,6 @@ pub enum LockCommand {
 
 /// A session that waits for a lock.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct LockWait {
     /// Its [owner number](crate::Session::lock_owner).
     pub waiter: u64,
@@ -123,7 +120,6 @@ pub struct LockWait {
 
 /// Numbers about suspended transactions and locks.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct TransactionStats {
     /// Transactions that are suspended now.
     pub suspended: u64,
@@ -185,7 +181,6 @@ impl Isolation {
 }
 
 /// Returns how often a statement of this process has waited 100 ms or longer for the turn, or has failed without it.
-#[doc(hidden)]
 pub fn turn_waits() -> u64 {
     TURN_WAITS.load(Ordering::Relaxed)
 }

@@ -7,11 +7,8 @@
 //! What a statement needs while it runs cannot be reserved, because the engine does not tell. That
 //! is measured instead: see `supervision`. `pressure` measures the whole process, and `claims` admits requests by that.
 
-#[doc(hidden)]
 pub mod claims;
-#[doc(hidden)]
 pub mod duties;
-#[doc(hidden)]
 pub mod pressure;
 pub(crate) mod usage;
 

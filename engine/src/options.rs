@@ -11,6 +11,7 @@ use crate::lease::Lease;
 use crate::protocol::Members;
 use crate::statement_gate::Limits;
 use crate::store::{CACHE_KIB_DEFAULT, Synchronous};
+use crate::streaming;
 
 /// Settings of an engine.
 #[derive(Debug, Clone)]
@@ -81,6 +82,14 @@ pub struct Options {
     pub checkpoint_drain_max: Duration,
     /// A primary with nothing to do for this long checkpoints what is left.
     pub checkpoint_idle: Duration,
+    /// Streamed results and lasting snapshots have these limits.
+    pub streaming: streaming::Limits,
+    /// A word in double quotes that names no column is an error, unless the database has a setting of its own.
+    pub strict_quotes: bool,
+    /// A write to the history of migrations needs the right to change the schema.
+    pub protects_migrations: bool,
+    /// Replicas sync a commit while the primary does; see `overlap`.
+    pub overlaps_syncs: bool,
     /// Bounds of the statement gate.
     pub limits: Limits,
 }
@@ -120,6 +129,10 @@ impl Options {
             wal_bytes_max: 64 << 20,
             checkpoint_drain_max: Duration::from_millis(200),
             checkpoint_idle: Duration::from_secs(1),
+            streaming: streaming::Limits::DEFAULT,
+            strict_quotes: true,
+            protects_migrations: false,
+            overlaps_syncs: false,
             limits: Limits::default(),
         }
     }

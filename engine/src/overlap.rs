@@ -20,12 +20,11 @@ use crate::batch::finals::FinalsKnown;
 use crate::change::Seq;
 use crate::store::Store;
 
-static IS_ON: AtomicBool = AtomicBool::new(false);
-static IS_PAUSED: AtomicBool = AtomicBool::new(false);
+/// Offers are paused until the control plane has seen that failover is automatic.
+static IS_PAUSED: AtomicBool = AtomicBool::new(true);
 static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// A commit that is written, and may not be durable yet.
-#[non_exhaustive]
 pub struct Offer {
     /// Its changes.
     pub batch: Batch,
@@ -42,12 +41,6 @@ pub type Offers = watch::Receiver<Option<Arc<Offer>>>;
 pub(crate) struct Overlap {
     offers: watch::Sender<Option<Arc<Offer>>>,
     pub(crate) marker: Marker,
-}
-
-/// Turns overlapping syncs on or off for the streams that begin from now on. Offers are paused at first.
-pub fn set(is_on: bool) {
-    pause(true);
-    IS_ON.store(is_on, Ordering::Relaxed);
 }
 
 /// Stops or resumes all offers. Without automatic failover, a replica that is ahead would need an operator.

@@ -7,10 +7,11 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
 use crate::tenant::Tenant;
@@ -46,7 +47,7 @@ impl Running {
 
     /// Blocks until the loop has ended and has dropped what it owned. Returns false if it panicked.
     pub fn join(self) -> bool {
-        self.0.into_inner().is_ok_and(|ended| ended.recv().is_ok())
+        self.0.into_inner().recv().is_ok()
     }
 }
 
@@ -69,7 +70,7 @@ impl Wake for Pooled {
 impl Pooled {
     fn run(self: Arc<Self>) {
         let waker = Waker::from(self.clone());
-        let mut slot = self.work.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut slot = self.work.lock();
         while let Some(work) = slot.as_mut() {
             let wakes = self.wakes.load(Ordering::Acquire);
             let polled = catch_unwind(AssertUnwindSafe(|| {

@@ -13,7 +13,9 @@
 mod storing;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
+
+use parking_lot::RwLock;
 
 use crate::error::Result;
 use crate::statement_gate::unsupported_by;
@@ -85,12 +87,12 @@ impl Members {
 
     /// Replaces the members and their protocols.
     pub fn set(&self, members: BTreeMap<String, Protocol>) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Some(members);
+        *self.0.write() = Some(members);
     }
 
     /// Returns the lowest protocol in the cluster, this node's included.
     pub fn lowest(&self) -> Protocol {
-        let members = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let members = self.0.read();
         members.as_ref().map_or(Protocol::FLOOR, |all| {
             all.values().copied().fold(Protocol::CURRENT, Protocol::min)
         })
@@ -98,7 +100,7 @@ impl Members {
 
     /// Refuses a feature with `older_member` unless every member has this protocol.
     pub fn require(&self, protocol: Protocol, feature: &str) -> Result<()> {
-        let members = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let members = self.0.read();
         let older = match &*members {
             Some(all) => {
                 let older = all.iter().filter(|(_, it)| **it < protocol);
@@ -114,7 +116,7 @@ impl Members {
 
     /// Returns the refusal of a member that is known to be below the floor.
     pub fn refusal(&self, node: &str) -> Option<String> {
-        let members = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let members = self.0.read();
         members.as_ref()?.get(node)?.refusal(node)
     }
 }

@@ -1,8 +1,7 @@
 //! Whether a word in double quotes that names no column is an error, as in libSQL, or a string, as in SQLite (ADR 417).
 
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
 
-static IS_STRICT: AtomicBool = AtomicBool::new(true);
 static STATEMENTS: AtomicU64 = AtomicU64::new(0);
 
 /// What holds for one statement of a client.
@@ -28,11 +27,6 @@ impl Strictness {
     }
 }
 
-/// Sets the node's choice.
-pub fn set_strict(on: bool) {
-    IS_STRICT.store(on, Relaxed);
-}
-
 /// Returns how many statements have run with such a string since the process started.
 pub fn statements() -> u64 {
     STATEMENTS.load(Relaxed)
@@ -43,9 +37,13 @@ pub(crate) fn count_statement() {
 }
 
 /// Returns the rule of a database, in a transaction that may have exempted its definitions.
-pub(crate) fn rule(own: Option<&Strictness>, has_strict_definitions: bool) -> Rule {
+pub(crate) fn rule(
+    own: Option<&Strictness>,
+    is_node_strict: bool,
+    has_strict_definitions: bool,
+) -> Rule {
     let is_strict = match own.map_or(0, |it| it.0.load(Relaxed)) {
-        0 => IS_STRICT.load(Relaxed),
+        0 => is_node_strict,
         own => own == 2,
     };
     match (is_strict, has_strict_definitions) {

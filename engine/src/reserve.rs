@@ -12,8 +12,8 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use rustix::fs::{FallocateFlags, fallocate};
 
 use crate::disk::{self, Space};
@@ -235,7 +235,7 @@ impl Reserve {
     }
 
     fn lock(&self) -> MutexGuard<'_, bool> {
-        self.is_lent.lock().unwrap_or_else(PoisonError::into_inner)
+        self.is_lent.lock()
     }
 }
 

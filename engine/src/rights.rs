@@ -1,24 +1,15 @@
 //! What a session may do.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use crate::error::{Error, Result};
 use crate::names;
+use crate::options::Options;
 use crate::statement_gate::{BeginKind, Kind, SchemaFacts, can_reach};
 
 pub use tidegate_sql::builtins::DEFINITIONS_TABLE;
 
-static PROTECTS_MIGRATIONS: AtomicBool = AtomicBool::new(false);
-
-/// Decides for the whole process whether a write to the history of migrations needs [`Rights::Schema`].
-#[doc(hidden)]
-pub fn protect_migrations(on: bool) {
-    PROTECTS_MIGRATIONS.store(on, Ordering::Relaxed);
-}
-
 /// Returns the tables whose rows count as a part of the schema.
-fn protected_tables() -> impl Iterator<Item = &'static str> {
-    let is_protected = PROTECTS_MIGRATIONS.load(Ordering::Relaxed);
+fn protected_tables(options: &Options) -> impl Iterator<Item = &'static str> {
+    let is_protected = options.protects_migrations;
     std::iter::once(DEFINITIONS_TABLE).chain(is_protected.then_some("tidegate_migrations"))
 }
 
@@ -45,9 +36,11 @@ impl Rights {
     }
 
     /// What a statement asks for.
-    pub fn needed(kind: &Kind) -> Self {
+    fn needed(kind: &Kind, options: &Options) -> Self {
         match kind {
-            Kind::Write(info) if protected_tables().any(|it| names::same(&info.table, it)) => {
+            Kind::Write(info)
+                if protected_tables(options).any(|it| names::same(&info.table, it)) =>
+            {
                 Self::Schema
             }
             Kind::Write(_) | Kind::Begin(BeginKind::Immediate) => Self::Write,
@@ -64,18 +57,13 @@ impl Rights {
         }
     }
 
-    /// Refuses what goes beyond them.
-    pub fn check(self, kind: &Kind) -> Result<()> {
-        self.require(Self::needed(kind))
-    }
-
-    /// The same, also for what the statement sets off under this schema.
-    pub(crate) fn check_under(self, kind: &Kind, facts: &SchemaFacts) -> Result<()> {
-        self.check(kind)?;
+    /// Refuses a statement that goes beyond them, by itself or by what it sets off under this schema.
+    pub(crate) fn check(self, kind: &Kind, facts: &SchemaFacts, options: &Options) -> Result<()> {
+        self.require(Self::needed(kind, options))?;
         match kind {
             Kind::Write(info)
                 if info.sets_off_more
-                    && protected_tables().any(|it| can_reach(facts, &info.table, it)) =>
+                    && protected_tables(options).any(|it| can_reach(facts, &info.table, it)) =>
             {
                 self.require(Self::Schema)
             }

@@ -20,7 +20,7 @@ pub(crate) mod qualified_indexes;
 pub(crate) mod row_statements;
 pub(crate) mod rows;
 mod shown;
-pub mod spelling;
+pub(crate) mod spelling;
 mod state;
 mod table_info;
 pub(crate) mod texts;

@@ -56,9 +56,7 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::step::Step;
 use crate::threads::transaction_link::OpenTransaction;
-#[doc(hidden)]
 pub use large::Inspection;
-#[doc(hidden)]
 pub use locks::ParkedLocks;
 use locks::SessionLocks;
 
@@ -120,7 +118,6 @@ impl Engine {
 
     /// Opens a session that also reads a copy [in doubt](Self::is_in_doubt). It is for probes and for the schema, whose
     /// changes are never offered.
-    #[doc(hidden)]
     pub fn internal_session(self: &Arc<Self>) -> Session {
         let mut session = self.session();
         session.is_internal = true;
@@ -317,12 +314,6 @@ impl Session {
         self.transaction.is_none() && self.ended.is_none()
     }
 
-    /// Makes a plain BEGIN take the write lock at once, for clients that read before they
-    /// write and would rather wait than be told that their snapshot is stale.
-    pub fn set_begin_immediate(&mut self, on: bool) {
-        self.begin_immediate = on;
-    }
-
     /// What it knows of its client.
     pub fn state(&self) -> SessionState {
         SessionState {
@@ -368,8 +359,9 @@ impl Session {
 
     /// Refuses a statement that goes beyond its rights, by itself or by what it sets off.
     pub fn check_rights(&self, kind: &Kind) -> Result<()> {
+        let shared = self.shared();
         self.rights
-            .check_under(kind, self.shared().facts.get().of_gate())
+            .check(kind, shared.facts.get().of_gate(), &shared.options)
     }
 
     /// Nothing of a script runs when a part of it may not.
@@ -584,7 +576,13 @@ impl Session {
         if !cancel.is_translated && !self.is_internal {
             let own = self.shared().tenant.as_ref().map(|it| it.quotes());
             let has_strict_definitions = self.has_strict_definitions || self.transaction.is_none();
-            (cancel.quotes).get_or_init(|| quotes::rule(own, has_strict_definitions));
+            (cancel.quotes).get_or_init(|| {
+                quotes::rule(
+                    own,
+                    self.shared().options.strict_quotes,
+                    has_strict_definitions,
+                )
+            });
         }
         cancel
     }

@@ -42,7 +42,6 @@ use crate::store::staging::Staging;
 pub mod adopt;
 pub mod quarantine;
 pub mod restored;
-#[doc(hidden)]
 pub mod small;
 
 use restored::Restoring;

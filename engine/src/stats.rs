@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::change::Seq;
 
@@ -185,7 +186,7 @@ impl Counters {
 
     /// Counts a rare event by its word.
     pub(crate) fn count(&self, family: Family, word: &'static str) {
-        let mut words = self.by_word.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut words = self.by_word.lock();
         *words.entry((family, word)).or_default() += 1;
     }
 
@@ -249,7 +250,7 @@ impl Counters {
     }
 
     fn words(&self, family: Family) -> BTreeMap<&'static str, u64> {
-        let words = self.by_word.lock().unwrap_or_else(PoisonError::into_inner);
+        let words = self.by_word.lock();
         let of_family = words.iter().filter(|((f, _), _)| *f == family);
         of_family.map(|((_, word), n)| (*word, *n)).collect()
     }

@@ -32,8 +32,10 @@ use std::fs::File;
 use std::ops::DerefMut;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::adapter::{CaptureSetting, Connection, Database, Unpooled};
 use crate::budget::{Account, CACHES, CacheShare, PlanShare};
@@ -58,7 +60,7 @@ pub use crate::disk::{DATABASE_FILE, lock_dir};
 pub mod high_water;
 mod kept_reader;
 pub(crate) mod lost_files;
-pub mod staging;
+pub(crate) mod staging;
 pub(crate) mod summary;
 
 /// Version of the internal tables. A directory of another version is not opened.

@@ -5,7 +5,6 @@
 //! the end, and carries what is known only then. Any other statement abandons the result. The requests are options of
 //! a statement, so a replica forwards them like any statement.
 
-use std::sync::{PoisonError, RwLock};
 use std::time::Duration;
 
 use crate::error::Error;
@@ -17,11 +16,8 @@ pub(crate) const NO_RESULT_MEMORY: &str = "results that other clients have not r
     memory for this one (node.memory); the statement changed nothing. Try again in a moment, or ask \
     for fewer rows at a time";
 
-static LIMITS: RwLock<Limits> = RwLock::new(Limits::DEFAULT);
-
-/// The limits of streamed results and lasting snapshots in this process.
+/// The limits of streamed results and lasting snapshots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Limits {
     /// The size of a streamed result.
     pub bytes_max: Option<u64>,
@@ -38,7 +34,7 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// The limits until others are set.
+    /// These limits hold by default.
     pub const DEFAULT: Self = Self {
         bytes_max: None,
         time_max: Duration::from_secs(6 * 3600),
@@ -47,16 +43,6 @@ impl Limits {
         limits_idle_snapshots: false,
         wal_bytes_max: None,
     };
-}
-
-/// Sets the limits for all databases.
-pub fn set_limits(limits: Limits) {
-    *LIMITS.write().unwrap_or_else(PoisonError::into_inner) = limits;
-}
-
-/// The limits in force.
-pub fn limits() -> Limits {
-    *LIMITS.read().unwrap_or_else(PoisonError::into_inner)
 }
 
 pub(crate) fn too_large(bytes_max: usize) -> Error {

@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
 use crate::locking::manager::parking::Bequest;
@@ -70,7 +71,6 @@ impl Tenant {
     }
 
     /// Decides whether its commits may be [offered](crate::overlap).
-    #[doc(hidden)]
     #[must_use]
     pub fn with_overlap(self, may_overlap: bool) -> Self {
         Self {
@@ -81,7 +81,6 @@ impl Tenant {
 
     /// Has its [loops](crate::pool) run on the blocking threads of this runtime. The runtime needs timers and must
     /// outlive the engines. It must not limit those threads, because one loop may wait for another.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_pool(self, pool: Option<Handle>) -> Self {
         Self { pool, ..self }
@@ -108,22 +107,17 @@ impl Tenant {
 
     /// How long a statement that has just `used` a processor must pause, so that all together use only so many.
     pub(crate) fn pause_after(&self, used: Duration, processors: u32, now: Instant) -> Duration {
-        let mut until = self
-            .busy_until
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut until = self.busy_until.lock();
         *until = (*until).max(now - used) + used / processors;
         until.saturating_duration_since(now)
     }
 
     /// Returns what counts its usage.
-    #[doc(hidden)]
     pub fn meter(&self) -> &Meter {
         &self.meter
     }
 
     /// Returns its choice about strings in double quotes.
-    #[doc(hidden)]
     pub fn quotes(&self) -> &Strictness {
         &self.quotes
     }

@@ -67,6 +67,3 @@ mod whole;
 mod write;
 pub(crate) mod writer;
 pub(crate) mod writing_loan;
-
-#[doc(hidden)]
-pub use idempotency as once;

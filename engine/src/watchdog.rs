@@ -7,14 +7,14 @@
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
+
 /// A call that takes longer hangs.
-#[doc(hidden)]
 pub const CALL_MAX: Duration = Duration::from_secs(10);
 /// A thread that runs or waits for a processor gets so many times as long.
-#[doc(hidden)]
 pub const RUNNABLE_FACTOR: u32 = 6;
 /// The state of a thread whose call lasts is read this often.
 const SAMPLE_PERIOD: Duration = Duration::from_secs(1);
@@ -80,7 +80,6 @@ pub fn advances() -> bool {
 }
 
 /// Returns the name of the thread with this directory in `/proc`, if it runs or waits for a processor.
-#[doc(hidden)]
 pub fn runnable_name(task: &Path) -> Option<String> {
     let stat = std::fs::read_to_string(task.join("stat")).ok()?;
     let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
@@ -159,7 +158,7 @@ impl Observed {
 }
 
 fn threads() -> MutexGuard<'static, Vec<Observed>> {
-    THREADS.lock().unwrap_or_else(PoisonError::into_inner)
+    THREADS.lock()
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 //! Each user keeps an instance of its own, so that leases never wait behind rows.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tonic::transport::Channel;
 
 use crate::dial;
@@ -44,7 +44,7 @@ impl Channels {
 
     /// The channel to a peer address. A new one connects at its first call.
     pub fn get(&self, url: &str) -> Result<Cached> {
-        let (generation, mut state) = (self.settings.generation(), self.lock());
+        let (generation, mut state) = (self.settings.generation(), self.state.lock());
         if let Some(known) = state
             .by_url
             .get(url)
@@ -66,7 +66,7 @@ impl Channels {
     /// Gives up a channel on which a call got no answer: after a partition, a new connection is quicker than TCP's
     /// next attempt. Calls under way on it go on, and a channel that has already replaced it stays.
     pub fn forget(&self, url: &str, failed: &Cached) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state
             .by_url
             .get(url)
@@ -74,10 +74,6 @@ impl Channels {
         {
             state.by_url.remove(url);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -48,14 +48,12 @@ use crate::settings::Settings;
 use crate::standing;
 use crate::wire::Hello;
 
-pub mod applying;
+pub(crate) mod applying;
 pub mod following;
 pub mod mount;
-#[doc(hidden)]
 pub mod replays;
-pub mod sink;
+pub(crate) mod sink;
 pub mod state;
-#[doc(hidden)]
 pub mod trunk;
 
 mod copying;
@@ -178,20 +176,17 @@ enum Next {
 
 impl FollowerHandle {
     /// Returns the record of its long schema statements.
-    #[doc(hidden)]
     pub fn replays(&self) -> Replays {
         self.replays.clone()
     }
 
     /// Tells whether it has a part of a batch whose stream has broken. Closing the database would discard that.
-    #[doc(hidden)]
     pub fn is_resuming(&self) -> bool {
         self.is_resuming.load(Ordering::Relaxed)
     }
 
     /// Returns the basis of its proof, or zero. That is the first half of the nonce in the epoch record that was the
     /// source's newest during the pass.
-    #[doc(hidden)]
     pub fn basis(&self) -> u64 {
         self.basis.load(Ordering::Acquire)
     }
@@ -202,7 +197,6 @@ impl FollowerHandle {
     }
 
     /// Has the following passes count this copy as the right one.
-    #[doc(hidden)]
     pub fn trust(&self) -> Trust {
         self.trusts.give()
     }
@@ -273,7 +267,6 @@ impl Follower {
 
     /// Tells the [basis](FollowerHandle::basis) of that proof. A stream of a named database asks for no pass of its own
     /// while that record is the newest, because its primary writes another when it starts or finds its file touched.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_basis(self, basis: u64) -> Self {
         self.basis.store(basis, Ordering::Release);
@@ -282,7 +275,6 @@ impl Follower {
 
     /// Has its streams share these connections, and go without heartbeats. The caller learns in another way whether
     /// the source is alive and how far it is, and takes the source's address away when it is not.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_trunk(mut self, trunk: Arc<Trunk>) -> Self {
         self.trunk = Some(trunk);
@@ -357,7 +349,7 @@ impl Follower {
         applier: Applier,
     ) -> Result<Applying, EngineError> {
         let queued = self.config.settings.work_queued_max;
-        Applying::start_with(engine, applier, queued, self.replays.clone())
+        Applying::start(engine, applier, queued, self.replays.clone())
             .map_err(|e| EngineError::Io(e.to_string()))
     }
 

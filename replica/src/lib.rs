@@ -13,7 +13,7 @@
 //! | [`proof`] | the convergence gate: consistency checks and their verdicts |
 //! | [`archive`] | the same batches, written to and replayed from a backup archive |
 //! | [`sessions`] | client sessions forwarded to the primary |
-//! | [`wire`], [`parts`], [`dial`], `channels`, [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
+//! | [`wire`], `parts`, [`dial`], `channels`, [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
 //! | `condition`, `lineage` | what a damaged copy tells its peers, and what identifies it when it cannot be read |
 //! | `previous_release` | what is sent or read only for peers of 0.5.0 |
 //! | [`intake`], [`lag`], [`backoff`], [`promise`] | stream validation, lag, retry delays and epoch fencing |
@@ -25,7 +25,6 @@
 pub mod archive;
 pub mod backoff;
 pub mod blocking;
-#[doc(hidden)]
 pub mod channels;
 mod condition;
 pub mod dial;
@@ -35,18 +34,14 @@ pub mod history;
 pub mod ids;
 pub mod intake;
 pub mod lag;
-#[doc(hidden)]
 pub mod lineage;
 pub mod link;
-mod locks;
-pub mod parts;
-#[doc(hidden)]
+mod parts;
 pub mod previous_release;
 pub mod promise;
 pub mod proof;
 pub mod resolver;
 pub mod retransmission;
-#[doc(hidden)]
 pub mod rounds;
 pub mod sessions;
 pub mod settings;
@@ -55,16 +50,3 @@ pub mod standing;
 pub mod wire;
 
 pub use error::{Error, Result};
-
-// Where programs written against the first release look for these.
-#[doc(hidden)]
-pub use follower::{applying, following, mount, sink, state};
-#[doc(hidden)]
-pub use proof::{asking, check, comparing, counts, coverage, figures, objects, pass, repair};
-#[doc(hidden)]
-pub use sessions::{remote_session, session_service};
-#[doc(hidden)]
-pub use source::{
-    acknowledging, feeding, followers, greeting, progress, rejoining, retention, service, slots,
-    transfer, trimmer, window,
-};

@@ -31,17 +31,16 @@ use crate::proof::counts::Passes;
 use crate::proof::coverage::Coverage;
 use crate::proof::tables::Tables;
 
-pub mod asking;
+pub(crate) mod asking;
 pub mod check;
 pub mod comparing;
 pub mod counts;
-pub mod coverage;
+pub(crate) mod coverage;
 pub mod figures;
 pub mod objects;
-pub mod pass;
+pub(crate) mod pass;
 pub mod repair;
 pub mod tables;
-#[doc(hidden)]
 pub mod trust;
 
 /// Ranges and rows that a verdict names, each. Every table that differs is named besides.
@@ -60,16 +59,7 @@ pub enum Verdict {
     Inconclusive,
 }
 
-impl Verdict {
-    /// The one word for it.
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Equal => "equal",
-            Self::Diverged => "diverged",
-            Self::Inconclusive => "inconclusive",
-        }
-    }
-}
+impl Verdict {}
 
 /// What a finished pass found.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,12 +4,11 @@
 //! renewal until an election, so they wait in a queue of their own.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
-
-use crate::locks::lock;
 
 /// A thread begins requests of so many bytes in one round, and at least one.
 const ROUND_BYTES: usize = 64 << 10;
@@ -34,7 +33,7 @@ pub async fn enter(bytes: usize) {
 }
 
 fn join(shared: &Arc<Mutex<Queue>>, bytes: usize) -> Option<oneshot::Receiver<()>> {
-    let mut queue = lock(shared);
+    let mut queue = shared.lock();
     if queue.spent < ROUND_BYTES {
         queue.spent += bytes;
         return None;
@@ -56,7 +55,7 @@ async fn call_all(queue: Arc<Mutex<Queue>>) {
     loop {
         // Tokio resumes the task after it has polled its sockets and timers.
         tokio::task::yield_now().await;
-        let mut queue = lock(&queue);
+        let mut queue = queue.lock();
         queue.spent = 0;
         while queue.spent < ROUND_BYTES
             && let Some((bytes, call)) = queue.waiting.pop_front()

@@ -3,7 +3,6 @@
 
 pub mod activity;
 mod causes;
-#[doc(hidden)]
 pub mod parking;
 pub mod remote_session;
-pub mod session_service;
+pub(crate) mod session_service;

@@ -18,9 +18,10 @@
 //! an event: see [`tidegate_engine::pool`].
 
 use std::ops::ControlFlow;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
@@ -36,7 +37,6 @@ use tonic::Status;
 use crate::error::{Error, Result};
 use crate::history::SnapshotReason;
 use crate::ids::NodeId;
-use crate::locks::lock;
 use crate::proof::asking::Question;
 use crate::settings::Settings;
 use crate::source::account::Account;
@@ -52,14 +52,13 @@ pub mod acknowledging;
 pub(crate) mod backlogs;
 mod beating;
 pub mod caller;
-#[doc(hidden)]
 pub mod connections;
 pub mod feeding;
 pub mod followers;
-pub mod greeting;
+pub(crate) mod greeting;
 mod offering;
 pub(crate) mod peer;
-pub mod progress;
+pub(crate) mod progress;
 pub mod rejoining;
 pub(crate) mod resumption;
 pub mod retention;
@@ -134,7 +133,7 @@ impl<'a> Source<'a> {
         let head = engine.head();
         let goal = head.borrow().seq;
         let feeding = Feeding::new(settings, applied, Instant::now());
-        let ring = lock(&attached.followers.ring).of(&engine);
+        let ring = attached.followers.ring.lock().of(&engine);
         Self {
             head,
             account: Arc::new(Account::new(feeding, &attached, goal)),
@@ -153,13 +152,8 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Feeds the follower until the stream ends. The error is the reason; `Ok` means that the
-    /// other side, or a newer stream, ended it.
-    pub fn run(self, connection: &mut Connection) -> Result<()> {
-        tidegate_engine::pool::block_on(self.serve(connection))
-    }
-
-    /// Does the same as a [loop](tidegate_engine::pool), which blocks and must not be a task of a runtime.
+    /// Feeds the follower until the stream ends. The error is the reason; `Ok` means that the other side, or a newer
+    /// stream, ended it. This is a [loop](tidegate_engine::pool), which blocks and must not be a task of a runtime.
     async fn serve(mut self, connection: &mut Connection) -> Result<()> {
         let outcome = self.feed(connection).await;
         self.release_if_received();
@@ -206,7 +200,7 @@ impl<'a> Source<'a> {
             return;
         }
         let sources = Arc::strong_count(&self.ring);
-        let since = match lock(&self.ring).end().filter(|_| sources > 1) {
+        let since = match self.ring.lock().end().filter(|_| sources > 1) {
             Some((end, since)) if end == progress.sent() => since,
             Some(_) => return,
             None => shipped,
@@ -353,7 +347,7 @@ impl<'a> Source<'a> {
             *connection = self.engine.store().reader_for(Purpose::Stream)?;
         }
         // Before the view: a checkpoint waits for views, and whoever has the ring may wait for the checkpoint.
-        let mut ring = (Arc::strong_count(&self.ring) > 1).then(|| lock(&self.ring));
+        let mut ring = (Arc::strong_count(&self.ring) > 1).then(|| self.ring.lock());
         let mut batches = Vec::new();
         if let (Some(ring), false) = (&ring, has_step) {
             batches = ring.lend(from, &mut self.known, room);

@@ -17,13 +17,13 @@ use hyper::{Method, Request, Response};
 use hyper_util::rt::TokioIo;
 use rusqlite::Connection;
 use rusqlite::types::{ToSqlOutput, ValueRef};
-use tidegate::front::error::WireError;
-use tidegate::front::hrana::Dialect;
-use tidegate::front::hrana::request::{Pipeline, Request as Asked, Sql, Statement};
-use tidegate::front::hrana::response::{write_failed, write_ok, write_result};
 use tidegate_engine::Value;
 use tidegate_engine::adapter::Column;
 use tidegate_engine::result::ResultSet;
+use tidegate_front::error::WireError;
+use tidegate_front::hrana::Dialect;
+use tidegate_front::hrana::request::{Pipeline, Request as Asked, Sql, Statement};
+use tidegate_front::hrana::response::{write_failed, write_ok, write_result};
 
 /// How long a statement waits for the lock before it fails with `SQLITE_BUSY`.
 const BUSY_TIMEOUT_MS: u32 = 30_000;

@@ -23,13 +23,9 @@ mod scope;
 pub mod tenants;
 pub mod tokens;
 
-pub use crate::routes::{Need, manages_databases, need};
+pub use crate::routes::{Need, need};
 pub use authenticator::{AuthStatus, Authenticator, Sources, Unknown, Who};
 pub use keyrings::Keyrings;
 pub use principal::Principal;
 pub use role::Role;
 pub use scope::Scope;
-
-// Released name.
-#[doc(hidden)]
-pub use Authenticator as Desk;

@@ -18,7 +18,3 @@ impl Enforcement {
         }
     }
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Enforcement as Demand;

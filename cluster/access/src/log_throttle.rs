@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 /// The same about the same one is said again after this time.
 const SILENT_FOR: Duration = Duration::from_secs(60);
@@ -47,7 +48,7 @@ impl LogThrottle {
     }
 
     fn is_at(&self, now: Instant, who: Option<IpAddr>, what: &str) -> bool {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut told = self.0.lock();
         let key = (who, what.to_owned());
         let last = told.last.get(&key);
         if last.is_some_and(|at| now.duration_since(*at) < SILENT_FOR) {

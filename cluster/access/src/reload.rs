@@ -5,10 +5,11 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
+use parking_lot::{Mutex, RwLock};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
@@ -47,13 +48,13 @@ impl<C: PartialEq, T> Reloadable<C, T> {
 
     /// What is in use.
     pub fn get(&self) -> Arc<T> {
-        let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
+        let current = self.current.read();
         current.1.clone()
     }
 
     /// Why newer files are not in use, if so.
     pub fn problem(&self) -> Option<String> {
-        let problem = self.problem.lock().unwrap_or_else(PoisonError::into_inner);
+        let problem = self.problem.lock();
         problem.clone()
     }
 
@@ -74,19 +75,19 @@ impl<C: PartialEq, T> Reloadable<C, T> {
         make: impl FnOnce(&C) -> Result<T, String>,
     ) {
         let found = read().and_then(|contents| {
-            let present = self.current.read().unwrap_or_else(PoisonError::into_inner);
+            let present = self.current.read();
             let is_new = present.0 != contents;
             drop(present);
             let made = is_new.then(|| make(&contents)).transpose()?;
             Ok(made.map(|made| (contents, Arc::new(made))))
         });
-        let mut problem = self.problem.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut problem = self.problem.lock();
         match found {
             Ok(None) => *problem = None,
             Ok(Some(new)) => {
                 tracing::info!("{what}: reloaded");
                 self.taken.fetch_add(1, Ordering::Relaxed);
-                *self.current.write().unwrap_or_else(PoisonError::into_inner) = new;
+                *self.current.write() = new;
                 *problem = None;
             }
             Err(why) => {
@@ -127,7 +128,3 @@ pub async fn watch(all: Vec<&'static dyn Renew>, stop: CancellationToken) -> std
         tokio::task::spawn_blocking(renewing).await.ok();
     }
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Reloadable as Renewed;

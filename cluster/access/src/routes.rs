@@ -31,11 +31,6 @@ pub fn need(path: &str) -> Need {
     route_of(path).need
 }
 
-/// These routes name their databases themselves, and check the token's scope against those names.
-pub fn manages_databases(path: &str) -> bool {
-    route_of(path).reach == Reach::Catalog
-}
-
 /// True if a path may lead to the change feed. Another shard removes prefixes such as `/shard/NAME`, but only the node
 /// that the client talks to can check the token again.
 pub fn is_feed(path: &str) -> bool {

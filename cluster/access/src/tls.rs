@@ -37,7 +37,3 @@ mod tests;
 pub use accept::incoming;
 pub use clients::{ClientTls, ClientTlsFiles, Entered};
 pub use peers::{PeerTls, TlsStatus};
-
-// Released name.
-#[doc(hidden)]
-pub use {ClientTls as DoorTls, ClientTlsFiles as DoorFiles};

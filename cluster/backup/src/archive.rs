@@ -181,7 +181,6 @@ impl Archive {
 
     /// Returns the newest archived position, also if the change log no longer reaches back to it. The log must be
     /// retained again after such a base backup, or a busy database would outrun the next one too.
-    #[doc(hidden)]
     pub fn end(&self) -> Option<u64> {
         self.tip().map(|tip| tip.mark.at.get()).or(self.loose_end)
     }

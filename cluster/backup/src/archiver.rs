@@ -9,9 +9,10 @@
 
 use std::convert::Infallible;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::{Seq, clock};
 use tidegate_node::archive_end::ArchiveEnd;
 use tidegate_node::mounted::EngineSlot;
@@ -63,28 +64,8 @@ pub struct Archiver {
 }
 
 impl Archiver {
-    /// Runs until the node stops.
-    pub async fn run(self, stopping: CancellationToken) -> Result<(), Infallible> {
-        self.archive(watch::channel(None).1, stopping).await
-    }
-
-    /// Like [`Archiver::run`], and checks that the peers archive to the same place. `settings`: how they are dialled.
-    pub async fn run_with_peers(
-        self,
-        settings: Settings,
-        stopping: CancellationToken,
-    ) -> Result<(), Infallible> {
-        self.run_beside(Some(settings), watch::channel(None).1, stopping)
-            .await
-    }
-
-    /// Like [`Archiver::run`], for a node that is restored at each start: checks that no other one was meanwhile.
-    pub async fn run_with_successors(self, stopping: CancellationToken) -> Result<(), Infallible> {
-        self.run_beside(None, watch::channel(None).1, stopping)
-            .await
-    }
-
-    /// With `peers` the first of those two, otherwise the second. Its alarm also shows the problem of `named` databases.
+    /// Runs until the node stops. With `peers` it checks that they archive to the same place, and otherwise that no other
+    /// node was restored meanwhile. Its alarm also shows the problem of `named` databases.
     pub async fn run_beside(
         self,
         peers: Option<Settings>,
@@ -238,12 +219,12 @@ impl Archiver {
     }
 
     fn beside(&self) -> Option<Beside> {
-        let beside = self.beside.lock().unwrap_or_else(PoisonError::into_inner);
+        let beside = self.beside.lock();
         beside.clone()
     }
 
     fn set_beside(&self, beside: Option<Beside>) {
-        *self.beside.lock().unwrap_or_else(PoisonError::into_inner) = beside;
+        *self.beside.lock() = beside;
     }
 
     /// One turn: what is known of the archive goes in and comes out. True when something was due, and went well.

@@ -30,7 +30,6 @@ pub struct At {
 
 /// What a warning about a restore concerns, for callers that merge or omit some warnings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Topic {
     /// The requested time has no zone. This warning is the same for every database.
     TimeZone,

@@ -19,7 +19,6 @@ use crate::Error;
 
 /// How far a cluster's archive reaches.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Reach {
     /// Its latest state, with the epoch.
     pub end: (u64, Point),

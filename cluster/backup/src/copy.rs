@@ -29,9 +29,6 @@ use super::folder::{COPIES, Folder, SPOOL_CHANGED};
 use super::found::Found;
 use crate::{Error, soundness};
 
-#[doc(hidden)]
-pub use crate::released::answer;
-
 /// Chunks that wait for a slow reader.
 const CHUNKS_MAX: usize = 4;
 /// A copy takes as much space as the database while it is read.

@@ -20,9 +20,6 @@ use super::encrypted::Encrypted;
 use super::pieces::PIECE_BYTES;
 use crate::Error;
 
-#[doc(hidden)]
-pub use crate::released::{Trouble, ahead, open};
-
 /// So many pieces are read ahead at a time, at most.
 pub const PIECES: usize = 4;
 /// The same for what is short: a far store takes long to answer, but answers many.
@@ -49,7 +46,6 @@ pub trait Objects: Send + Sync {
     /// An error when nothing can be created here as an archive needs it. `is_alone`: nobody else writes.
     fn prepare(&self, cluster: &str, is_alone: bool) -> Result<(), String>;
     /// Returns whether an object exists, and would remain as an old version if it were removed.
-    #[doc(hidden)]
     fn is_versioned(&self, _name: &str) -> Result<bool, String> {
         Ok(false)
     }
@@ -147,10 +143,6 @@ pub fn read_ahead<T: Sync, R: Send>(
     })
 }
 
-// Released name.
-#[doc(hidden)]
-pub use Destination as Site;
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -163,27 +155,27 @@ mod tests {
             seen.push(n);
             Ok(())
         };
-        let took = ahead(4, &all, |n| n * 2, take);
-        assert_eq!(took, Ok(()));
+        let took = read_ahead(4, &all, |n| n * 2, take);
+        took.unwrap();
         assert!(seen.iter().copied().eq((0..50).map(|n| n * 2)));
-        let stopped = ahead(
+        let stopped = read_ahead(
             4,
             &all,
             |n| *n,
             |n| match n {
-                7 => Err("seven".to_owned()),
+                7 => Err(Error::Failed("seven".to_owned())),
                 _ => Ok(()),
             },
         );
-        assert_eq!(stopped, Err("seven".to_owned()));
-        assert_eq!(ahead(4, &[], |n: &u32| *n, |_| Ok(())), Ok(()));
+        assert_eq!(stopped.unwrap_err().to_string(), "seven");
+        read_ahead(4, &[], |n: &u32| *n, |_| Ok(())).unwrap();
     }
 
     #[test]
     fn a_place_is_a_folder_or_a_bucket_and_nothing_else() {
         let access = Access::default();
-        assert!(open("/var/backups/shop", &access).is_ok());
-        let by_url = open("file:///var/backups/shop", &access).expect("a directory");
+        assert!(connect("/var/backups/shop", &access).is_ok());
+        let by_url = connect("file:///var/backups/shop", &access).expect("a directory");
         assert_eq!(by_url.place("x"), "/var/backups/shop/x");
         for other in [
             "file://host/x",
@@ -192,7 +184,7 @@ mod tests {
             "https://host/bucket",
             "s3://",
         ] {
-            assert!(open(other, &access).is_err(), "{other}");
+            assert!(connect(other, &access).is_err(), "{other}");
         }
     }
 }

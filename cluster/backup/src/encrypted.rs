@@ -23,9 +23,6 @@ use aws_lc_rs::hkdf::{HKDF_SHA256, Prk, Salt};
 use super::destination::{Destination, Objects, Part};
 use crate::Error;
 
-#[doc(hidden)]
-pub use crate::released::require_plain;
-
 const MAGIC: &[u8; 4] = b"TGE1";
 const HEAD_BYTES: usize = 32;
 const FRAME_BYTES: usize = 64 << 10;

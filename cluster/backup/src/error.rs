@@ -9,7 +9,6 @@ pub(crate) const CHANGED: &str = "differs from what was written";
 
 /// Why an operation on a backup destination failed. Each message names the object.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The destination or the node did not answer, or refused. The object may be intact: try again.
     #[error("{0}")]

@@ -82,7 +82,6 @@ impl Folder {
     }
 
     /// Returns the same folder for a caller that watches its restores and verifications.
-    #[doc(hidden)]
     #[must_use]
     pub fn shown_by(&self, progress: &Arc<Progress>) -> Self {
         Self {
@@ -173,7 +172,6 @@ impl Folder {
     }
 
     /// Returns whether the store kept versions when the latest base backup was written.
-    #[doc(hidden)]
     pub fn is_versioned(&self) -> Result<bool, Error> {
         // The last one may be unfinished.
         for mark in self.marks(BASES)?.into_iter().rev().take(2) {

@@ -158,10 +158,6 @@ impl Found {
         require_listed(&self.destination, self.destination.names(dir)?, names)
     }
 
-    pub(super) fn site(&self) -> &Destination {
-        &self.destination
-    }
-
     pub(super) fn all_pieces(&self) -> Vec<Piece> {
         let dir = self.name.strip_suffix(BASE).unwrap_or_default();
         let is_packed = self.base.format > PLAIN;

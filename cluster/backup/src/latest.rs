@@ -40,12 +40,8 @@ pub fn clusters(to: &str, access: &Access) -> Result<Vec<Folder>, Error> {
     Folder::find_all(&destination)
 }
 
-/// Restores into a data directory; `None` when `to` holds no backup.
-pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Restored>, Error> {
-    restore_with(to, access, data_dir, |_| Ok(false))
-}
-
-/// The same. `named` first restores the named databases of the chosen cluster, and says whether it found their catalog.
+/// Restores into a data directory, or returns `None` if `to` holds no backup.
+/// `named` first restores the named databases of the chosen cluster, and says whether it found their catalog.
 pub fn restore_with(
     to: &str,
     access: &Access,

@@ -21,7 +21,7 @@
 //! | `retention`, `removal` | removing expired backups, and those of earlier clusters |
 //! | `at` | recovery targets as users write them |
 //! | `named`, `gaps` | the archives of named databases; times that those cover only roughly |
-//! | `error`, `released` | the error type; released signatures that report errors as text |
+//! | `error` | the error type |
 //!
 //! A node copies the pages of one read view, and computes digests of the rows in that same view. A restore computes
 //! them again, and fails unless they match.
@@ -40,8 +40,7 @@ pub mod clock;
 pub mod copy;
 pub mod credentials;
 pub mod destination;
-pub mod disk;
-#[doc(hidden)]
+mod disk;
 pub mod distrust;
 mod edits;
 pub mod encrypted;
@@ -49,13 +48,12 @@ mod error;
 pub mod folder;
 pub mod found;
 pub mod gaps;
-pub mod heads;
+mod heads;
 pub mod latest;
 pub mod named;
 pub mod notes;
 pub mod pieces;
 pub mod plan;
-mod released;
 pub mod removal;
 pub mod renewal;
 pub mod restore;
@@ -69,15 +67,9 @@ mod soundness;
 mod stall;
 mod succession;
 pub mod survey;
-#[doc(hidden)]
 pub mod take_back;
-pub mod turn;
+mod turn;
 pub mod verification;
 
 pub use error::Error;
-#[doc(hidden)]
 pub use soundness::COPY_DAMAGED;
-
-// Released name.
-#[doc(hidden)]
-pub use {destination as site, segment as link, verification as exam};

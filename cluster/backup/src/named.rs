@@ -9,7 +9,7 @@ use tidegate_replica::ids::ClusterId;
 use crate::archive::Pace;
 use crate::destination::Destination;
 use crate::folder::{BASES, Folder};
-use crate::plan::{Plan, Target};
+use crate::plan::Plan;
 use crate::rivals::{Sight, rank};
 use crate::{Error, gaps, removal, renewal, retention, verification};
 
@@ -46,17 +46,7 @@ pub fn ends_at(folder: &Folder, mark: Mark) -> Result<Option<[u8; 16]>, Error> {
         .map(u128::to_be_bytes))
 }
 
-/// Checks that the archive still reaches `position`, restores it if that is due, and then applies retention.
-pub fn tend(folder: &Folder, position: u64, pace: Pace, scratch: &Path) -> Result<(), Error> {
-    let plan = Plan::to(folder, Target::End)?;
-    if plan.reached().position < position {
-        return Err(Error::missing(folder.site(), &folder.link_name(plan.end())));
-    }
-    tend_by(folder, &plan, pace, scratch)
-}
-
-/// Does the same for an archive that has reached this epoch and position.
-#[doc(hidden)]
+/// Checks that the archive still reaches this epoch and position, restores it if that is due, and applies retention.
 pub fn tend_at(
     folder: &Folder,
     reach: (u64, u64),
@@ -67,7 +57,6 @@ pub fn tend_at(
 }
 
 /// Returns the highest epoch that the archive has, with its highest position.
-#[doc(hidden)]
 pub fn newest(folder: &Folder) -> Result<Option<(u64, u64)>, Error> {
     Ok(Sight::read(folder)?.newest.map(|it| rank(it.id.mark)))
 }
@@ -89,7 +78,6 @@ fn tend_by(folder: &Folder, plan: &Plan, pace: Pace, scratch: &Path) -> Result<(
 }
 
 /// Returns when the archive last passed restore verification, or else when it began, in milliseconds since 1970.
-#[doc(hidden)]
 pub fn proven_ms(folder: &Folder) -> Result<Option<i64>, Error> {
     Ok(Some(verification::last(folder)?).filter(|ms| *ms > 0))
 }

@@ -12,9 +12,6 @@ use super::base::hex;
 use super::destination::{Destination, pieces_ahead, read_ahead};
 use crate::Error;
 
-#[doc(hidden)]
-pub use crate::released::{damaged, read_all};
-
 /// Bytes of a piece before it is packed; the last may be shorter. None is inflated to more.
 pub const PIECE_BYTES: usize = 16 << 20;
 /// What cannot be packed becomes a little longer.
@@ -246,13 +243,13 @@ fn pack(plain: &[u8]) -> Result<Vec<u8>, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::destination::{Access, open};
+    use super::super::destination::{Access, connect};
     use super::*;
 
     #[test]
     fn a_content_comes_back_from_its_pieces_and_one_that_broke_off_leaves_none() {
         let dir = tempfile::tempdir().expect("a directory");
-        let destination = open(dir.path().to_str().expect("UTF-8"), &Access::default());
+        let destination = connect(dir.path().to_str().expect("UTF-8"), &Access::default());
         let destination = destination.expect("a folder");
         let content: Vec<u8> = (0..PIECE_BYTES + 5).map(|at| (at >> 7) as u8).collect();
         let pack = |before: &str| {
@@ -273,7 +270,7 @@ mod tests {
             again.extend_from_slice(part);
             Ok(())
         };
-        read_all(&destination, &pieces, sink).expect("whole");
+        stream(&destination, &pieces, sink).expect("whole");
         let mut reader = Content::new(&destination, Vec::new(), pieces);
         reader.read_to_end(&mut read).expect("whole");
         assert!(again == content && read == content);
@@ -282,7 +279,7 @@ mod tests {
     #[test]
     fn a_piece_that_would_inflate_to_more_than_one_is_refused() {
         let dir = tempfile::tempdir().expect("a directory");
-        let destination = open(dir.path().to_str().expect("UTF-8"), &Access::default());
+        let destination = connect(dir.path().to_str().expect("UTF-8"), &Access::default());
         let destination = destination.expect("a folder");
         let stored = pack(&vec![0; PIECE_BYTES + 1]).expect("packed");
         let piece = Piece {
@@ -291,6 +288,6 @@ mod tests {
             hash: hash(&stored),
             is_packed: true,
         };
-        assert!(stored.len() < 10_000 && piece.open(&destination, stored).is_err());
+        assert!(stored.len() < 10_000 && piece.unpack(&destination, stored).is_err());
     }
 }

@@ -5,8 +5,10 @@
 //! to be removed afterwards. It holds the damage that was found, or nothing.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::base::Base;
 use super::copy::off_thread;
@@ -18,7 +20,6 @@ use crate::Error;
 /// So much of a reason is read.
 const REASON_BYTES_MAX: usize = 1024;
 /// So long the answer to an operator waits for the base backup, or for its next advance.
-#[doc(hidden)]
 pub const WAIT_MAX: Duration = Duration::from_secs(600);
 /// Pauses between looks grow up to this.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
@@ -70,7 +71,7 @@ impl Doubts {
     }
 
     fn unrecorded(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -116,18 +117,7 @@ pub(super) fn read(folder: &Folder, name: &str) -> Option<String> {
     Some(text.replace(char::is_control, ""))
 }
 
-/// Has the archive get a whole base backup at `position` or later, and waits for it. `None` when it is still to come.
-pub async fn force(
-    place: (String, Access),
-    cluster: String,
-    position: u64,
-) -> Result<Option<Found>, Error> {
-    let found = tokio::time::timeout(WAIT_MAX, obtain(place, cluster, position)).await;
-    found.ok().transpose()
-}
-
 /// Returns once `look` has shown no new value for [`WAIT_MAX`].
-#[doc(hidden)]
 pub async fn stalled<T: PartialEq, F: Future<Output = Option<T>>>(look: impl Fn() -> F) {
     let (mut last, mut still) = (None, Duration::ZERO);
     while still < WAIT_MAX {
@@ -141,7 +131,6 @@ pub async fn stalled<T: PartialEq, F: Future<Output = Option<T>>>(look: impl Fn(
 }
 
 /// Does what [`force`] does, without a time limit.
-#[doc(hidden)]
 pub async fn obtain(
     (to, access): (String, Access),
     cluster: String,
@@ -186,7 +175,6 @@ fn step(
 }
 
 /// Describes a base backup that was requested, for the answer to an operator.
-#[doc(hidden)]
 pub fn report(found: &Found) -> serde_json::Value {
     let (at, dir) = (found.base.position, found.dir());
     let mut report = super::copy::told(&found.base, Some(dir.clone()));
@@ -196,7 +184,6 @@ pub fn report(found: &Found) -> serde_json::Value {
 }
 
 /// Finds the newest base backup if it is at this epoch and position or later, and either `is_new` or is read back whole.
-#[doc(hidden)]
 pub fn current(folder: &Folder, least: (u64, u64), is_new: bool) -> Result<Option<Found>, Error> {
     match newest(folder)?.filter(|it| (it.base.epoch, it.base.position) >= least) {
         Some(found) if is_new || is_whole(&found)? => Ok(Some(found)),

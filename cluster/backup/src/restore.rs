@@ -23,9 +23,6 @@ use crate::{Error, edits, notes, renewal, rivals};
 pub(crate) use attempt::Attempt;
 use attempt::{Obstacle, of_engine};
 
-#[doc(hidden)]
-pub use crate::released::{replay, run};
-
 const WITHOUT_DUTIES: &str = "SQLite runs none of the triggers, routines and computed defaults that MySQL clients \
     have defined; they work again after `tidegate import`";
 
@@ -68,7 +65,6 @@ impl Export {
     }
 
     /// Returns the same export for a caller that watches its checks.
-    #[doc(hidden)]
     #[must_use]
     pub fn shown_by(mut self, progress: Arc<Progress>) -> Self {
         self.installer = self.installer.shown_by(progress);
@@ -80,14 +76,8 @@ impl Export {
         self.installer.write(chunk).map_err(of_engine)
     }
 
-    /// Compares it with the digests of the live rows, and creates the file.
-    pub fn finish(self, base: &Base) -> Result<(), Error> {
-        self.finish_with_warning(base).map(drop)
-    }
-
-    /// Does the same, and returns a warning if SQLite ignores a part of the file.
-    #[doc(hidden)]
-    pub fn finish_with_warning(self, base: &Base) -> Result<Option<&'static str>, Error> {
+    /// Compares it with the digests of the live rows, and creates the file. Returns a warning if SQLite ignores a part of it.
+    pub fn finish(self, base: &Base) -> Result<Option<&'static str>, Error> {
         let content = base.content().map_err(Error::Failed)?;
         let restoring = self
             .installer
@@ -156,7 +146,6 @@ pub fn with_detours(
 }
 
 /// Does the same within a node, which logs the warnings. `finish` makes something of the copy below `dir`.
-#[doc(hidden)]
 pub fn in_node<T>(
     folder: &Folder,
     plan: &Plan,

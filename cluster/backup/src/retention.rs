@@ -20,9 +20,6 @@ use super::folder::{BASES, Folder, KEPT, LINKS, RENEW};
 use super::found::BASE;
 use crate::Error;
 
-#[doc(hidden)]
-pub use crate::released::remove;
-
 /// The time from expiry to removal: the retention period again, within bounds.
 fn grace(keep: Duration) -> Duration {
     keep.clamp(Duration::from_secs(300), Duration::from_secs(24 * 3600))

@@ -5,8 +5,8 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::disk::create_dir;
 
 use super::destination::fresh;
@@ -77,7 +77,7 @@ pub fn exit(code: i32) -> ! {
 }
 
 fn live() -> MutexGuard<'static, Vec<PathBuf>> {
-    LIVE.lock().unwrap_or_else(PoisonError::into_inner)
+    LIVE.lock()
 }
 
 /// The file gets its name only when it is locked. None on a file system without locks.

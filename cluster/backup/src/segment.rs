@@ -331,7 +331,3 @@ impl Read for Plain {
         self.read.read(buffer)
     }
 }
-
-// Released name.
-#[doc(hidden)]
-pub use LogSegment as Link;

@@ -19,9 +19,6 @@ use super::plan::Point;
 use super::segment::LogSegment;
 use crate::Error;
 
-#[doc(hidden)]
-pub use crate::released::survey;
-
 /// A stretch of which every second can be restored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Stretch {
@@ -33,7 +30,6 @@ pub struct Stretch {
 
 /// States that were live once, before a failover or a recovery went on from an earlier one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct Abandoned {
     /// The epoch that wrote the last of them.
     pub epoch: u64,

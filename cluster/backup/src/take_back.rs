@@ -9,9 +9,9 @@
 
 mod objects;
 
-use std::sync::{Mutex, TryLockError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tidegate_engine::{Role, Seq, clock};
 use tidegate_node::config::BackupConfig;
 use tidegate_node::mounted::EngineSlot;
@@ -45,7 +45,6 @@ pub struct Claim {
 }
 
 /// What was taken back.
-#[non_exhaustive]
 pub struct Taken {
     /// The number of archives that held another history.
     pub archives: usize,
@@ -130,7 +129,7 @@ pub fn run(
     listed: impl FnOnce() -> Result<Vec<Folder>, Error>,
 ) -> Result<Option<Taken>, Error> {
     let turn = ONE_AT_A_TIME.try_lock();
-    if matches!(turn, Err(TryLockError::WouldBlock)) {
+    if turn.is_none() {
         return Err(Error::failed(
             "this node is taking the archive back already: wait for the alarm `backup` to end",
         ));

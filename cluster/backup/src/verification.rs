@@ -24,9 +24,6 @@ use super::restore::Attempt;
 use super::survey::Survey;
 use crate::Error;
 
-#[doc(hidden)]
-pub use crate::released::{examine, examine_end};
-
 /// How often it is looked when the last one was, and how long one that failed is not repeated, unless they are due more
 /// often.
 const PAUSE: Duration = Duration::from_secs(3600);
@@ -218,7 +215,6 @@ pub fn verify_latest(folder: &Folder, scratch: &Path) -> Result<(), Error> {
 }
 
 /// Restores every backup of a surveyed archive, and applies every log segment of its periods. Returns what has failed.
-#[doc(hidden)]
 pub fn verify_all(folder: &Folder, survey: &Survey, scratch: &Path) -> Result<Vec<Error>, Error> {
     let mut failed = Vec::new();
     for base in folder.list_bases(BASES)? {
@@ -252,7 +248,3 @@ fn rehearse(
     std::fs::remove_dir_all(&dir).ok();
     outcome.map(drop)
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Verifier as Examiner;

@@ -4,7 +4,6 @@
 use std::env;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use std::sync::Once;
 
 use tikv_jemalloc_ctl::{Access, AsName, arenas};
 
@@ -19,19 +18,9 @@ const TRIM_THRESHOLD: u64 = 8 << 20;
 /// Nobody else can empty the cache of an idle thread, and a node may have hundreds of them.
 const THREAD_CACHES: &str = "tcache_max:4096,tcache_nslots_small_max:64";
 
-static HAS_JEMALLOC: Once = Once::new();
-
-/// Notes that jemalloc is the global allocator. A program that embeds the daemon may have another one.
-pub fn note_jemalloc() {
-    HAS_JEMALLOC.call_once(|| ());
-}
-
-/// Has the node's memory governed by measurement, if its allocator can return what is free.
+/// Has the node's memory governed by measurement.
 pub fn govern_memory() -> std::io::Result<()> {
-    match HAS_JEMALLOC.is_completed() {
-        true => tidegate_engine::memory::pressure::govern(return_free_pages),
-        false => Ok(()),
-    }
+    tidegate_engine::memory::pressure::govern(return_free_pages)
 }
 
 /// An arena returns its free pages when their delay becomes zero. One that was never used has no such setting.

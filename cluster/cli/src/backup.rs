@@ -292,8 +292,7 @@ async fn write_file(
     download
         .pour(|chunk| export.append(chunk).map_err(Failure::failed))
         .await?;
-    let ignored = shown(|it| export.shown_by(it.clone()).finish_with_warning(&base))
-        .map_err(Failure::failed)?;
+    let ignored = shown(|it| export.shown_by(it.clone()).finish(&base)).map_err(Failure::failed)?;
     let warnings = Vec::from_iter(warning.as_deref().into_iter().chain(ignored));
     if output == Output::Json {
         let mut report = told_of(&base, Some(place.to_owned()));

@@ -9,10 +9,10 @@ use serde_json::json;
 
 use crate::{Exit, Failure, Output};
 use tidegate_backup::credentials::INSTANCE;
-use tidegate_node::config::{Config, Extra, KEYS, Kind, Low, Problem, Problems, default_toml};
+use tidegate_node::config::{Config, KEYS, Kind, Low, Problem, Problems, default_toml};
 
 /// Finds what the daemon would refuse in a resolved configuration. The third argument is `--strict`.
-pub type Preflight = fn(&Config, &Extra, bool) -> Vec<Problem>;
+pub type Preflight = fn(&Config, bool) -> Vec<Problem>;
 
 /// What to do.
 #[derive(Subcommand)]
@@ -64,14 +64,14 @@ pub fn run(command: &ConfigCommand, preflight: Preflight, output: Output) -> Res
 /// Returns the problems and the warnings. Without `--strict`, the configuration may be for another machine or user.
 fn check(low: &Low, args: &FileArgs, preflight: Preflight) -> (Problems, Vec<Problem>) {
     let unreadable = unreadable_files(low);
-    let mut problems = match (Config::resolve(low), Extra::resolve(low)) {
-        (Ok(mut config), Ok(extra)) => {
+    let mut problems = match Config::resolve(low) {
+        Ok(mut config) => {
             for (_, problem) in &unreadable {
                 leave_out(&mut config, &problem.place);
             }
-            Problems(preflight(&config, &extra, args.strict))
+            Problems(preflight(&config, args.strict))
         }
-        (Err(problems), _) | (_, Err(problems)) => problems,
+        Err(problems) => problems,
     };
     let mut warnings = Vec::new();
     for (file, problem) in unreadable {

@@ -7,11 +7,12 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use parking_lot::Mutex;
 use tidegate_engine::store::lock_dir;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::process::{Child, Command};
@@ -146,12 +147,8 @@ impl Log {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<VecDeque<String>>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn line(&self, line: String) {
-        match &mut *self.lock() {
+        match &mut *self.held.lock() {
             Some(held) => {
                 if held.len() == HELD_LINES_MAX {
                     held.pop_front();
@@ -164,12 +161,12 @@ impl Log {
 
     /// From now on each line is shown.
     fn begin(&self) {
-        self.lock().take();
+        self.held.lock().take();
     }
 
     /// The node has ended: what was held says why.
     fn show_held(&self) {
-        for line in self.lock().take().into_iter().flatten() {
+        for line in self.held.lock().take().into_iter().flatten() {
             eprintln!("{line}");
         }
     }

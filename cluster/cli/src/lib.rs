@@ -53,8 +53,7 @@ pub use tidegate_shell::{Failure, Output};
 use tidegate_shell::{address, database, sql, terminal, text, top, write_out};
 
 pub use allocator::fit_into;
-#[doc(hidden)]
-pub use allocator::{govern_memory, note_jemalloc};
+pub use allocator::govern_memory;
 pub use config::Preflight;
 pub use tidegate_node::error::Exit;
 
@@ -151,7 +150,6 @@ enum Command {
 
 /// The configuration's flags, and how to stop.
 #[derive(Args)]
-#[non_exhaustive]
 pub struct ServeArgs {
     /// The flags that override the configuration file.
     #[command(flatten)]

@@ -19,7 +19,6 @@ pub type Shortfalls = BTreeMap<String, Vec<String>>;
 pub type Extent = [u64; 5];
 
 /// The id of a database, with the epoch and the position up to which it was acknowledged.
-#[doc(hidden)]
 pub type Written = (String, (u64, u64));
 
 /// See the module's head.
@@ -37,7 +36,6 @@ pub trait NamedDatabases: Send + Sync {
     fn replicas(&self) -> Vec<Seen>;
 
     /// On the primary: this replica has announced its shutdown.
-    #[doc(hidden)]
     fn is_leaving(&self, _member: MemberId) -> bool {
         false
     }
@@ -57,13 +55,11 @@ pub trait NamedDatabases: Send + Sync {
     }
 
     /// On the primary of this epoch: the databases that were written last, filled up from an earlier list.
-    #[doc(hidden)]
     fn last_written(&self, _epoch: u64, _earlier: &[Written]) -> Vec<Written> {
         Vec::new()
     }
 
     /// Returns whether a copy that this node would serve lacks one of these writes.
-    #[doc(hidden)]
     fn lacks(&self, _written: &[Written]) -> bool {
         false
     }

@@ -116,7 +116,3 @@ impl Told {
         self
     }
 }
-
-// Released name.
-#[doc(hidden)]
-pub use AdminCommand as Order;

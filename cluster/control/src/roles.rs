@@ -8,7 +8,7 @@
 //! promotion and its opposite ([`orders`]) are nothing but leaving one role and entering
 //! another, as at a start of the process.
 //!
-//! In a managed cluster the members decide ([`managed`]): the keeper begins as a follower of
+//! In a managed cluster the members decide (`managed`): the keeper begins as a follower of
 //! nobody and does what it is charged with.
 //!
 //! While it leads, the keeper looks at each thing that is seen of other nodes
@@ -17,21 +17,17 @@
 
 mod copies;
 pub(crate) mod damage;
-pub mod managed;
+pub(crate) mod managed;
 pub mod orders;
-pub mod peer_conflicts;
+pub(crate) mod peer_conflicts;
 pub mod peers;
 pub mod promotion;
-#[doc(hidden)]
 pub mod renewal;
 mod reporting;
-pub mod role;
+pub(crate) mod role;
 mod startup_check;
 mod step_down;
 mod switchover;
-
-#[doc(hidden)]
-pub use peer_conflicts as meeting;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -215,7 +211,6 @@ impl RoleKeeper {
     }
 
     /// Has its epoch records say what a rollback has lost.
-    #[doc(hidden)]
     pub fn record_rollbacks(&mut self, rollback: watch::Receiver<(u64, String)>) {
         self.rollback = rollback;
     }
@@ -424,7 +419,7 @@ impl RoleKeeper {
         let (follower, handle) = Follower::new(config, mount);
         let task = following::start(follower, &self.parts.tasks, stop);
         self.inside.tasks.push(task);
-        let watch = replication_status::watch_follower_with(
+        let watch = replication_status::watch_follower(
             handle.state.clone(),
             handle.replays(),
             self.primary.subscribe(),

@@ -51,7 +51,6 @@ pub use host::parts::Parts;
 pub use host::{files, tally};
 pub use local::database::Database;
 pub use local::demand::Hold;
-#[doc(hidden)]
 pub use model::migration_text;
 pub use model::name::{DEFAULT, Id, Name};
 pub use model::{ledger, load};

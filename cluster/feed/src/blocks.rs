@@ -4,8 +4,9 @@
 //! slower than the writers, however quiet their own tables are.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tidegate_engine::change::Touched;
 use tidegate_engine::{ReadView, Result, Seq};
 
@@ -51,23 +52,19 @@ impl Blocks {
     /// A block, or a part of one.
     fn part(&self, view: &mut ReadView<'_>, start: u64, end: u64) -> Result<Arc<Touched>> {
         let is_whole = end - start == BLOCK;
-        let kept = self.lock().get(&start).cloned();
+        let kept = self.0.lock().get(&start).cloned();
         if let Some(kept) = kept.filter(|_| is_whole) {
             return Ok(kept);
         }
         let read = Arc::new(view.touched(Seq::new(start), Seq::new(end))?);
         let keys: usize = read.values().map(Vec::len).sum();
         if is_whole && keys <= BLOCK_KEYS_MAX {
-            let mut blocks = self.lock();
+            let mut blocks = self.0.lock();
             blocks.insert(start, read.clone());
             if blocks.len() > BLOCKS_MAX {
                 blocks.pop_first();
             }
         }
         Ok(read)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Touched>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use axum::body::{Body, Bytes};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -53,11 +54,11 @@ impl Outbox {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.lock().bytes >= FULL_BYTES
+        self.queue.lock().bytes >= FULL_BYTES
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.lock().pieces.is_empty()
+        self.queue.lock().pieces.is_empty()
     }
 
     /// Waits until the connection has taken everything.
@@ -68,7 +69,7 @@ impl Outbox {
     }
 
     fn append(&self, pieces: impl IntoIterator<Item = Bytes>, is_last: bool) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if queue.is_closed {
             return;
         }
@@ -85,7 +86,7 @@ impl Outbox {
     }
 
     fn take(&self, context: &Context<'_>) -> Poll<Option<Bytes>> {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         let Some(piece) = queue.pieces.pop_front() else {
             queue.body = Some(context.waker().clone());
             return match queue.is_closed {
@@ -100,9 +101,5 @@ impl Outbox {
         let bytes = piece.len() as u64;
         COUNTS.sent_bytes.fetch_add(bytes, Ordering::Relaxed);
         Poll::Ready(Some(piece))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

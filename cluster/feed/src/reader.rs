@@ -1,8 +1,9 @@
 //! Short read views of one open database.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
@@ -81,18 +82,14 @@ impl Reader {
     ) -> Result<(T, Position)> {
         let store = self.engine.store();
         store.permit(Purpose::Feed)?;
-        let kept = self.idle().pop();
+        let kept = self.idle.lock().pop();
         let mut connection = kept.map_or_else(|| store.reader_for(Purpose::Feed), Ok)?;
         let mut view = ReadView::begin(&mut connection, store.gate())?;
         let position = position_of(&mut view)?;
         let found = work(&mut view, position)?;
         drop(view);
-        self.idle().push(connection);
+        self.idle.lock().push(connection);
         Ok((found, position))
-    }
-
-    fn idle(&self) -> MutexGuard<'_, Vec<Connection>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,7 +1,7 @@
 //! `GET /v1/changes`: admits a subscriber, and looks after its stream until that ends.
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
@@ -10,6 +10,7 @@ use axum::http::{Extensions, HeaderMap, HeaderName, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use parking_lot::Mutex;
 use tidegate_front::authentication::Caller;
 use tidegate_front::error::WireError;
 use tidegate_front::listener::Endless;
@@ -244,7 +245,7 @@ impl Feed {
 
     fn hub(&self) -> Result<Arc<Hub>, WireError> {
         health::check(&self.parts.status.borrow())?;
-        let mut current = self.hub.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.hub.lock();
         if let Some(hub) = current.upgrade().filter(|hub| !hub.has_ended()) {
             return Ok(hub);
         }

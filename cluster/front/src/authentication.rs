@@ -491,10 +491,6 @@ pub fn denied(error: &WireError) -> Response<Body> {
     response
 }
 
-// Released name.
-#[doc(hidden)]
-pub use Authentication as Entry;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -13,10 +13,8 @@ use axum::http::{HeaderMap, header};
 use http_body_util::BodyExt;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, STEP_BYTES};
+use tidegate_replica::rounds;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-
-#[doc(hidden)]
-pub use tidegate_replica::rounds;
 
 use crate::error::WireError;
 use crate::retained::Retained;
@@ -28,7 +26,6 @@ pub(super) const UNIT: u64 = 1_024;
 pub(crate) const UNCLAIMED_JSON_BYTES: usize = 32 << 10;
 
 /// Runs `parse`, which decodes this JSON, once the node has the memory for that. Large JSON does not hold up a worker.
-#[doc(hidden)]
 pub async fn decode<T>(json: &[u8], parse: impl FnOnce() -> T) -> Result<T, WireError> {
     let _claim = claim_to_decode(json).await?;
     Ok(aside(json.len() / SCAN_SPEEDUP, parse))
@@ -44,7 +41,6 @@ pub(crate) async fn claim_to_decode(json: &[u8]) -> Result<Admission, WireError>
 }
 
 /// Waits until the process has room for a body of this length, and for the decoded copy without which none is served.
-#[doc(hidden)]
 pub async fn room_for_body(bytes: usize) -> Result<(), WireError> {
     if bytes > STEP_BYTES {
         request_cost::room_for(bytes.saturating_mul(2)).await?;

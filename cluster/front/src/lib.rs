@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`listener`], [`local`], [`shares`] | accepting connections over TCP, TLS and the Unix socket; connection limits |
+//! | [`listener`], [`local`], `shares` | accepting connections over TCP, TLS and the Unix socket; connection limits |
 //! | [`guards`], [`authentication`] | a node's TLS and token settings; checks a request's token before it reaches its route |
 //! | `routes` | mounts handlers at the paths of the table of routes |
 //! | [`hrana`], [`direct`] | libSQL's protocol over HTTP and WebSocket, with a fast path for pipelines |
@@ -39,18 +39,13 @@ mod rebinding;
 mod reply;
 pub mod results;
 pub mod retained;
-#[doc(hidden)]
 pub mod retry;
-#[doc(hidden)]
 pub mod routes;
 pub mod seats;
 mod services;
 pub mod session;
-pub mod shares;
+mod shares;
 mod unread;
-
-#[doc(hidden)]
-pub use authentication as entry;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -100,7 +95,6 @@ pub const KEY_HEADER: &str = "tidegate-idempotency-key";
 pub const REPLAY_HEADER: &str = "tidegate-idempotent-replay";
 
 /// Name of the header with the node that should answer a command, or that has answered it.
-#[doc(hidden)]
 pub const NODE_HEADER: &str = "tidegate-node";
 
 /// Marks a request of the cluster's own dashboard, with its origin. It is served whatever `http.origins` says.
@@ -128,13 +122,8 @@ pub struct Frontend {
 }
 
 impl Frontend {
-    /// A new stream, for anybody.
-    pub fn open_stream(&self) -> Result<Stream, WireError> {
-        self.open_stream_for(&Who::ANYBODY)
-    }
-
     /// A new stream with the rights of this client.
-    pub fn open_stream_for(&self, who: &Who) -> Result<Stream, WireError> {
+    pub fn open_stream(&self, who: &Who) -> Result<Stream, WireError> {
         let session = self.open_session(who)?;
         Ok(stream_in(session, who))
     }
@@ -168,7 +157,7 @@ impl Frontend {
 
     /// The same for a WebSocket, which cannot wait here: the stream's first request does.
     fn stream_now(&self, who: &Who) -> Result<Stream, WireError> {
-        self.open_stream_for(who).or_else(|closed| {
+        self.open_stream(who).or_else(|closed| {
             let way = self.forwarder.clone().filter(|way| way.is_patient());
             let mut session = Session::waiting(way.ok_or(closed)?);
             session.set_rights(who.role.rights());
@@ -242,12 +231,6 @@ impl Frontend {
     /// The epoch that batons are bound to.
     pub fn epoch(&self) -> u64 {
         self.status.borrow().epoch
-    }
-
-    /// `<cluster>:<epoch>:<seq>`, for an answer from this node's copy, at this position or at the head.
-    pub fn position_header(&self, position: Option<Seq>) -> HeaderValue {
-        let head = self.head();
-        self.header_of(position.map_or(head, |seq| Position { seq, ..head }))
     }
 
     /// Where this node's copy ends. Without one, a position that every history has.
@@ -395,18 +378,9 @@ pub fn closed() -> WireError {
     )
 }
 
-/// The routes of the client listener: those of clients, and `others`. What browsers may not do holds
-/// for all of them. Clients are not authenticated.
-pub fn router(frontend: Arc<Frontend>, others: Router) -> Router {
-    router_with(frontend, None, others)
-}
-
-/// The same with authentication, if it is configured.
-pub fn router_with(
-    frontend: Arc<Frontend>,
-    auth: Option<Authentication>,
-    others: Router,
-) -> Router {
+/// Returns the routes of the client listener: those of clients, and `others`. What browsers may not do holds for all
+/// of them.
+pub fn router(frontend: Arc<Frontend>, auth: Option<Authentication>, others: Router) -> Router {
     let clients = Router::new()
         .mount("/", get(hrana::websocket::or_greeting))
         .mount("/version", get(version))
@@ -557,10 +531,6 @@ fn is_loopback(origin: &str) -> bool {
     };
     matches!(host, "localhost" | "127.0.0.1" | "::1")
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Frontend as Door;
 
 #[cfg(test)]
 mod tests {

@@ -59,7 +59,3 @@ impl Drop for LocalListener {
         std::fs::remove_file(&self.path).ok();
     }
 }
-
-// Released name.
-#[doc(hidden)]
-pub use LocalListener as LocalDoor;

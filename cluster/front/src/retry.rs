@@ -10,7 +10,6 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 
 /// When a request may be repeated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Repeat {
     /// The request may change something, so it must not run twice.
     IfNotRun,
@@ -20,7 +19,6 @@ pub enum Repeat {
 
 /// What is known of a failed attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Setback {
     /// No primary has taken the request.
     NotRun,

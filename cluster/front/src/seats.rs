@@ -1,7 +1,8 @@
 //! How many connections each named database has. A connection counts for the one that it used last.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::error::WireError;
 
@@ -36,12 +37,12 @@ impl Seats {
 impl Seat {
     /// Moves to a database. False if that has half of the listener's connections.
     pub fn take(&self, of: &'static Seats, name: &str, connections_max: usize) -> bool {
-        let mut state = lock(&self.0);
+        let mut state = self.0.lock();
         if matches!(&*state, State::Taken(taken) if taken.name == name) {
             return true;
         }
         *state = State::Refused;
-        let mut counts = lock(&of.0);
+        let mut counts = of.0.lock();
         let count = counts.entry(name.to_owned()).or_default();
         if *count >= (connections_max / 2).max(1) {
             return false;
@@ -66,30 +67,26 @@ impl Seat {
 
     /// Counts for no named database any more.
     pub fn leave(&self) {
-        *lock(&self.0) = State::Unused;
+        *self.0.lock() = State::Unused;
     }
 
     /// True if the connection has asked for no seat, or has left it.
     pub fn is_unused(&self) -> bool {
-        matches!(*lock(&self.0), State::Unused)
+        matches!(*self.0.lock(), State::Unused)
     }
 
     /// True if the last move failed. Close the connection then: it is counted nowhere.
     pub fn was_refused(&self) -> bool {
-        matches!(*lock(&self.0), State::Refused)
+        matches!(*self.0.lock(), State::Refused)
     }
 }
 
 impl Drop for Taken {
     fn drop(&mut self) {
-        let mut counts = lock(&self.of.0);
+        let mut counts = self.of.0.lock();
         match counts.get_mut(&self.name) {
             Some(count) if *count > 1 => *count -= 1,
             _ => _ = counts.remove(&self.name),
         }
     }
-}
-
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -16,7 +16,6 @@ const RELEASE_PAUSE_MAX: Duration = Duration::from_millis(50);
 
 impl Frontend {
     /// Trims the change log and drops leftover TEMP tables, in either role, until `tasks` stop.
-    #[doc(hidden)]
     pub fn start_services(&self, trimmer: Trimmer, tasks: &Tasks) {
         let sweeping = sweep_temporary(self.engine.clone(), self.forwarder.clone());
         let trimming = trimmer.run(tasks.stopping());
@@ -29,7 +28,6 @@ impl Frontend {
     }
 
     /// Runs `work`. Meanwhile idle streams let go of the engine whenever that is taken away, so that it can close.
-    #[doc(hidden)]
     pub async fn releasing<T>(&self, work: impl Future<Output = T>) -> T {
         let (mut slot, mut pause) = (self.engine.clone(), RELEASE_PAUSE_MIN);
         let release = async {

@@ -38,11 +38,9 @@ mod whole;
 pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::is_of_takeover;
-#[doc(hidden)]
 pub use locks::Parked;
 pub(crate) use settings::Settings;
 pub use temporary::sweep_temporary;
-#[doc(hidden)]
 pub use tidegate_replica::wire::Step;
 pub(crate) use transactions::begins_with;
 

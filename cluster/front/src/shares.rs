@@ -6,7 +6,8 @@
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 /// One for the life of the process.
 #[derive(Debug)]
@@ -37,7 +38,7 @@ impl Shares {
     /// For one more connection from `address`; `None` when it has as many as it may.
     pub fn take(&'static self, address: IpAddr) -> Option<Share> {
         let owner = owner(address);
-        let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut taken = self.taken.lock();
         let count = taken.entry(owner).or_default();
         if *count >= self.max {
             self.refused.fetch_add(1, Ordering::Relaxed);
@@ -55,7 +56,7 @@ impl Shares {
 
 impl Drop for Share {
     fn drop(&mut self) {
-        let mut taken = self.of.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut taken = self.of.taken.lock();
         if let Some(count) = taken.get_mut(&self.owner) {
             *count -= 1;
             if *count == 0 {
@@ -92,9 +93,6 @@ mod tests {
         assert!(take("2001:db8:0:1::1").is_some());
         drop(held);
         assert_eq!(shares.refused(), 2);
-        assert!(
-            shares.taken.lock().expect("whole").is_empty(),
-            "all is given back"
-        );
+        assert!(shares.taken.lock().is_empty(), "all is given back");
     }
 }

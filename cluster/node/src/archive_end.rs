@@ -10,7 +10,6 @@ use tidegate_engine::Seq;
 
 /// Where an archive ends, and since when. The default stands for an archive of which nothing is known yet.
 #[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct ArchiveEnd {
     /// The newest archived position.
     pub position: u64,

@@ -24,7 +24,7 @@ const THREADS_MIN: usize = 8;
 const DATABASE_DESCRIPTORS: usize = 16;
 const DATABASE_THREADS: usize = 8;
 /// An automatic `databases.open_max` asks for at least so many units.
-const DATABASES_MIN: usize = 128;
+pub const DATABASES_MIN: usize = 128;
 /// The heartbeats of replication streams bound the number of units, however large the machine is.
 const DATABASES_MAX: usize = 768;
 /// A node has an automatic unit for each so many bytes of its memory.
@@ -72,7 +72,8 @@ impl Drop for Descriptor {
 
 /// Raises the soft limits of the process, and warns if the configured maxima do not fit them. `open_max` is
 /// `None` for `auto`.
-pub fn establish(config: &Config, open_max: Option<usize>, sizes: &Sizes) {
+pub fn establish(config: &Config, sizes: &Sizes) {
+    let open_max = config.databases.open_max;
     if let Some(memory) = config.node.memory {
         MEMORY.set(memory).ok();
     }

@@ -4,9 +4,9 @@
 //! read from the node's status by [`Passes`], which works on JSON so that a command can use it with nodes of any release.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -26,7 +26,6 @@ const STATUS_AGE_MAX: Duration = Duration::from_secs(2);
 
 /// What a check has found so far.
 #[derive(Debug, Clone, Serialize)]
-#[non_exhaustive]
 pub struct Verdicts {
     /// No verdict will change any more.
     pub ended: bool,
@@ -160,7 +159,7 @@ impl Passes {
     }
 
     fn is_idle(&self, is_busy: bool, now: Instant) -> bool {
-        let mut busy = self.busy.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut busy = self.busy.lock();
         if is_busy {
             *busy = now;
         }

@@ -22,10 +22,8 @@ pub mod blocking;
 pub mod capacity;
 pub mod config;
 pub mod convergence;
-#[doc(hidden)]
 pub mod deadlines;
 pub mod error;
-#[doc(hidden)]
 pub mod exits;
 pub mod following;
 pub mod history;
@@ -35,7 +33,6 @@ pub mod options;
 pub mod scratch;
 pub mod seen;
 pub mod status;
-#[doc(hidden)]
 pub mod stderr;
 pub mod tasks;
 pub mod threads;

@@ -35,6 +35,10 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
         result_bytes_max: to_usize(sizes.result_bytes_max.value),
         wal_checkpoint_bytes: sql.checkpoint_bytes,
         wal_bytes_max: sql.wal_bytes_max,
+        streaming: sql.streaming,
+        strict_quotes: sql.strict_quotes,
+        protects_migrations: config.databases.protect_migrations,
+        overlaps_syncs: config.cluster.overlap_syncs,
         limits: statement_gate::Limits {
             sql_bytes_max: sql.sql_bytes_max,
             nesting_max: sql.nesting_max,

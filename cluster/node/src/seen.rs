@@ -92,11 +92,6 @@ impl Sighting {
         let peer = self.described.as_ref()?;
         peer.protocol.refusal(peer.node.as_str())
     }
-
-    /// It has said what its database holds, or that it has none.
-    pub fn is_known(&self) -> bool {
-        self.described.as_ref().is_some_and(|peer| peer.is_open)
-    }
 }
 
 impl Sightings {

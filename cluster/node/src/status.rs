@@ -4,14 +4,10 @@
 //! `/status`, `/lag`, metrics, the client listener (for the epoch in batons).
 
 mod backup;
-#[doc(hidden)]
 pub mod damage;
 pub mod readiness;
 pub mod replication_status;
 mod words;
-
-#[doc(hidden)]
-pub use replication_status as duty;
 
 pub use words::{Reason, Role, State, Verdict};
 
@@ -434,7 +430,6 @@ impl NodeStatus {
     }
 
     /// Returns the command that ends a stall.
-    #[doc(hidden)]
     pub fn repair_command(&self) -> String {
         let primary = self.primary.as_deref().unwrap_or("PRIMARY");
         format!("tidegate converge --repair --from {primary}")
@@ -486,7 +481,6 @@ impl NodeStatus {
 
 impl ReplicaStatus {
     /// Tells whether it cannot apply a batch. Its primary sees it as disconnected then.
-    #[doc(hidden)]
     pub fn is_stalled(&self) -> bool {
         self.reason == Reason::Apply
     }

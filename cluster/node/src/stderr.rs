@@ -11,10 +11,12 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Write};
 use std::os::fd::AsFd;
 use std::panic::PanicHookInfo;
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use queue::Queue;
 pub use queue::{Dropped, Kind};
@@ -92,7 +94,7 @@ pub fn dropped() -> Dropped {
 }
 
 fn lock() -> MutexGuard<'static, Queue> {
-    QUEUE.lock().unwrap_or_else(PoisonError::into_inner)
+    QUEUE.lock()
 }
 
 fn submit(kind: Kind, line: &[u8]) {
@@ -107,23 +109,24 @@ fn submit(kind: Kind, line: &[u8]) {
     QUEUED.notify_one();
     let began = Instant::now();
     if let Some(patience) = queue.patience(began) {
-        let waited = WRITTEN.wait_timeout_while(queue, patience, |it| it.written < number);
-        let (mut queue, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        WRITTEN.wait_while_for(&mut queue, |it| it.written < number, patience);
         queue.note_wait(number, began, Instant::now());
     }
 }
 
 fn flush(time_max: Duration) {
-    let queue = lock();
+    let mut queue = lock();
     let last = queue.accepted;
-    drop(WRITTEN.wait_timeout_while(queue, time_max, |it| it.written < last));
+    WRITTEN.wait_while_for(&mut queue, |it| it.written < last, time_max);
 }
 
 fn write_queued() {
     IS_WRITER.set(true);
     loop {
-        let waited = QUEUED.wait_while(lock(), |it| it.is_empty());
-        let next = waited.unwrap_or_else(PoisonError::into_inner).pop();
+        let mut queue = lock();
+        QUEUED.wait_while(&mut queue, |it| it.is_empty());
+        let next = queue.pop();
+        drop(queue);
         let Some(line) = next else { continue };
         if write_now(line.kind, &line.text) {
             let unreported = lock().take_report(Instant::now());

@@ -2,8 +2,9 @@
 
 use std::fmt::Display;
 use std::io;
-use std::sync::RwLock;
 use std::thread::{self, Builder, JoinHandle};
+
+use parking_lot::RwLock;
 
 /// These settings limit the threads of a process.
 pub(crate) const SETTINGS: &str = "pids.max, TasksMax or `ulimit -Hu`";

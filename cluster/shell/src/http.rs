@@ -7,8 +7,8 @@
 use std::error::Error;
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use base64::Engine as _;
@@ -20,6 +20,7 @@ use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue};
 use hyper::{HeaderMap, Method, Request, Response, Uri};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
 use tidegate_access::reload::read;
@@ -309,12 +310,12 @@ impl Http {
         Ok(sender)
     }
 
-    fn answerer(&self) -> std::sync::MutexGuard<'_, Option<HeaderValue>> {
-        self.answerer.lock().unwrap_or_else(PoisonError::into_inner)
+    fn answerer(&self) -> parking_lot::MutexGuard<'_, Option<HeaderValue>> {
+        self.answerer.lock()
     }
 
-    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<SendRequest<Payload>>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    fn idle(&self) -> parking_lot::MutexGuard<'_, Vec<SendRequest<Payload>>> {
+        self.idle.lock()
     }
 }
 

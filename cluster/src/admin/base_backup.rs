@@ -13,16 +13,16 @@ use axum::http::{Extensions, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
+use tidegate_access::auth::Role;
+use tidegate_backup::{COPY_DAMAGED, renewal};
 use tidegate_databases::catalog::State as Life;
 use tidegate_databases::{Databases, Id, Name};
+use tidegate_front::authentication::authorize_in;
+use tidegate_front::error::WireError;
+use tidegate_node::config::BackupConfig;
+use tidegate_node::status::State as NodeState;
 
 use super::{Admin, told};
-use crate::auth::Role;
-use crate::backup::{COPY_DAMAGED, renewal};
-use crate::config::BackupConfig;
-use crate::front::authentication::authorize_in;
-use crate::front::error::WireError;
-use crate::status::State as NodeState;
 
 /// So many named databases are asked for at once, which leaves turns for the log segments of closed ones.
 const AT_ONCE: usize = 2;

@@ -1,7 +1,7 @@
 //! The routes that check and repair `default`. As for named databases, `POST` starts and `GET …/converge?id=` follows.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use axum::body::{Body, Bytes};
@@ -10,16 +10,17 @@ use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use axum::routing::post;
 use axum::{Extension, Json, Router};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tidegate_front::routes::Mount;
 use tidegate_node::convergence::{KEPT_MAX, Passes, Verdicts};
+use tidegate_node::status::{NodeStatus, Role, State as NodeState};
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::Followers;
 
 use super::{Admin, told};
 use crate::repairs::{Repairs, Scope, Target};
-use crate::status::{NodeStatus, Role, State as NodeState};
 
 /// The latest checks, the newest first.
 #[derive(Clone, Default)]
@@ -120,7 +121,7 @@ impl Checks {
             return (StatusCode::CONFLICT, Json(started)).into_response();
         }
         started["id"] = json!(id);
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.truncate(KEPT_MAX - 1);
         all.push_front(Check {
             id,
@@ -131,7 +132,7 @@ impl Checks {
     }
 
     fn judge(&self, id: u64, status: &Value) -> Option<Verdicts> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let check = all.iter_mut().find(|it| it.id == id)?;
         let outcome = check.outcome.take();
         let verdicts = outcome.unwrap_or_else(|| check.passes.judge(status, Instant::now()));

@@ -7,12 +7,11 @@ use axum::http::{StatusCode, Uri};
 use axum::routing::post;
 use axum::{Json, Router};
 use serde_json::{Value, json};
+use tidegate_control::control::Control;
+use tidegate_control::control::membership::Change;
+use tidegate_control::orders::Outcome;
 use tidegate_front::routes::Mount;
 use tidegate_replica::ids::NodeId;
-
-use crate::control::Control;
-use crate::control::membership::Change;
-use crate::orders::Outcome;
 
 /// Every member stores each address.
 const URL_BYTES_MAX: usize = 300;

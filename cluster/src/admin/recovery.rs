@@ -7,14 +7,14 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_backup::clock::utc;
+use tidegate_backup::folder::Folder;
+use tidegate_backup::{Error, catch_up, destination};
+use tidegate_control::control::recovery::Archived;
+use tidegate_control::orders::Outcome;
+use tidegate_node::config::BackupConfig;
 
 use super::Admin;
-use crate::backup::clock::utc;
-use crate::backup::folder::Folder;
-use crate::backup::{Error, catch_up, destination};
-use crate::config::BackupConfig;
-use crate::control::recovery::Archived;
-use crate::orders::Outcome;
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]

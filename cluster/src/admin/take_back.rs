@@ -8,14 +8,14 @@ use axum::extract::State;
 use axum::http::{Extensions, Response, StatusCode};
 use axum::response::IntoResponse;
 use serde_json::{Value, json};
+use tidegate_backup::copy::off_thread;
+use tidegate_backup::folder::Folder;
+use tidegate_backup::take_back::{Claim, Taken};
+use tidegate_backup::{Error, destination};
 use tidegate_databases::{Databases, Name};
+use tidegate_node::status::{Role, State as NodeState};
 
 use super::{Admin, told};
-use crate::backup::copy::off_thread;
-use crate::backup::folder::Folder;
-use crate::backup::take_back::{Claim, Taken};
-use crate::backup::{Error, destination};
-use crate::status::{Role, State as NodeState};
 
 pub(super) async fn take_back(
     State(admin): State<Arc<Admin>>,

@@ -4,21 +4,20 @@ use std::sync::Arc;
 
 use tidegate_control::compaction::Compactor;
 use tidegate_control::compaction::turns::Turns;
+use tidegate_control::control::Control;
+use tidegate_control::roles::RoleHandle;
 use tidegate_databases::{Databases, Parts};
 
 use super::{Error, Node};
-use crate::config::Extra;
-use crate::control::Control;
 use crate::health::oldest_release;
 use crate::metrics::Metrics;
-use crate::roles::RoleHandle;
 use crate::scrub::{self, Scrubber};
 
 impl Node {
     /// Starts automatic compaction, if it is on. A primary gives out turns in either case.
     pub(super) fn compact_in_turn(&self, databases: &Arc<Databases>) -> Arc<Turns> {
         let turns = Arc::new(Turns::new(self.status.subscribe()));
-        if let Some(config) = databases.parts().extra.compaction {
+        if let Some(config) = databases.parts().config.compaction {
             let compactor = Compactor {
                 config,
                 databases: databases.clone(),
@@ -58,11 +57,9 @@ impl Node {
         &self,
         role: &RoleHandle,
         control: Option<&Control>,
-        extra: &Extra,
     ) -> Result<Arc<Databases>, Error> {
         let parts = Parts {
             config: self.config.clone(),
-            extra: extra.clone(),
             node: self.id.clone(),
             boot: self.boot,
             member: control.map_or(0, Control::id),

@@ -3,19 +3,19 @@
 use std::path::Path;
 use std::time::Duration;
 
+use tidegate_backup::clock::utc;
 use tidegate_backup::folder::{BASES, Folder};
+use tidegate_backup::latest;
 use tidegate_backup::{destination, named};
 use tidegate_databases::archived::{Archived, Provisional};
 use tidegate_databases::{Databases, Id};
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_node::config::{BackupConfig, Mode};
+use tidegate_node::status::{BackupStatus, NodeStatus, Role, State, StatusSender};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use super::{Error, Node};
-use crate::backup::clock::utc;
-use crate::backup::latest;
-use crate::config::{BackupConfig, Mode};
-use crate::status::{BackupStatus, NodeStatus, Role, State, StatusSender};
 
 impl Node {
     /// If there is no database: restores it when `restores`, and otherwise warns later if that would have been possible.

@@ -23,7 +23,7 @@ impl Node {
             followers: self.followers.clone(),
             settings: self.settings,
             ack: to_usize(self.config.cluster.ack),
-            subscribers_max: self.subscribers_max,
+            subscribers_max: self.config.changes.subscribers_max,
             tasks: self.tasks.clone(),
         }
     }

@@ -4,11 +4,11 @@ use std::fs::Permissions;
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::sync::Arc;
 
+use tidegate_mysql_server::{MysqlServer, NodeDefaults, serve, sweep};
+use tidegate_node::config::MysqlConfig;
 use tokio::net::{TcpListener, UnixListener, UnixSocket};
 
 use super::{Error, Node, bind};
-use crate::config::{Extra, MysqlConfig};
-use crate::front::mysql::{MysqlServer, NodeDefaults, serve, sweep};
 
 /// The kernel lowers it to `net.core.somaxconn`.
 const BACKLOG: u32 = 65_535;
@@ -21,10 +21,10 @@ pub(super) struct Sockets {
 }
 
 impl Sockets {
-    pub(super) fn bind(config: &MysqlConfig, extra: &Extra) -> Result<Self, Error> {
-        let (socket, mode) = (config.socket.as_deref(), extra.mysql_socket_mode);
+    pub(super) fn bind(config: &MysqlConfig) -> Result<Self, Error> {
+        let (socket, mode) = (config.socket.as_deref(), config.socket_mode);
         Ok(Self {
-            defaults: NodeDefaults::of(extra)
+            defaults: NodeDefaults::of(config)
                 .map_err(|(key, why)| Error::Unsupported(format!("{key}: {why}")))?,
             port: config.address.map(bind).transpose()?,
             socket: socket.map(|path| bind_socket(path, mode)).transpose()?,

@@ -7,14 +7,13 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use tidegate_front::listener;
 use tidegate_node::deadlines;
 use tidegate_node::error::Error;
 use tidegate_replica::source::connections::{Place, Placement};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
-
-use crate::front::listener;
 
 /// Binds a listener whose connections the probe thread accepts.
 pub(super) fn bind(address: SocketAddr) -> Result<TcpListener, Error> {

@@ -5,21 +5,22 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
 
+use tidegate_backup as backup;
+use tidegate_backup::clock::utc;
+use tidegate_backup::folder::Folder;
 use tidegate_backup::named;
+use tidegate_backup::{catch_up, destination, notes};
+use tidegate_control::control::Control;
+use tidegate_control::control::recovery::Outset;
 use tidegate_databases::archived::Archived;
 use tidegate_databases::files::DATABASES_DIR;
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_node::config::{BackupConfig, Mode};
+use tidegate_node::status::{State, StatusSender};
 use tidegate_replica::history::Standing;
 use tokio::task::spawn_blocking;
 
 use super::{Error, Node};
-use crate::backup::clock::utc;
-use crate::backup::folder::Folder;
-use crate::backup::{self, catch_up, destination, notes};
-use crate::config::{BackupConfig, Mode};
-use crate::control::Control;
-use crate::control::recovery::Outset;
-use crate::status::{State, StatusSender};
 
 impl Node {
     /// Before the control plane starts and the database opens.

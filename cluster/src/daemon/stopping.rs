@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use tidegate_engine::Role;
+use tidegate_node::status::State;
 use tidegate_node::stderr;
 use tidegate_replica::source::followers::FollowerStatus;
 use tokio::time::timeout;
 
 use super::{Ended, Error, Node};
 use crate::signals::Signals;
-use crate::status::State;
 
 /// Exit code after a second signal.
 const EXIT_SECOND_SIGNAL: i32 = 130;

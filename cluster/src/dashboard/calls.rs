@@ -10,15 +10,15 @@ use axum::Router;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Method, Request, StatusCode};
 use serde_json::json;
+use tidegate_access::auth::{Need, Role, Scope, Who};
 use tidegate_access::routes::{ROUTES, Reach, Route};
 use tidegate_databases::Name;
+use tidegate_front::authentication::{Relayed, authorize};
+use tidegate_node::status::StatusReceiver;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tower::ServiceExt;
 
 use super::origins::Origins;
-use crate::auth::{Need, Role, Scope, Who};
-use crate::front::authentication::{Relayed, authorize};
-use crate::status::StatusReceiver;
 
 /// An answer fits into one message between nodes.
 const ANSWER_BYTES_MAX: usize = MESSAGE_BYTES_MAX - (4 << 10);
@@ -93,7 +93,7 @@ impl Callee {
             return Answer::failure(StatusCode::SERVICE_UNAVAILABLE, "starting", &why);
         };
         // A witness has the same to report of every database.
-        if self.status.borrow().role == crate::status::Role::Witness
+        if self.status.borrow().role == tidegate_node::status::Role::Witness
             && split(&call.name).1 == "report"
         {
             "report".clone_into(&mut call.name);

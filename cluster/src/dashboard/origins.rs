@@ -9,13 +9,12 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::http::{HeaderMap, Uri, header};
-
-use crate::config::Config;
-use crate::demand::Enforcement;
+use parking_lot::Mutex;
+use tidegate_access::enforcement::Enforcement;
+use tidegate_node::config::Config;
 
 /// An origin is admitted for so long after the last call of its page.
 const REMEMBERED_FOR: Duration = Duration::from_secs(3600);
@@ -60,7 +59,7 @@ impl Origins {
         if origin.len() > ORIGIN_BYTES_MAX {
             return;
         }
-        let mut remembered = self.lock();
+        let mut remembered = self.remembered.lock();
         remembered.insert(origin, now);
         if remembered.len() > REMEMBERED_MAX {
             let oldest = remembered.iter().min_by_key(|(_, at)| **at);
@@ -83,14 +82,8 @@ impl Origins {
     }
 
     fn is_remembered(&self, origin: &str, now: Instant) -> bool {
-        let at = self.lock().get(origin).copied();
+        let at = self.remembered.lock().get(origin).copied();
         at.is_some_and(|at| now.saturating_duration_since(at) <= REMEMBERED_FOR)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {
-        self.remembered
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

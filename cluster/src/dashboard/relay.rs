@@ -4,13 +4,16 @@
 //! must not wait behind rows. They are made when a page is opened: without one, nothing is sent.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
 use clap::ValueEnum;
 use futures_util::future::join_all;
+use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
+use tidegate_access::auth::{Role, Who};
+use tidegate_node::status::StatusReceiver;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::dashboard_client::DashboardClient;
@@ -24,8 +27,6 @@ use tonic::{Code, Request, Response, Status};
 
 use super::calls::{Answer, Call, Callee};
 use super::origins::origin_of_peer;
-use crate::auth::{Role, Who};
-use crate::status::StatusReceiver;
 
 /// Longest wait for an answer.
 const QUERY_MAX: Duration = Duration::from_secs(5);
@@ -187,7 +188,7 @@ impl Relay {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Option<String>>> {
-        self.origins.lock().unwrap_or_else(PoisonError::into_inner)
+        self.origins.lock()
     }
 }
 

@@ -11,13 +11,13 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::Database;
 use tidegate_engine::{Stats, clock};
+use tidegate_front::authentication::scope;
 use tidegate_front::routes::Mount;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::proof::Proof;
 use tidegate_replica::proof::tables::Tables;
 use tokio::sync::watch;
 
-use crate::front::authentication::scope;
 use crate::health::{Health, PeerVersions};
 
 /// Tables that an answer names. Those that differ or are being compared come first.

@@ -9,17 +9,16 @@ use axum::http::{Extensions, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::de::DeserializeOwned;
+use tidegate_access::auth::Role;
 use tidegate_databases::bodies::{
     CreateDatabase, DatabaseList, DropDatabase, EnableDatabases, SetDatabase,
 };
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
 use tidegate_front::authentication::sender;
+use tidegate_front::authentication::{authorize_in, scope};
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
-
-use crate::auth::Role;
-use crate::front::authentication::{authorize_in, scope};
-use crate::front::error::WireError;
 
 pub(super) const BODY_BYTES_MAX: usize = 4 << 10;
 const REFRESH_MAX: Duration = Duration::from_secs(2);
@@ -154,9 +153,6 @@ async fn set(State(databases): Shared, body: Bytes) -> Answer<serde_json::Value>
         strict_quotes,
         ..
     } = parse(&body)?;
-    if sync == Some(Some(true)) {
-        tidegate_sync::check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;
-    }
     let order = match (size_limit, sync, strict_quotes) {
         (Some(limit), None, None) => Order::Limit(name, limit),
         (None, Some(sync), None) => Order::Sync(name, sync),

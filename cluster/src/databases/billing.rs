@@ -10,15 +10,15 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
+use tidegate_access::auth::Role;
 use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::{Databases, Name, Order};
+use tidegate_front::authentication::{authorize_in, scope};
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
 use super::namespaces::{malformed, permitted, size_limit_of};
-use crate::auth::Role;
-use crate::front::authentication::{authorize_in, scope};
-use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer = Result<Json<Value>, WireError>;

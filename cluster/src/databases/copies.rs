@@ -9,15 +9,15 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde_json::{Value, json};
+use tidegate_access::auth::Role;
 use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
+use tidegate_front::authentication::authorize_in;
 use tidegate_front::authentication::sender;
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
-use crate::auth::Role;
-use crate::front::authentication::authorize_in;
-use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer = Result<Json<Done>, WireError>;

@@ -10,13 +10,13 @@ use axum::routing::post;
 use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::Value;
+use tidegate_access::auth::Role;
 use tidegate_databases::{Databases, Id, Name};
+use tidegate_front::authentication::authorize_in;
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
 use super::admin::parse;
-use crate::auth::Role;
-use crate::front::authentication::authorize_in;
-use crate::front::error::WireError;
 
 /// A body of this size holds more than 1,000 ids.
 const BODY_BYTES_MAX: usize = 48 << 10;

@@ -11,12 +11,12 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::ledger::{Fault, Finding};
 use tidegate_databases::{Database, Databases, Id};
+use tidegate_front::error::WireError;
+use tidegate_front::error_reply;
 use tidegate_front::routes::Mount;
 use tidegate_node::convergence::Verdicts;
 
 use crate::admin::converge::verdicts_of;
-use crate::front::error::WireError;
-use crate::front::error_reply;
 use crate::repairs::{self, Repairs, Scope, Target};
 
 type Shared = State<Arc<Databases>>;

@@ -10,20 +10,20 @@ use axum::routing::{delete, get, post};
 use axum::{Extension, Json, Router};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
+use tidegate_access::auth::Role;
 use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
+use tidegate_front::authentication::authorize_in;
 use tidegate_front::authentication::sender;
+use tidegate_front::closed;
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
+use tidegate_node::config::units;
 use tidegate_tunnel::{Dispatched, Gateway};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::admin::{BODY_BYTES_MAX, parse};
-use crate::auth::Role;
-use crate::config::units;
-use crate::front::authentication::authorize_in;
-use crate::front::closed;
-use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer = Result<Json<Done>, WireError>;

@@ -13,20 +13,21 @@ use axum::{Extension, Router};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::routes::{Need, Reach, route_of};
 use tidegate_databases::{Databases, Name};
+use tidegate_front as front;
+use tidegate_front::authentication::{Authentication, Selected};
+use tidegate_front::direct::{self, Pipeline};
+use tidegate_front::error::WireError;
+use tidegate_front::error_reply;
+use tidegate_front::hrana::websocket::{Lookup, NameIgnored};
+use tidegate_front::listener::{Answer, Place, Routes};
+use tidegate_front::seats::Seat;
+use tidegate_node::status::Role;
 use tidegate_tunnel::{Addressee, Gateway, Wish, sign};
 use tower::ServiceExt;
 
 use super::routing::{self, Shared};
 use super::selection;
 use crate::admin::Admin;
-use crate::front::authentication::{Authentication, Selected};
-use crate::front::direct::{self, Pipeline};
-use crate::front::error::WireError;
-use crate::front::hrana::websocket::{Lookup, NameIgnored};
-use crate::front::listener::{Answer, Place, Routes};
-use crate::front::{self, error_reply};
-use crate::status::Role;
-use tidegate_front::seats::Seat;
 
 /// What a request to a named database counts, of the 128 steps after which the runtime turns to another task.
 const REQUEST_WEIGHT: usize = 48;

@@ -10,15 +10,15 @@ use axum::{Extension, Router};
 use futures_util::StreamExt;
 use tidegate_access::routes::{Hrana, Part, Reach, route_of};
 use tidegate_databases::{Database, Databases, Hold, Name};
+use tidegate_front::error::WireError;
+use tidegate_front::hrana::{cursor, pipeline, v1};
 use tidegate_front::listener::Place;
 use tidegate_front::seats::Seat;
+use tidegate_front::{Frontend, error_reply};
 use tidegate_tunnel::{Dispatched, Gateway};
 use tower::ServiceExt;
 
 use crate::admin::{self, Admin};
-use crate::front::error::WireError;
-use crate::front::hrana::{cursor, pipeline, v1};
-use crate::front::{Frontend, error_reply};
 use crate::repairs::Repairs;
 
 /// What the routes of every database have of their node.

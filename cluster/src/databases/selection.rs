@@ -4,8 +4,7 @@ use axum::extract::Request;
 use axum::http::{HeaderName, Uri, header};
 use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::{DEFAULT, Databases, Name};
-
-use crate::front::error::WireError;
+use tidegate_front::error::WireError;
 
 /// libSQL's header. Its `x-namespace-bin` is ignored: clients fill that with the first label of any host.
 pub(super) const NAMESPACE: &str = "x-namespace";
@@ -27,7 +26,7 @@ pub(super) fn select(
     }
     let headers = request.headers().get_all(&HEADER).into_iter();
     let headers = headers.map(|value| (NAMESPACE, value.to_str().unwrap_or("?")));
-    let host = in_host(request, &databases.parts().extra.databases.host_suffix);
+    let host = in_host(request, &databases.parts().config.databases.host_suffix);
     let others = headers
         .chain(host.map(|name| ("the host", name)))
         .filter(|_| is_enabled);
@@ -60,7 +59,7 @@ pub(super) fn select(
 
 /// True if `databases.require_name` is set, and the request names no database. Ask before [`select`] changes the path.
 pub(super) fn lacks_required_name(request: &Request, databases: &Databases) -> bool {
-    let config = &databases.parts().extra.databases;
+    let config = &databases.parts().config.databases;
     config.require_name
         && matches!(split(request.uri().path()), Ok(None))
         && !request.headers().contains_key(&HEADER)
@@ -79,7 +78,7 @@ pub(super) fn is_for_rows(request: &Request) -> bool {
 /// True if the header or the host names a database other than `default`.
 pub(super) fn names_another(request: &Request, databases: &Databases) -> bool {
     let headers = request.headers().get_all(&HEADER).into_iter();
-    let host = in_host(request, &databases.parts().extra.databases.host_suffix);
+    let host = in_host(request, &databases.parts().config.databases.host_suffix);
     headers
         .map(|value| value.to_str().unwrap_or("?"))
         .chain(host)

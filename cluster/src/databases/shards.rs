@@ -9,10 +9,10 @@ use axum::{Json, Router};
 use tidegate_databases::bodies::{AddShard, DrainShard, MoveDatabase, RemoveShard, ShardList};
 use tidegate_databases::shards::{RebalanceShards, Rebalancing, ShardOrder};
 use tidegate_databases::{Databases, Done, Order};
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
-use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer<T = Done> = Result<Json<T>, WireError>;

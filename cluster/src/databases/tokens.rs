@@ -10,16 +10,16 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_access::auth::Role;
+use tidegate_access::auth::tenants::Key;
 use tidegate_databases::{Databases, Name, TokenOrder};
 use tidegate_engine::clock;
+use tidegate_front::authentication::authorize_in;
+use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, parse};
 use super::namespaces::malformed;
-use crate::auth::Role;
-use crate::auth::tenants::Key;
-use crate::front::authentication::authorize_in;
-use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
 type Answer = Result<Json<Value>, WireError>;

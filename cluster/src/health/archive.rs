@@ -4,11 +4,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use tidegate_backup::destination::{self, directory};
+use tidegate_backup::folder::{EXAMS, Folder};
+use tidegate_node::config::BackupConfig;
 
 use super::reading::Reading;
-use crate::backup::destination::{self, directory};
-use crate::backup::folder::{EXAMS, Folder};
-use crate::config::BackupConfig;
 
 static FACTS: Reading = Reading::new();
 /// This is read apart, so that its requests cannot make the other facts late.

@@ -1,12 +1,11 @@
 //! What `/status`, `/lag` and `/convergence` say of named databases. A caller learns only the names in its scope.
 
 use serde_json::{Value, json};
+use tidegate_access::auth::Scope;
 use tidegate_databases::files::Files;
 use tidegate_databases::{DEFAULT, Database, Databases, Id};
-
-use crate::auth::Scope;
-use crate::status::readiness::{Check, DATABASES_ALARM};
-use crate::status::{NodeStatus, State, Verdict};
+use tidegate_node::status::readiness::{Check, DATABASES_ALARM};
+use tidegate_node::status::{NodeStatus, State, Verdict};
 
 /// An alarm names so many databases.
 const NAMED_MAX: usize = 5;

@@ -3,8 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
-
-use crate::control::Control;
+use tidegate_control::control::Control;
 
 /// A request extension of the routes of probes and `/status`. Empty in a static cluster, and while the node starts.
 #[derive(Clone, Default)]

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tidegate_access::auth::Scope;
 use tidegate_databases::{DEFAULT, Databases, Id};
 use tidegate_engine::protocol::Protocol;
 use tokio_util::sync::CancellationToken;
 
 use super::databases::name_within;
-use crate::auth::Scope;
 
 const PERIOD: Duration = Duration::from_secs(1);
 const REASON: &str = "stored forms that earlier releases would misread";

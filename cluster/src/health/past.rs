@@ -1,12 +1,13 @@
 //! Troubles that have ended, and that `tidegate doctor` still mentions.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tidegate_engine::{Engine, clock, damage};
+use tidegate_node::history;
 
 use super::reading::Reading;
-use crate::history;
 
 const DAY_MS: i64 = 86_400_000;
 
@@ -22,7 +23,7 @@ pub(super) async fn recent_epochs(engine: Option<Arc<Engine>>, cluster: String) 
 
 /// Returns when this process last found damage. The monitor calls this every second, so that the time is right.
 pub(crate) fn observe_damage() -> Option<i64> {
-    let mut seen = DAMAGE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut seen = DAMAGE.lock();
     let count = damage::times_found();
     if count > seen.0 {
         *seen = (count, Some(clock::now_ms()));

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::http::Uri;
 use serde_json::{Value, json};
+use tidegate_access::auth::Scope;
 use tidegate_databases::{DEFAULT, Databases};
 use tidegate_engine::store::Synchronous;
 use tidegate_engine::{clock, locking};
@@ -14,7 +15,6 @@ use tidegate_node::config::Transactions;
 use super::query::Query;
 use super::{Health, archive, past};
 use crate::agreement;
-use crate::auth::Scope;
 use crate::machine::{self, LIMITS};
 use crate::scrub::Figures;
 
@@ -49,7 +49,7 @@ impl Health {
         };
         setup["recent_epochs"] = json!(epochs);
         setup["damage_found_ms"] = json!(past::observe_damage());
-        let is_serial = node.parts().extra.transactions == Transactions::Serial;
+        let is_serial = node.parts().config.sql.transactions == Transactions::Serial;
         setup["turn_waits"] = json!(is_serial.then(locking::turn_waits));
         setup["now_ms"] = json!(clock::now_ms());
         status["setup"] = setup;
@@ -57,7 +57,7 @@ impl Health {
 }
 
 fn settings(node: &Databases, scrubs: &Figures) -> Value {
-    let (config, extra) = (&node.parts().config, &node.parts().extra);
+    let config = &node.parts().config;
     let named = node.live_ids();
     // After a start, the scrubber needs a while to look at `default` and at each of these.
     let is_surveyed = scrubs.copies > named.len();
@@ -71,9 +71,9 @@ fn settings(node: &Databases, scrubs: &Figures) -> Value {
         "archives": config.backup.is_some(),
         "encrypts": config.backup.as_ref().is_some_and(|it| it.access.keys.is_some()),
         "exam_every_seconds": config.backup.as_ref().and_then(|it| interval(it.pace.exam_every)),
-        "checksums": extra.checksums,
-        "scrub_every_seconds": interval(extra.scrub.schedule.pages),
-        "checks_indexes": interval(extra.scrub.schedule.indexes).is_some(),
+        "checksums": config.scrub.checksums,
+        "scrub_every_seconds": interval(config.scrub.schedule.pages),
+        "checks_indexes": interval(config.scrub.schedule.indexes).is_some(),
         "scrub_age_seconds": scrubs.age_seconds,
         "awaits_first_scrub": scrubs.awaits_first || !is_surveyed,
         "largest_named_bytes": sizes.max().unwrap_or(0),
@@ -81,9 +81,9 @@ fn settings(node: &Databases, scrubs: &Figures) -> Value {
         "system_memory_bytes": LIMITS.memory,
         "system_cpus": LIMITS.cpus,
         "data_in_memory": machine::is_in_memory(&config.node.data_dir),
-        "digests": agreement::digests(config, extra),
+        "digests": agreement::digests(config),
         "shortages": capacity::shortages(),
-        "databases_max": extra.databases.max,
+        "databases_max": config.databases.max,
     })
 }
 

@@ -4,10 +4,9 @@
 //! construct that struct.
 
 use serde_json::{Value, json};
+use tidegate_control::roles::peers::Sightings;
 use tidegate_replica::source::service::DAMAGED;
 use tokio::sync::watch;
-
-use crate::roles::peers::Sightings;
 
 /// A request extension of the routes that serve `/status`.
 #[derive(Clone)]

@@ -6,9 +6,9 @@ use std::sync::{Arc, OnceLock};
 
 use tidegate_databases::Databases;
 use tidegate_databases::report::Summary;
+use tidegate_node::status::{NodeStatus, State, Verdict};
 
 use super::out::Out;
-use crate::status::{NodeStatus, State, Verdict};
 
 /// Empty while the node starts. It leaves `Metrics` the traits with which that was released.
 pub(super) struct Slot<T = Databases>(pub(super) AssertUnwindSafe<Arc<OnceLock<Arc<T>>>>);

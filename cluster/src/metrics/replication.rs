@@ -1,9 +1,9 @@
 //! What metrics tell of replication: streams, lag, proofs, and the log that is kept.
 
 use tidegate_engine::{SlotState, clock};
+use tidegate_node::status::{LinkStatus, NodeStatus, ReplicaStatus, State, Verdict};
 
 use super::out::{Labels, Out};
-use crate::status::{LinkStatus, NodeStatus, ReplicaStatus, State, Verdict};
 
 type Written = Result<(), std::fmt::Error>;
 

@@ -17,9 +17,9 @@ pub(super) struct Setup {
 
 impl Setup {
     pub(super) fn of(node: &Databases) -> Self {
-        let (config, extra) = (&node.parts().config, &node.parts().extra);
+        let config = &node.parts().config;
         Self {
-            digests: agreement::digests(config, extra),
+            digests: agreement::digests(config),
             is_in_memory: machine::is_in_memory(&config.node.data_dir),
         }
     }

@@ -5,10 +5,10 @@ use std::time::Instant;
 
 use serde_json::Value;
 use tidegate_node::convergence::{Passes, TRIES_MAX};
+use tidegate_node::status::{State, Verdict};
 
 use super::{PERIOD, Repairs, Result, Scope, Target};
 use crate::databases::findings;
-use crate::status::{State, Verdict};
 
 impl Repairs {
     /// Returns the copies that are known to be diverged or stalled, with their nodes. A replica knows only its own.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use tidegate_control::orders::{self, AdminCommand, Outcome};
 use tidegate_databases::Hold;
 use tidegate_engine::Engine;
 use tidegate_node::blocking::blocking;
@@ -15,7 +16,6 @@ use tidegate_replica::proof::trust::Trust;
 
 use super::peers::Question;
 use super::{PERIOD, REPAIR_MAX, Repairs, Result, Scope, Target, until};
-use crate::orders::{self, AdminCommand, Outcome};
 
 /// Each step of the handover is waited for so long.
 const STEP_MAX: Duration = Duration::from_secs(15);

@@ -22,7 +22,7 @@ pub(crate) use routes::router;
 
 use crate::admin::Admin;
 pub(crate) use crate::scrub::LocalCopy as Target;
-use crate::status::{NodeStatus, Role};
+use tidegate_node::status::{NodeStatus, Role};
 
 /// Progress is looked at this often.
 const PERIOD: Duration = Duration::from_millis(50);

@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use tidegate_node::status::Role;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::repairs_client::RepairsClient;
@@ -18,7 +19,6 @@ use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
 use super::{Repairs, Result, Scope, Target};
-use crate::status::Role;
 
 /// Each stands for the method of [`Repairs`] that answers it.
 #[derive(Serialize, Deserialize)]

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use tidegate_engine::damage::{Depth, Scrub};
 use tidegate_node::convergence::Passes;
+use tidegate_node::status::State;
 use tidegate_replica::proof::repair::KEPT_DIR;
 
 use super::agreement::Vote;
 use super::peers::{Question, Unanswered};
 use super::{Repairs, Result, Scope, Target, listed, until};
-use crate::status::State;
 
 /// The replicas of a new primary get so long to attach.
 const ATTACHING_MAX: Duration = Duration::from_secs(10);

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_databases::Databases;
 use tidegate_engine::damage::{self, Depth, Scrub};
 use tidegate_engine::{Role, clock};
@@ -52,7 +53,7 @@ pub(crate) struct Figures {
 
 impl Scrubber {
     pub(crate) fn figures(&self) -> Figures {
-        let copies = self.lock();
+        let copies = self.copies.lock();
         let oldest = copies.values().map(|it| it.scrubbed_ms).min();
         Figures {
             copies: copies.len(),
@@ -91,12 +92,14 @@ impl Scrubber {
         loop {
             let mut all = LocalCopy::all(node);
             all.sort_unstable();
-            self.lock().retain(|it, _| all.binary_search(it).is_ok());
+            self.copies
+                .lock()
+                .retain(|it, _| all.binary_search(it).is_ok());
             for turn in all.chunks(FILES_AT_ONCE) {
                 let mut copies: BTreeMap<_, _> = turn.iter().map(|it| (*it, None)).collect();
                 let damaged =
                     |(copy, seen): (&LocalCopy, &Seen)| seen.is_damaged.then_some((*copy, None));
-                copies.extend(self.lock().iter().filter_map(damaged));
+                copies.extend(self.copies.lock().iter().filter_map(damaged));
                 copies.insert(
                     LocalCopy::Default,
                     Some(node.parts().frontend.engine.clone()),
@@ -122,7 +125,7 @@ impl Scrubber {
 
     fn look(&self, node: &Databases, copy: LocalCopy, slot: Option<EngineSlot>) {
         let (dir, began) = (|| copy.dir(node), Instant::now());
-        let schedule = &node.parts().extra.scrub.schedule;
+        let schedule = &node.parts().config.scrub.schedule;
         let engine = slot.and_then(|slot| slot.get());
         let is_damaged = match &engine {
             Some(engine) => engine.damage().is_some(),
@@ -142,7 +145,7 @@ impl Scrubber {
                 damage::checksums(&dir()),
             ),
         };
-        let mut copies = self.lock();
+        let mut copies = self.copies.lock();
         let seen = copies.entry(copy).or_default();
         seen.is_damaged = is_damaged;
         seen.awaits_first = checksums.scrubbed_ms == 0 && due.is_some();
@@ -160,7 +163,7 @@ impl Scrubber {
                 sleep(PERIOD / 4).await;
                 continue;
             };
-            let scrub = Scrub::new(depth, Some(node.parts().extra.scrub.bytes_per_second));
+            let scrub = Scrub::new(depth, Some(node.parts().config.scrub.bytes_per_second));
             let began = Instant::now();
             self.running.send_replace(Some((copy, scrub.clone())));
             let outcome = copy.scrub(node, scrub).await;
@@ -176,7 +179,7 @@ impl Scrubber {
                     RETRY_AFTER.max(10 * began.elapsed())
                 }
             };
-            if let Some(seen) = self.lock().get_mut(&copy) {
+            if let Some(seen) = self.copies.lock().get_mut(&copy) {
                 (seen.due, seen.rests_until) = (None, Some(Instant::now() + rest));
             }
             // Opening a small database costs more than its bytes, so the rate alone would not pace thousands of them.
@@ -185,14 +188,10 @@ impl Scrubber {
     }
 
     fn most_overdue(&self) -> Option<(LocalCopy, Depth)> {
-        let copies = self.lock();
+        let copies = self.copies.lock();
         let due = copies
             .iter()
             .filter_map(|(copy, seen)| Some((seen.scrubbed_ms, *copy, seen.due?)));
         due.min().map(|(_, copy, depth)| (copy, depth))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<LocalCopy, Seen>> {
-        self.copies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

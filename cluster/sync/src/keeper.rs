@@ -4,10 +4,11 @@
 //! keeper for them. Until then both kinds of client share one mirror.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use parking_lot::Mutex;
 use tidegate_engine::mirror::Generations;
 use tidegate_engine::{Engine, Error, Role, Seq};
 use tidegate_front::error::WireError;
@@ -18,7 +19,6 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
 use crate::lineage::{lineage, tenure};
-use crate::lock;
 use crate::mirror::Mirror;
 use crate::node::{Job, Node, check_space};
 use crate::pages::State;
@@ -110,7 +110,8 @@ impl Keeper {
 
     /// The state that was last given out, unless its files have failed since.
     pub fn last(&self) -> Option<State> {
-        lock(&self.acknowledged)
+        self.acknowledged
+            .lock()
             .clone()
             .filter(|it| it.files.damage.get().is_none())
     }
@@ -197,7 +198,7 @@ impl Keeper {
             .map(|it| (it.state.clone(), it.position))
             .ok_or(Error::Closed)?;
         work.engine()?.confirm_as_primary(position).await?;
-        *lock(&self.acknowledged) = Some(state.clone());
+        *self.acknowledged.lock() = Some(state.clone());
         Ok(state)
     }
 
@@ -327,13 +328,13 @@ impl Keeper {
     fn keep(&self, work: &mut Work, mirror: Option<Mirror>) {
         self.retain_log(mirror.as_ref().map(|it| it.position));
         if mirror.is_none() {
-            (*lock(&self.acknowledged), work.answer) = (None, None);
+            (*self.acknowledged.lock(), work.answer) = (None, None);
         }
         work.mirror = mirror;
     }
 
     fn retain_log(&self, from: Option<Seq>) {
-        let mut needed = lock(&self.needed);
+        let mut needed = self.needed.lock();
         needed[usize::from(self.is_plain)] = from;
         self.source
             .followers

@@ -15,14 +15,12 @@
 //! Internal to Tidegate.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
-#![cfg_attr(not(feature = "sqlite"), allow(dead_code))]
 
 mod columns;
 mod download;
 mod frames;
 mod keeper;
 mod lineage;
-#[cfg_attr(not(feature = "sqlite"), path = "no_mirror.rs")]
 mod mirror;
 mod mirrors;
 mod node;
@@ -33,22 +31,8 @@ mod routes;
 mod twins;
 mod updates;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 pub use keeper::Source;
 pub use mirrors::Mirrors;
 pub use node::Settings;
 pub use report::{MirrorReport, Report};
 pub use routes::{Routes, trim_slashes};
-
-const NOT_BUILT: &str =
-    "this node was built without embedded replicas: build it with `--features embedded-replicas`";
-
-/// An error in a build that cannot write mirrors.
-pub fn check_build() -> Result<(), &'static str> {
-    cfg!(feature = "sqlite").then_some(()).ok_or(NOT_BUILT)
-}
-
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
-}

@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::extract::Request;
 use axum::response::Response;
-
+use parking_lot::Mutex;
 use tidegate_engine::{Rights, Role};
 use tidegate_front::Frontend;
 use tidegate_front::authentication::sender;
@@ -21,7 +21,7 @@ use crate::keeper::{Keeper, Source};
 use crate::node::{DOWNLOADS_MAX, Node, Settings};
 use crate::pages::State;
 use crate::report::{MirrorReport, Report};
-use crate::{check_build, frames, lock, updates};
+use crate::{frames, updates};
 
 /// Mirrors are advanced this often without a request.
 const PERIOD: Duration = Duration::from_secs(10);
@@ -48,7 +48,7 @@ impl Mirrors {
         let (same, stopping) = (this.clone(), tasks.stopping());
         tasks.spawn("mirrors", async move {
             stopping.run_until_cancelled(same.maintain()).await;
-            lock(&same.keepers).clear();
+            same.keepers.lock().clear();
             Ok::<(), Infallible>(())
         });
         this
@@ -56,7 +56,6 @@ impl Mirrors {
 
     /// Answers `/info`, `/export/…`, `/sync/…` or `/pull-updates` on the primary, for a client that may read the database.
     pub async fn answer(&self, source: Source, request: Request) -> Result<Response, WireError> {
-        check_build().map_err(|why| WireError::new("TIDEGATE_REFUSED", why))?;
         (source.check)()?;
         let (keeper, (head, body)) = (self.keeper(source)?, request.into_parts());
         let (body, _held) = keeper
@@ -105,10 +104,10 @@ impl Mirrors {
                 generation: state.files.generations.current,
                 bytes: states.iter().map(State::bytes).sum(),
                 sent_bytes: keeper.sent_bytes.load(Relaxed),
-                idle_seconds: lock(&keeper.used).elapsed().as_secs(),
+                idle_seconds: keeper.used.lock().elapsed().as_secs(),
             })
         };
-        let mut mirrors = Vec::from_iter(lock(&self.keepers).values().filter_map(describe));
+        let mut mirrors = Vec::from_iter(self.keepers.lock().values().filter_map(describe));
         mirrors.sort_by_key(|it| Reverse(it.sent_bytes));
         Report {
             mirrors,
@@ -125,11 +124,13 @@ impl Mirrors {
             return Err(tidegate_front::closed());
         }
 
-        let keeper = lock(&self.keepers)
+        let keeper = self
+            .keepers
+            .lock()
             .entry(id)
             .or_insert_with(|| Keeper::new(self.node.clone(), source))
             .clone();
-        *lock(&keeper.used) = Instant::now();
+        *keeper.used.lock() = Instant::now();
         Ok(keeper)
     }
 
@@ -143,7 +144,8 @@ impl Mirrors {
                     .ok();
             }
             let all = Vec::from_iter(
-                lock(&self.keepers)
+                self.keepers
+                    .lock()
                     .values()
                     .flat_map(Keeper::with_plain)
                     .cloned(),
@@ -164,14 +166,14 @@ impl Mirrors {
             .engine
             .get()
             .is_some_and(|it| it.role() == Role::Primary);
-        let mut keepers = lock(&self.keepers);
-        let mut uses = Vec::from_iter(keepers.values().map(|it| Reverse(*lock(&it.used))));
+        let mut keepers = self.keepers.lock();
+        let mut uses = Vec::from_iter(keepers.values().map(|it| Reverse(*it.used.lock())));
         uses.sort_unstable();
         let is_recent = |used: Instant| {
             used.elapsed() < IDLE_MAX && uses.get(MIRRORS_MAX).is_none_or(|it| used > it.0)
         };
         let is_wanted =
-            |it: &Keeper| leads && is_recent(*lock(&it.used)) && (it.source.check)().is_ok();
+            |it: &Keeper| leads && is_recent(*it.used.lock()) && (it.source.check)().is_ok();
         keepers
             .extract_if(|_, it| {
                 it.with_plain().all(|it| Arc::strong_count(it) == 1) && !is_wanted(it)

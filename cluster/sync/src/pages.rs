@@ -7,15 +7,15 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use tempfile::TempDir;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::mirror::Generations;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::columns::Columns;
-use crate::lock;
 use crate::twins::{self, BASE_FILES, Frame, LOG_FILES, place_of};
 pub(crate) use crate::twins::{FRAME_BYTES, FRAME_HEADER_BYTES, PAGE_BYTES};
 
@@ -134,7 +134,7 @@ impl Files {
                     log,
                     LOG_FILES[0],
                     at,
-                    lock(&self.log).frames[frame as usize - 1].sum,
+                    self.log.lock().frames[frame as usize - 1].sum,
                 )
             }
         };
@@ -166,9 +166,9 @@ impl Files {
 impl State {
     /// Moves the newest state on to what has just been committed.
     pub fn follow_log(&mut self) -> io::Result<()> {
-        let mut counts = lock(&self.files.log).counts;
+        let mut counts = self.files.log.lock().counts;
         let added = twins::new_frames(self.files.dir(), &mut counts)?;
-        let log = &mut *lock(&self.files.log);
+        let log = &mut *self.files.log.lock();
         log.frames.extend(added);
         let base_bytes = size_of_val(&self.files.base_sums[..]);
         log.memory
@@ -188,7 +188,7 @@ impl State {
         match frames.checked_sub(1) {
             None => Some(self.files.base_pages),
             Some(last) => (frames <= self.frames)
-                .then(|| lock(&self.files.log).frames[last as usize].commit)
+                .then(|| self.files.log.lock().frames[last as usize].commit)
                 .filter(|pages| *pages > 0),
         }
     }
@@ -205,7 +205,7 @@ impl State {
 
     /// The frames behind `after`, up to the first commit by which they are `enough`.
     pub fn log(&self, after: u32, enough: usize) -> Vec<Page> {
-        let log = lock(&self.files.log);
+        let log = self.files.log.lock();
         let rest = log
             .frames
             .get(after as usize..self.frames as usize)

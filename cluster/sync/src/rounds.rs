@@ -5,13 +5,11 @@
 //! from there is still in the sync that has brought it there. So those clients are gathered, and told together.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
-
-use crate::lock;
 
 /// A client that takes longer is taken to have failed, and to begin another sync.
 const ROUND_MAX: Duration = Duration::from_secs(2);
@@ -36,7 +34,7 @@ struct Known {
 impl Rounds {
     /// A client is sent the frames up to a state that is recent enough for it.
     pub fn join(&self, place: Place) {
-        let mut known = lock(&self.0);
+        let mut known = self.0.lock();
         known
             .open
             .retain(|_, (began, _)| began.elapsed() < ROUND_MAX);
@@ -52,14 +50,14 @@ impl Rounds {
 
     /// From now on a request from this state may need a newer one.
     pub fn close(&self, place: Place) {
-        let mut known = lock(&self.0);
+        let mut known = self.0.lock();
         known.latest = known.latest.max(place);
         known.open.remove(&place);
     }
 
     /// True if the sync of a client that asks from this state may end. Close the round before it is told.
     pub async fn may_end(&self, place: Place) -> bool {
-        let mut absent = match lock(&self.0).open.get(&place) {
+        let mut absent = match self.0.lock().open.get(&place) {
             Some((began, absent)) if began.elapsed() < ROUND_MAX => {
                 absent.send_modify(|absent| *absent = absent.saturating_sub(1));
                 absent.subscribe()

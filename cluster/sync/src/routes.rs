@@ -36,7 +36,7 @@ impl Routes {
         let parts = databases.parts();
         let settings = Settings {
             dir: parts.config.node.data_dir.join(DIR),
-            bytes_max: parts.extra.sync_max_size,
+            bytes_max: parts.config.sync.max_size,
             memory: parts
                 .config
                 .node
@@ -122,7 +122,7 @@ fn check_default(databases: &Databases) -> Result<(), WireError> {
             "`default` is on another shard; try again",
         ));
     }
-    if parts.extra.sync_enabled {
+    if parts.config.sync.enabled {
         return Ok(());
     }
     let why = format!(

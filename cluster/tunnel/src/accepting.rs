@@ -15,7 +15,6 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::lock;
 use crate::stream::{QUEUED_MAX, Tunnel};
 use crate::tunnels::{OPENING_MAX, Protocol, Tunnels};
 
@@ -85,7 +84,10 @@ impl tunnel_server::Tunnel for Service {
         };
         caller.check(&opening.node)?;
         self.check_serves(&opening)?;
-        let handler = lock(&self.tunnels.handlers)
+        let handler = self
+            .tunnels
+            .handlers
+            .lock()
             .get(opening.protocol.as_str())
             .cloned();
         let handler = handler.ok_or_else(|| {

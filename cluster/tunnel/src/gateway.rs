@@ -3,12 +3,13 @@
 //! A request is sent again only after a [`Refusal`], which says that it did not run or changes nothing.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use axum::body::{Bytes, HttpBody};
 use axum::extract::Request;
 use axum::response::Response;
+use parking_lot::Mutex;
 use tidegate_access::auth::Principal;
 use tidegate_access::routes::{self, Reach, route_of};
 use tidegate_databases::shards::{Location, Pass, Route};
@@ -21,7 +22,6 @@ use tidegate_front::hrana::lost;
 use tidegate_front::retry::{Repeat, Retry};
 use tokio::time::sleep;
 
-use crate::lock;
 use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict};
 use crate::pieces::Pieces;
 use crate::pool::{KEPT_FOR, Pool, Way};
@@ -258,7 +258,7 @@ impl Gateway {
     }
 
     fn budget_of(&self, name: &Name) -> Arc<BodyBudget> {
-        let mut all = lock(&self.budgets);
+        let mut all = self.budgets.lock();
         all.get(name).and_then(Weak::upgrade).unwrap_or_else(|| {
             let budget = Arc::new(self.databases.parts().frontend.bodies.share());
             all.retain(|_, it| it.strong_count() > 0);

@@ -28,14 +28,8 @@ mod stream;
 mod syncing;
 mod tunnels;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 pub use gateway::{Dispatched, Gateway};
 pub use members::{Addressee, Wish, sign};
 pub use stream::Tunnel;
 pub use syncing::is_sync_route;
 pub use tunnels::{HEAD_BYTES_MAX, Protocol, Tunnels};
-
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
-}

@@ -1,13 +1,12 @@
 //! Tunnels for HTTP between two requests.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
+use parking_lot::Mutex;
 use tidegate_databases::shards::Route;
 
-use crate::lock;
 use crate::stream::Tunnel;
 use crate::tunnels::Protocol;
 
@@ -25,7 +24,7 @@ impl Pool {
     /// One that is not known to be closed.
     pub(crate) fn take(&self, way: &Way) -> Option<Tunnel> {
         loop {
-            let (_, mut tunnel) = lock(&self.0).get_mut(way)?.pop_back()?;
+            let (_, mut tunnel) = self.0.lock().get_mut(way)?.pop_back()?;
             if tunnel.up_to(1).now_or_never().is_none() {
                 return Some(tunnel);
             }
@@ -33,7 +32,7 @@ impl Pool {
     }
 
     pub(crate) fn put(&self, way: Way, tunnel: Tunnel) {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         let idle = all.entry(way).or_default();
         if idle.len() < IDLE_MAX {
             idle.push_back((Instant::now(), tunnel));
@@ -42,11 +41,11 @@ impl Pool {
 
     /// Closes those to a node that has failed.
     pub(crate) fn forget(&self, route: &Route) {
-        lock(&self.0).retain(|(to, _), _| to != route);
+        self.0.lock().retain(|(to, _), _| to != route);
     }
 
     pub(crate) fn expire(&self) {
-        lock(&self.0).retain(|_, idle| {
+        self.0.lock().retain(|_, idle| {
             idle.retain(|(since, _)| since.elapsed() < KEPT_FOR);
             !idle.is_empty()
         });

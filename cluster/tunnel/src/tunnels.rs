@@ -4,11 +4,12 @@
 //! reader stalls holds up no other.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
 use tidegate_databases::shards::Route;
 use tidegate_front::error::WireError;
 use tidegate_node::tasks::Tasks;
@@ -24,7 +25,6 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
-use crate::lock;
 use crate::stream::{QUEUED_MAX, Tunnel};
 
 /// The largest head of a tunnel.
@@ -107,11 +107,11 @@ impl Tunnels {
         F: Future<Output = ()> + Send + 'static,
     {
         let handler: Handler = Arc::new(move |head, tunnel| Box::pin(handler(head, tunnel)));
-        lock(&self.handlers).insert(protocol.as_str(), handler);
+        self.handlers.lock().insert(protocol.as_str(), handler);
         let this = self.clone();
         self.tasks.spawn_short(async move {
             this.tasks.stopping().cancelled().await;
-            lock(&this.handlers).remove(protocol.as_str());
+            this.handlers.lock().remove(protocol.as_str());
         });
     }
 
@@ -165,7 +165,7 @@ impl Tunnels {
                     return WireError::new("TIDEGATE_OVERLOADED", why);
                 }
                 // The address may have come to mean another node. Open tunnels keep their connections.
-                lock(&self.connections).remove(&route.url);
+                self.connections.lock().remove(&route.url);
                 WireError::new("TIDEGATE_NOT_READY", why)
             })
     }
@@ -188,7 +188,7 @@ impl Tunnels {
     /// A connection with room for one more tunnel.
     fn place(&self, url: &str) -> Result<(Channel, OwnedSemaphorePermit), Status> {
         let generation = self.settings.generation();
-        let mut all = lock(&self.connections);
+        let mut all = self.connections.lock();
         let connections = all.entry(url.to_owned()).or_default();
         connections.retain(|it| it.generation == generation && it.uses < USES_MAX);
         loop {

@@ -1,7 +1,7 @@
 //! Who a client says it is: lists of tokens, keys, and signed tokens. Nobody gets in by changing one.
 
-use tidegate::auth::jwt::Keys;
-use tidegate::auth::tokens;
+use tidegate_access::auth::jwt::Keys;
+use tidegate_access::auth::tokens;
 
 /// Of a pair that was made for this; nobody else has its private half.
 pub const KEY: &str = "6kpsY-KcUgq-9VB7Ey7F-ZVHdq6-vnuSQh7qaRRG0iw";

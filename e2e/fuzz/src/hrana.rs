@@ -1,12 +1,12 @@
 //! Hrana requests: what is taken is exact, looks only back, and stays in its bounds.
 
-use tidegate::front::hrana::Dialect;
-use tidegate::front::hrana::condition::Condition;
-use tidegate::front::hrana::request::{
+use tidegate_engine::Value;
+use tidegate_front::hrana::Dialect;
+use tidegate_front::hrana::condition::Condition;
+use tidegate_front::hrana::request::{
     BATCH_STEPS_MAX, Batch, CursorRequest, PIPELINE_REQUESTS_MAX, Pipeline, Request, Sql, Statement,
 };
-use tidegate::front::hrana::value::{write_string, write_value};
-use tidegate_engine::Value;
+use tidegate_front::hrana::value::{write_string, write_value};
 
 /// Parses a body as each kind of request.
 pub fn run(data: &[u8]) {

@@ -1,9 +1,9 @@
 //! Packets of a MySQL client: a login, a change of user, a command, the parameters of a prepared statement.
 
-use tidegate::front::mysql::fuzzing::{
+use tidegate_engine::Value;
+use tidegate_mysql_server::fuzzing::{
     Command, Hello, check_login, parameters, read_change, read_hello,
 };
-use tidegate_engine::Value;
 
 /// Collations of big5, sjis, gbk, cp932 and gb18030.
 const ENDS_IN_BACKSLASH: [u16; 11] = [1, 84, 13, 88, 28, 87, 95, 96, 248, 249, 250];

@@ -1,9 +1,9 @@
 //! The scanner of MySQL's text: whatever reads a shape later agrees with it on what is text and what is SQL.
 
-use tidegate::front::mysql::fuzzing::{
+use tidegate_engine::Value;
+use tidegate_mysql_server::fuzzing::{
     Rules, Slot, SqlMode, Statement, check_size, is_over, next, pieces, read_order, seen_by_parser,
 };
-use tidegate_engine::Value;
 
 /// Between them, each mode that changes how text is read is on and off.
 const MODES: [&str; 4] = [

@@ -3,10 +3,10 @@
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use tidegate::front::mysql::fuzzing::{Slot, SqlMode, Statement, check_size, next};
-use tidegate::front::mysql::sql::{Context, Definitions, Moment, Plan, Step, plan};
 use tidegate_engine::Value;
 use tidegate_engine::statement_gate::{Limits, split};
+use tidegate_mysql_server::fuzzing::{Slot, SqlMode, Statement, check_size, next};
+use tidegate_mysql_server::sql::{Context, Definitions, Moment, Plan, Step, plan};
 
 /// Inputs of which a statement got steps for the engine.
 pub static TRANSLATED: AtomicU64 = AtomicU64::new(0);

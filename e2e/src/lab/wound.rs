@@ -231,5 +231,12 @@ fn children(page: &[u8]) -> Vec<usize> {
 fn end_of_log(bytes: &[u8]) -> usize {
     let frames = bytes.get(LOG_HEADER..).unwrap_or_default();
     let is_live = |frame: &&[u8; FRAME]| frame[8..16] == bytes[SALTS];
-    LOG_HEADER + FRAME * frames.as_chunks::<FRAME>().0.iter().take_while(is_live).count()
+    LOG_HEADER
+        + FRAME
+            * frames
+                .as_chunks::<FRAME>()
+                .0
+                .iter()
+                .take_while(is_live)
+                .count()
 }

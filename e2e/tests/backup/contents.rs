@@ -1,7 +1,7 @@
 //! What an archive holds, and what it does not.
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::base::Base;
+use tidegate_backup::base::Base;
 use tidegate_e2e::Pair;
 use tidegate_e2e::certs::{self, certificates};
 use tidegate_e2e::listed::run;

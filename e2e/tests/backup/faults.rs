@@ -14,17 +14,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Error, Result, ensure};
-use tidegate::backup::archive::{Archive, Pace};
-use tidegate::backup::base::{Base, Maker};
-use tidegate::backup::bucket::Bucket;
-use tidegate::backup::destination::{self, Access, Destination};
-use tidegate::backup::encrypted::Encrypted;
-use tidegate::backup::folder::{BASES, COPIES, Folder};
-use tidegate::backup::found::Writer;
-use tidegate::backup::plan::{Plan, Target};
-use tidegate::backup::survey::survey;
-use tidegate::backup::{restore, retention};
+use tidegate_backup::archive::{Archive, Pace};
+use tidegate_backup::base::{Base, Maker};
+use tidegate_backup::bucket::Bucket;
+use tidegate_backup::destination::{self, Access, Destination};
+use tidegate_backup::encrypted::Encrypted;
+use tidegate_backup::folder::{BASES, COPIES, Folder};
+use tidegate_backup::found::Writer;
+use tidegate_backup::plan::{Plan, Target};
+use tidegate_backup::survey::inspect;
+use tidegate_backup::{restore, retention};
 use tidegate_e2e::rng::Rng;
+use tidegate_e2e::s3::{Fault, Store};
 use tidegate_e2e::served::Served;
 use tidegate_e2e::sizes::{first_seed, sized};
 use tidegate_engine::checks::fingerprint::Fingerprint;
@@ -34,7 +35,6 @@ use tidegate_replica::archive::reading::{Reader, standing};
 
 use super::repairs::{flip, objects, piece};
 use super::{files, text};
-use tidegate_e2e::s3::{Fault, Store};
 
 const FAULTS: [Fault; 8] = [
     Fault::Lost,
@@ -158,15 +158,16 @@ impl Life<'_> {
         let (last, _) = states.all.last().context("states")?;
         let reading = Reader::first(&last.store, &|| false)?;
         self.repeat(|| {
-            folder
-                .add_base(COPIES, &states.maker, &reading, "")
-                .map(drop)
+            folder.write_base(COPIES, &states.maker, &reading, "")?;
+            Ok(())
         })?;
         self.require_restored(0..KEPT)?;
         let end_ms = BEGUN_MS + 500_000;
-        self.repeat(|| retention::remove(&folder, Duration::from_secs(200), end_ms).map(drop))?;
+        self.repeat(
+            || Ok(retention::expire(&folder, Duration::from_secs(200), end_ms).map(drop)?),
+        )?;
         let keep = Duration::from_secs(200 + 2 * 86_400);
-        self.repeat(|| retention::remove(&folder, keep, end_ms + 2 * DAY_MS).map(drop))?;
+        self.repeat(|| Ok(retention::expire(&folder, keep, end_ms + 2 * DAY_MS).map(drop)?))?;
         self.archive_state(last)
     }
 
@@ -214,7 +215,7 @@ impl Life<'_> {
     }
 
     fn require_whole(&self, position: u64) -> Result<()> {
-        let found = survey(&self.direct, Some(self.dir)).map_err(Error::msg)?;
+        let found = inspect(&self.direct, Some(self.dir)).map_err(Error::msg)?;
         ensure!(
             found.problems.is_empty(),
             "no alarm, but {:?}",
@@ -236,9 +237,9 @@ impl Life<'_> {
     fn require_restored(&self, states: Range<usize>) -> Result<()> {
         for index in states {
             let (_, live) = &self.states.all[index];
-            let plan = Plan::new(&self.direct, Target::Second(live.committed_ms / 1000));
+            let plan = Plan::to(&self.direct, Target::Second(live.committed_ms / 1000));
             let back = self.dir.join(format!("back-{index}"));
-            let (copy, _) = restore::replay(&self.direct, &plan.map_err(Error::msg)?, &back)
+            let (copy, _) = restore::stage(&self.direct, &plan.map_err(Error::msg)?, &back)
                 .map_err(Error::msg)?;
             copy.prove(live).with_context(|| format!("state {index}"))?;
         }
@@ -247,7 +248,7 @@ impl Life<'_> {
 
     /// Without a fault the life has all the parts that it is meant to have.
     fn require_complete(&self, folder: &Path) -> Result<()> {
-        let found = survey(&self.direct, None).map_err(Error::msg)?;
+        let found = inspect(&self.direct, None).map_err(Error::msg)?;
         let first = self.states.all[KEPT].1.position.get();
         ensure!(found.parts.0 == 2 && found.copies.len() == 1, "{found:?}");
         ensure!(found.stretches[0].from.position == first, "{found:?}");
@@ -291,7 +292,7 @@ fn live(states: &States, case: Case) -> Result<Outcome> {
         std::fs::write(keys, "5a".repeat(32))?;
         destination = Arc::new(Encrypted::new(destination, keys).map_err(Error::msg)?);
     }
-    let direct = destination::open(
+    let direct = destination::connect(
         text(store.folder())?,
         &Access {
             keys,
@@ -384,9 +385,9 @@ fn whichever_request_goes_wrong_everything_is_restored_or_the_alarm_is_on() -> R
 }
 
 /// Writes a base backup of this state into the folder.
-fn add_base(folder: &Folder, states: &States, index: usize) -> Result<Base> {
+fn write_base(folder: &Folder, states: &States, index: usize) -> Result<Base> {
     let reading = Reader::first(&states.all[index].0.store, &|| false)?;
-    let found = folder.add_base(BASES, &states.maker, &reading, "");
+    let found = folder.write_base(BASES, &states.maker, &reading, "");
     Ok(found.map_err(Error::msg)?.base)
 }
 
@@ -395,15 +396,15 @@ fn retention_keeps_what_precedes_a_base_backup_with_a_changed_byte() -> Result<(
     let (dir, place) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     let states = States::new(dir.path())?;
     let destination =
-        destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
+        destination::connect(text(place.path())?, &Access::default()).map_err(Error::msg)?;
     let folder = Folder::new(&destination, &states.maker.cluster);
-    add_base(&folder, &states, 1)?;
-    let second = add_base(&folder, &states, 3)?.mark();
+    write_base(&folder, &states, 1)?;
+    let second = write_base(&folder, &states, 3)?.mark();
     let changed = piece(place.path(), "/base/")?;
-    add_base(&folder, &states, 5)?;
+    write_base(&folder, &states, 5)?;
     let remove = |day: i64| {
         let now_ms = BEGUN_MS + day * DAY_MS;
-        retention::remove(&folder, Duration::from_secs(1), now_ms).map_err(Error::msg)
+        retention::expire(&folder, Duration::from_secs(1), now_ms).map_err(Error::msg)
     };
     let first = || folder.first().map_err(Error::msg);
     flip(&changed)?;
@@ -426,15 +427,15 @@ fn expired_backups_are_removed_after_a_grace_period_that_follows_the_retention()
     for (keep_minutes, grace_minutes) in [(1, 5), (60, 60), (30 * 24 * 60, 24 * 60)] {
         let place = tidegate_e2e::scratch()?;
         let destination =
-            destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
+            destination::connect(text(place.path())?, &Access::default()).map_err(Error::msg)?;
         let folder = Folder::new(&destination, &states.maker.cluster);
         for index in [1, 3, 5] {
-            add_base(&folder, &states, index)?;
+            write_base(&folder, &states, index)?;
         }
         let keep = Duration::from_secs(keep_minutes * 60);
         let remove = |minutes: i64| {
             let now_ms = BEGUN_MS + 40 * DAY_MS + minutes * MINUTE_MS;
-            retention::remove(&folder, keep, now_ms).map_err(Error::msg)
+            retention::expire(&folder, keep, now_ms).map_err(Error::msg)
         };
         ensure!(remove(0)? == 0 && remove(grace_minutes - 1)? == 0, "early");
         ensure!(remove(grace_minutes)? > 0, "kept for {keep:?}");
@@ -448,16 +449,16 @@ fn a_base_backup_that_another_node_has_repaired_meanwhile_stays() -> Result<()> 
     let (dir, place) = (tidegate_e2e::scratch()?, tidegate_e2e::scratch()?);
     let states = States::new(dir.path())?;
     let destination =
-        destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
+        destination::connect(text(place.path())?, &Access::default()).map_err(Error::msg)?;
     let folder = Folder::new(&destination, &states.maker.cluster);
-    let damaged = add_base(&folder, &states, 1)?;
+    let damaged = write_base(&folder, &states, 1)?;
     flip(&piece(place.path(), "/base/")?)?;
-    let slow = Writer::begin(&destination, BASES, damaged.clone()).map_err(Error::msg)?;
+    let slow = Writer::start(&destination, BASES, damaged.clone()).map_err(Error::msg)?;
     let mut slow = slow.context("the damage is not seen")?;
-    slow.write(&vec![0; usize::try_from(damaged.bytes)?])
+    slow.append(&vec![0; usize::try_from(damaged.bytes)?])
         .map_err(Error::msg)?;
-    let repaired = add_base(&folder, &states, 1)?;
+    let repaired = write_base(&folder, &states, 1)?;
     ensure!(repaired.upload != damaged.upload);
-    ensure!(slow.finish().map_err(Error::msg)?.base.upload == repaired.upload);
+    ensure!(slow.complete().map_err(Error::msg)?.base.upload == repaired.upload);
     Ok(())
 }

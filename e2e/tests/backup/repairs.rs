@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::segment::LogSegment;
+use tidegate_backup::segment::LogSegment;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, listed, run, wait_count};
 use tidegate_e2e::node::tidegate;

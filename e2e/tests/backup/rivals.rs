@@ -5,9 +5,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::destination::{Access, connect};
-use tidegate::backup::folder::Folder;
-use tidegate::backup::retention;
+use tidegate_backup::destination::{Access, connect};
+use tidegate_backup::folder::Folder;
+use tidegate_backup::retention;
 use tidegate_e2e::listed::{LIMIT, order, promote_offline, run, run_soon};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;

@@ -4,10 +4,10 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::destination::{Access, connect};
-use tidegate::backup::folder::{BASES, Folder};
-use tidegate::backup::found::Writer;
-use tidegate::backup::pieces::hash;
+use tidegate_backup::destination::{Access, connect};
+use tidegate_backup::folder::{BASES, Folder};
+use tidegate_backup::found::Writer;
+use tidegate_backup::pieces::hash;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, run, status, wait_count};
 use tidegate_e2e::node::{converge, tidegate};

@@ -8,10 +8,7 @@ use super::{LIMIT, create, eventually, lone, number};
 
 /// On a new connection, which stays open while its client is kept. So does the stream.
 async fn ask(to: &Client, sql: &str) -> Result<(reqwest::Client, String)> {
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .timeout(LIMIT)
-        .build()?;
+    let http = tidegate_e2e::client::plain_http().timeout(LIMIT).build()?;
     let request = http.post(format!("{}/v2/pipeline", to.url()));
     let answer = request
         .body(pipeline(sql).to_string())

@@ -91,8 +91,7 @@ async fn post(client: &Client, route: &str, level: &str) -> Result<String> {
     let statement = json!({"type": "execute", "stmt": {"sql": COUNT}});
     let body: Value =
         json!({"stmt": {"sql": COUNT}, "requests": [statement], "batch": {"steps": [statement]}});
-    let request = reqwest::Client::builder()
-        .no_proxy()
+    let request = tidegate_e2e::client::plain_http()
         .build()?
         .post(format!("{}/{route}", client.url()));
     Ok(request

@@ -21,8 +21,7 @@ async fn send(
     headers: Headers<'_>,
     body: &Value,
 ) -> Result<(u16, String)> {
-    let mut request = reqwest::Client::builder()
-        .no_proxy()
+    let mut request = tidegate_e2e::client::plain_http()
         .build()?
         .request(method, url);
     for &(name, value) in headers {

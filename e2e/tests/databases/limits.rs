@@ -32,10 +32,7 @@ struct Changes {
 
 impl Changes {
     async fn open(client: &Client, query: &str) -> Result<Self> {
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .timeout(LIMIT)
-            .build()?;
+        let http = tidegate_e2e::client::plain_http().timeout(LIMIT).build()?;
         let response = http
             .get(format!("{}/v1/changes?{query}", client.url()))
             .send()

@@ -5,7 +5,7 @@ use serde_json::json;
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::node::{Node, signal, tidegate};
 use tidegate_e2e::pair::Pair;
-use tidegate_engine::high_water::HIGH_WATER_FILE;
+use tidegate_engine::store::high_water::HIGH_WATER_FILE;
 
 use crate::repairing::{dir_for, fill, filled_trio, reads};
 use crate::watch::{converges, tamper};

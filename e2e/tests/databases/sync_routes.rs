@@ -22,10 +22,7 @@ const TABLE: &str = "CREATE TABLE t (id INTEGER PRIMARY KEY, v)";
 const INSERT: &str = "INSERT INTO t (v) VALUES ('row')";
 
 fn request(client: &Client, method: &str, path: &str) -> Result<RequestBuilder> {
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .timeout(LIMIT)
-        .build()?;
+    let http = tidegate_e2e::client::plain_http().timeout(LIMIT).build()?;
     Ok(http.request(
         method.parse()?,
         format!("{}{path}", client.url().trim_end_matches('/')),

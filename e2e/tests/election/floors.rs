@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use tidegate::control::ballot::{Ballot, Holding, Sealed};
-use tidegate::control::floor::{Evidence, Floor};
-use tidegate::control::quorum::{MemberId, Quorum};
-use tidegate::control::state::State;
+use tidegate_control::control::ballot::{Ballot, Holding, Sealed};
+use tidegate_control::control::floor::{Evidence, Floor};
+use tidegate_control::control::quorum::{MemberId, Quorum};
+use tidegate_control::control::state::State;
 
 /// Member 1 of a trio has led in epoch 5 up to position 100, and is down. The others report this epoch and position.
 fn election(reach: (u64, u64)) -> (Ballot, Evidence) {

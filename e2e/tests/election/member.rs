@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use tidegate::control::ballot::Holding;
-use tidegate::control::company::Asked;
-use tidegate::control::floor::Floor;
-use tidegate::control::in_sync::Counting;
-use tidegate::control::lease::{Holder, Terms, Voter};
-use tidegate::control::quorum::MemberId;
-use tidegate::control::state::State;
+use tidegate_control::control::ack_quorum::Asked;
+use tidegate_control::control::ballot::Holding;
+use tidegate_control::control::floor::Floor;
+use tidegate_control::control::in_sync::Counting;
+use tidegate_control::control::lease::{Holder, Terms, Voter};
+use tidegate_control::control::quorum::MemberId;
+use tidegate_control::control::state::State;
 
 /// A write: the epoch in which it was made, and its number. Number 0 opens the epoch.
 pub type Row = (u64, u64);

@@ -14,13 +14,13 @@ mod snapshots;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use tidegate::control::ballot::{Ballot, Holding, Sealed};
-use tidegate::control::company::Asked;
-use tidegate::control::floor::Evidence;
-use tidegate::control::lease::Terms;
-use tidegate::control::membership::Change;
-use tidegate::control::quorum::MemberId;
-use tidegate::control::state::{Command, State};
+use tidegate_control::control::ack_quorum::Asked;
+use tidegate_control::control::ballot::{Ballot, Holding, Sealed};
+use tidegate_control::control::floor::Evidence;
+use tidegate_control::control::lease::Terms;
+use tidegate_control::control::membership::Change;
+use tidegate_control::control::quorum::MemberId;
+use tidegate_control::control::state::{Command, State};
 use tidegate_e2e::rng::Rng;
 
 use crate::invariants;

@@ -433,7 +433,9 @@ async fn an_answer_before_its_position_arrived_says_so() -> Result<()> {
         {"type": "execute", "stmt": {"sql": "SELECT count(*) FROM t"}},
         {"type": "close"},
     ]});
-    let request = reqwest::Client::new().post(format!("{}/v3/pipeline", replica.url()));
+    let request = tidegate_e2e::client::plain_http()
+        .build()?
+        .post(format!("{}/v3/pipeline", replica.url()));
     let answer = request.body(body.to_string()).send().await?;
     let applied = answer.headers().get("tidegate-applied").cloned();
     let reply: Value = serde_json::from_str(&answer.text().await?)?;

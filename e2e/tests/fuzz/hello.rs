@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tidegate::auth::Role;
-use tidegate::auth::tokens::{self, Entry};
+use tidegate_access::auth::Role;
+use tidegate_access::auth::tokens::{self, Entry};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::sizes::first_seed;

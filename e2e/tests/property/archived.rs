@@ -13,15 +13,15 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use tidegate::backup::archive::{Archive, Pace};
-use tidegate::backup::base::Maker;
-use tidegate::backup::destination::{self, Access, Destination};
-use tidegate::backup::folder::{BASES, Folder};
-use tidegate::backup::plan::{Plan, Target};
-use tidegate::backup::restore::{self, Becomes};
-use tidegate::backup::retention;
-use tidegate::backup::survey::survey;
-use tidegate::backup::verification;
+use tidegate_backup::archive::{Archive, Pace};
+use tidegate_backup::base::Maker;
+use tidegate_backup::destination::{self, Access, Destination};
+use tidegate_backup::folder::{BASES, Folder};
+use tidegate_backup::plan::{Plan, Target};
+use tidegate_backup::restore::{self, Becomes};
+use tidegate_backup::retention;
+use tidegate_backup::survey::inspect;
+use tidegate_backup::verification;
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::served::Served;
 use tidegate_engine::checks::fingerprint::Fingerprint;
@@ -317,17 +317,17 @@ impl World {
 
     fn restore_some(&mut self, rng: &mut Rng) -> Result<()> {
         let folder = self.folder()?;
-        let found = survey(&folder, Some(&self.dir)).map_err(anyhow::Error::msg)?;
+        let found = inspect(&folder, Some(&self.dir)).map_err(anyhow::Error::msg)?;
         ensure!(found.problems.is_empty(), "{:?}", found.problems);
         ensure!(found.stretches.len() == 1, "holes: {:?}", found.stretches);
         let (first, last) = (BEGUN_MS / 1000 - 5, self.clock_ms / 1000 + 5);
         while self.tally.restored < RESTORES {
             let second = first + rng.integer_below(last - first);
             let expected = self.live.iter().rev().find(|live| live.second <= second);
-            let plan = Plan::new(&folder, Target::Second(second));
+            let plan = Plan::to(&folder, Target::Second(second));
             let (plan, expected) = match (plan, expected) {
                 (Ok(plan), Some(expected)) => (plan, expected),
-                (Err(why), None) if why.contains("not_recoverable") => continue,
+                (Err(why), None) if why.to_string().contains("not_recoverable") => continue,
                 (plan, expected) => bail!(
                     "second {second}: {:?} instead of {:?}",
                     plan.map(|plan| plan.reached()),
@@ -361,8 +361,8 @@ impl World {
 
     /// From each base the links lead to what the next one holds.
     fn examine(&self, folder: &Folder) -> Result<()> {
-        for base in folder.bases(BASES).map_err(anyhow::Error::msg)? {
-            verification::examine(folder, base, &self.dir).map_err(anyhow::Error::msg)?;
+        for base in folder.list_bases(BASES).map_err(anyhow::Error::msg)? {
+            verification::verify_base(folder, base, &self.dir).map_err(anyhow::Error::msg)?;
         }
         Ok(())
     }
@@ -380,11 +380,10 @@ impl World {
         let day = Duration::from_secs(25 * 3600);
         let later = self.clock_ms + i64::try_from(day.as_millis())?;
         for (keep, now_ms) in [(keep, self.clock_ms), (keep + day, later)] {
-            retention::remove(folder, keep, now_ms).map_err(anyhow::Error::msg)?;
-            let found = survey(folder, Some(&self.dir)).map_err(anyhow::Error::msg)?;
+            retention::expire(folder, keep, now_ms).map_err(anyhow::Error::msg)?;
+            let found = inspect(folder, Some(&self.dir)).map_err(anyhow::Error::msg)?;
             ensure!(found.problems.is_empty(), "{:?}", found.problems);
-            let plan =
-                Plan::new(folder, Target::Second(kept / 1000)).map_err(anyhow::Error::msg)?;
+            let plan = Plan::to(folder, Target::Second(kept / 1000)).map_err(anyhow::Error::msg)?;
             let (dump, _) = self.restored(&plan)?;
             ensure!(dump == expected.dump, "what is kept has other rows");
         }
@@ -395,7 +394,7 @@ impl World {
     fn restored(&self, plan: &Plan) -> Result<(String, bool)> {
         let back = tempfile::tempdir_in(&self.dir)?;
         let into = Becomes::Node(back.path().join("data"));
-        let proven = restore::run(&self.folder()?, plan, &into).map_err(anyhow::Error::msg)?;
+        let proven = restore::restore(&self.folder()?, plan, &into).map_err(anyhow::Error::msg)?;
         let store = Store::open(&back.path().join("data"))?;
         let is_proven = proven.at == plan.reached();
         Ok((dump(&store)?, is_proven))
@@ -423,7 +422,7 @@ fn read_next(archive: &mut Archive, node: &Replica, now: Instant) -> Result<()> 
 fn archive_in(dir: &Path) -> Result<Destination> {
     let to = dir.join("archive");
     let to = to.to_str().context("UTF-8")?;
-    destination::open(to, &Access::default()).map_err(anyhow::Error::msg)
+    destination::connect(to, &Access::default()).map_err(anyhow::Error::msg)
 }
 
 /// What says that a base is there.

@@ -5,9 +5,9 @@
 use std::collections::{BTreeSet, HashSet, VecDeque};
 use std::time::Instant;
 
-use tidegate::control::ballot::{Ballot, Holding, Sealed};
-use tidegate::control::quorum::Quorum;
-use tidegate::control::state::State;
+use tidegate_control::control::ballot::{Ballot, Holding, Sealed};
+use tidegate_control::control::quorum::Quorum;
+use tidegate_control::control::state::State;
 use tidegate_engine::Seq;
 use tidegate_replica::history::{Admission, History, Opening, SourceFacts, Standing, admit};
 use tidegate_replica::ids::{Epoch, Nonce, Position};

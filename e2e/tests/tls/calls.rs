@@ -13,7 +13,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
-use tidegate::tls::material::provider;
+use tidegate_access::tls::material::provider;
 use tidegate_e2e::certs::certificates;
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;

@@ -3,7 +3,9 @@
 //! What is kept follows from the texts alone. Samples of rows, and the names as declared, belong to each database.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::readings::texts;
 use super::schema_facts::SchemaFacts;
@@ -48,7 +50,7 @@ impl Alike {
             samples: Default::default(),
             ..kept.facts.clone()
         };
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|it| !Arc::ptr_eq(it, &kept));
         all.truncate(SCHEMAS_MAX - 1);
         all.push_front(kept);
@@ -62,10 +64,6 @@ impl Alike {
             let texts = kept.texts.iter().map(|(name, sql)| (&**name, &**sql));
             texts.eq(own.iter().copied())
         };
-        self.lock().iter().find(is_same).cloned()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Arc<Kept>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().iter().find(is_same).cloned()
     }
 }

@@ -4,9 +4,8 @@ use turso_parser::ast::*;
 
 use super::functions::is_aggregate;
 use super::refusals;
-use super::syntax::sql_error;
 use super::walk::{self, Reach};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 const MANY: usize = usize::MAX;
@@ -140,7 +139,7 @@ pub(super) fn check_arguments(expr: &Expr) -> Result<()> {
     };
     let (name, count) = (name.as_str(), args.len() + within_group.len());
     match ARGUMENTS.iter().find(|(_, _, names)| is_among(names, name)) {
-        Some((least, most, _)) if !(*least..=*most).contains(&count) => Err(sql_error(format!(
+        Some((least, most, _)) if !(*least..=*most).contains(&count) => Err(Error::sql(format!(
             "wrong number of arguments to function {name}()"
         ))),
         _ => Ok(()),
@@ -150,7 +149,7 @@ pub(super) fn check_arguments(expr: &Expr) -> Result<()> {
 /// An expression of a table or an index, which no workaround rewrites.
 fn check_in_table(expr: &Expr) -> Result<()> {
     match expr {
-        Expr::FunctionCall { name, .. } if is_aggregate(name.as_str()) => Err(sql_error(format!(
+        Expr::FunctionCall { name, .. } if is_aggregate(name.as_str()) => Err(Error::sql(format!(
             "misuse of aggregate function {}()",
             name.as_str()
         ))),

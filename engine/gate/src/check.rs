@@ -9,13 +9,12 @@ use super::functions::{
 use super::place::Place;
 use super::refusals;
 use super::schema_facts::{SchemaFacts, key};
-use super::syntax::sql_error;
 use super::walk::{self, Reach, Visitor};
 use super::weights::Weigher;
 use super::workarounds::planner::Signs;
 use super::workarounds::{Suspects, in_tables, many_aggregates};
 use super::{foreign_keys, objects, pragmas, rewrite, search, settings, vectors};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 /// Checks what it passes, and rewrites what must not run as it is written.
@@ -86,7 +85,7 @@ impl<'f> Inspector<'f> {
             }
             FunctionRule::CustomType => Err(refusals::CUSTOM_TYPE.refuse(name)),
             FunctionRule::Refused => Err(refusals::FUNCTION.refuse(name)),
-            FunctionRule::Unknown => Err(sql_error(format!("no such function: {name}"))),
+            FunctionRule::Unknown => Err(Error::sql(format!("no such function: {name}"))),
         }
     }
 
@@ -94,7 +93,7 @@ impl<'f> Inspector<'f> {
         match self.place {
             Place::Statement => Ok(()),
             Place::Schema | Place::Stored => {
-                Err(sql_error("parameters are not allowed in the schema".into()))
+                Err(Error::sql("parameters are not allowed in the schema"))
             }
         }
     }
@@ -118,7 +117,7 @@ impl<'f> Inspector<'f> {
         } else if names::same(name, names::STATISTICS_TABLE) && self.place == Place::Statement {
             // Where it does not exist, the engine says so.
         } else if names::is_reserved(name) {
-            return Err(sql_error(format!("no such table: {name}")));
+            return Err(Error::sql(format!("no such table: {name}")));
         } else if self.is_pragma_answered(name)? {
             return Ok(());
         } else if key(name).starts_with("pragma_") && !is_table_function_allowed(name) {
@@ -183,7 +182,7 @@ impl<'f> Inspector<'f> {
                 self.table_function(name, args)
             }
             SelectTable::Select { lateral: true, .. } => {
-                Err(sql_error("near \"LATERAL\": syntax error".into()))
+                Err(Error::sql("near \"LATERAL\": syntax error"))
             }
             SelectTable::Select { alias, .. } | SelectTable::Sub(_, alias) => check_alias(alias),
         }
@@ -290,7 +289,7 @@ pub(super) fn is_session_value(expr: &Expr) -> bool {
 /// The engine reports a wrong number of arguments here on the standard output.
 fn check_arguments(name: &str, arguments: usize) -> Result<()> {
     if names::same(name, "group_concat") && !(1..=2).contains(&arguments) {
-        return Err(sql_error(format!(
+        return Err(Error::sql(format!(
             "wrong number of arguments to function {name}()"
         )));
     }

@@ -6,7 +6,6 @@ use super::check::Inspector;
 use super::place::Place;
 use super::refusals;
 use super::schema_facts::{Action, Command, SchemaFacts};
-use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
     arrow_paths, check, conflict_clauses, ddl, evictions, generated, instead_of, joined_upserts,
@@ -14,7 +13,7 @@ use super::{
     row_id_targets, search, sequence_writes, settings, steps, texts, traced, type_names,
     unsupported, vectors, walk, without_rowid, workarounds,
 };
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::stored_text::carried;
 
@@ -356,7 +355,7 @@ fn check_target(statement: &Stmt) -> Result<bool> {
         return Err(refusals::ANALYZE.refuse(table));
     }
     if names::is_reserved(table) && !objects::is_sequence_table(table) {
-        return Err(sql_error(format!("no such table: {table}")));
+        return Err(Error::sql(format!("no such table: {table}")));
     }
     Ok(!returning.is_empty())
 }

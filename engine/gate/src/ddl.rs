@@ -9,7 +9,6 @@ use super::check::Inspector;
 use super::place::Place;
 use super::refusals;
 use super::schema_facts::SchemaFacts;
-use super::syntax::sql_error;
 use super::{DdlInfo, generated, objects, rewrite, walk, workarounds};
 use crate::defaults;
 use crate::error::{Error, Result};
@@ -127,7 +126,7 @@ fn create_table(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Resu
         } => {
             let name = tbl_name.name.as_str();
             if columns.len() > COLUMNS_MAX {
-                return Err(sql_error(format!("too many columns on {name}")));
+                return Err(Error::sql(format!("too many columns on {name}")));
             }
             problems.extend(columns.iter().filter_map(|c| check_column(c).err()));
             problems.extend(constraints.iter().filter_map(|c| check_constraint(c).err()));
@@ -236,7 +235,7 @@ fn check_index(statement: &Stmt) -> Result<()> {
     objects::check_new_object(idx_name)?;
     objects::check_name(tbl_name.as_str())?;
     if names::is_reserved(tbl_name.as_str()) {
-        return Err(sql_error(format!(
+        return Err(Error::sql(format!(
             "table {} may not be indexed",
             tbl_name.as_str()
         )));
@@ -267,7 +266,7 @@ fn check_trigger(statement: &Stmt, facts: &SchemaFacts, place: Place) -> Result<
         objects::check_object(tbl_name)?;
     }
     if names::is_reserved(table) {
-        return Err(sql_error("cannot create trigger on system table".into()));
+        return Err(Error::sql("cannot create trigger on system table"));
     }
     let misplaced = match time {
         Some(TriggerTime::InsteadOf) => facts.table(table).map(|_| "INSTEAD OF trigger on table"),
@@ -276,7 +275,7 @@ fn check_trigger(statement: &Stmt, facts: &SchemaFacts, place: Place) -> Result<
         _ => Some("BEFORE trigger on view"),
     };
     if let Some(what) = misplaced {
-        return Err(sql_error(format!("cannot create {what}: {table}")));
+        return Err(Error::sql(format!("cannot create {what}: {table}")));
     }
     let written = commands.iter().filter_map(|command| match command {
         TriggerCmd::Update { tbl_name, .. }
@@ -304,7 +303,7 @@ fn check_alter(alter: &AlterTable) -> Result<()> {
     objects::check_object(&alter.name)?;
     let table = alter.name.name.as_str();
     if names::is_reserved(table) {
-        return Err(sql_error(format!("table {table} may not be altered")));
+        return Err(Error::sql(format!("table {table} may not be altered")));
     }
     match &alter.body {
         AlterTableBody::RenameTo(new) => {
@@ -336,7 +335,7 @@ pub(super) fn settle_default(statement: &mut Stmt) -> bool {
 fn check_drop(name: &QualifiedName) -> Result<()> {
     objects::check_object(name)?;
     if names::is_reserved(name.name.as_str()) {
-        return Err(sql_error(format!(
+        return Err(Error::sql(format!(
             "{} may not be dropped",
             name.name.as_str()
         )));

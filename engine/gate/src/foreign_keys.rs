@@ -10,9 +10,8 @@ use std::collections::BTreeSet;
 use turso_parser::ast::RefAct;
 
 use super::schema_facts::{ForeignKey, SchemaFacts, TableFacts};
-use super::syntax::sql_error;
 use super::types::Affinity;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 const NOTHING: &str =
@@ -266,12 +265,12 @@ pub(super) fn check_query(facts: &SchemaFacts, table: Option<&str>) -> Result<St
         None => facts.tables().collect(),
         Some(name) => match facts.table(name) {
             Some(table) => vec![table],
-            None => return Err(sql_error(format!("no such table: {name}"))),
+            None => return Err(Error::sql(format!("no such table: {name}"))),
         },
     };
     let mut references = tables.iter().flat_map(|child| facts.references_of(child));
     match references.find(|it| it.parent().is_none() && facts.table(&it.key.parent).is_some()) {
-        Some(Reference { child, key, .. }) => Err(sql_error(format!(
+        Some(Reference { child, key, .. }) => Err(Error::sql(format!(
             "foreign key mismatch - {} referencing {}",
             names::quote(&child.name),
             names::quote(&key.parent)

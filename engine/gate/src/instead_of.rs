@@ -11,7 +11,6 @@ use turso_parser::ast::*;
 
 use super::refusals;
 use super::schema_facts::{Event, SchemaFacts, key};
-use super::syntax::sql_error;
 use super::types::ColumnType;
 use super::walk::{self, Visitor};
 use super::workarounds::columns_of_view;
@@ -100,7 +99,7 @@ struct Lowered {
 
 impl<'n> View<'n> {
     fn named(name: &'n str, facts: &SchemaFacts) -> Result<Self> {
-        let unknown = || sql_error(format!("view {name} reads a table that does not exist"));
+        let unknown = || Error::sql(format!("view {name} reads a table that does not exist"));
         Ok(Self {
             name,
             columns: columns_of_view(name, facts).ok_or_else(unknown)?,
@@ -117,7 +116,7 @@ impl<'n> View<'n> {
             .any(|known| names::same(known, column.as_str()))
         {
             true => Ok(()),
-            false => Err(sql_error(format!(
+            false => Err(Error::sql(format!(
                 "view {} has no column named {}",
                 self.name,
                 column.as_str()
@@ -128,7 +127,7 @@ impl<'n> View<'n> {
     /// The auxiliary columns for those that an INSERT names.
     fn inserted(&self, named: &[Name], has_upsert: bool) -> Result<Vec<Name>> {
         if has_upsert {
-            return Err(sql_error("cannot UPSERT a view".into()));
+            return Err(Error::sql("cannot UPSERT a view"));
         }
         named
             .iter()
@@ -259,7 +258,7 @@ pub(super) fn lower_write(statement: &mut Stmt, facts: &SchemaFacts) -> Result<b
     }
     let skips = |update_of: &&[String]| !update_of.is_empty() && !update_of.iter().any(is_set);
     if !triggers.is_empty() && triggers.iter().all(skips) {
-        return Err(sql_error(format!(
+        return Err(Error::sql(format!(
             "cannot modify {view} because it is a view"
         )));
     }
@@ -338,7 +337,7 @@ pub(super) fn lower_trigger(statement: &mut Stmt, facts: &SchemaFacts) -> Result
     }
     let view = tbl_name.name.as_str().to_owned();
     if !facts.is_view(&view) {
-        return Err(sql_error(format!("no such table: main.{view}")));
+        return Err(Error::sql(format!("no such table: main.{view}")));
     }
     let mut rows = Rows {
         view: View::named(&view, facts)?,

@@ -33,7 +33,6 @@
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::statement_gate`.
 
 mod action_triggers;
-#[doc(hidden)]
 pub mod alike;
 mod altered_columns;
 pub mod arrow_paths;
@@ -96,7 +95,6 @@ mod schema_source;
 pub mod search;
 mod sequence_writes;
 mod settings;
-#[doc(hidden)]
 pub mod steady;
 mod steps;
 mod syntax;
@@ -130,7 +128,6 @@ pub use instead_of::{is_lowered as uses_view_tables, view_of_table};
 pub use last_row_id::RUNNING_ROW_ID;
 pub use limits::Limits;
 pub use mending::Mending;
-#[doc(hidden)]
 pub use mentions::{Named, calls_window_function, has_copy_of_view, names_read};
 pub use new_forms::unsupported_by;
 pub use outline::{Count, Outline, Verb};
@@ -140,11 +137,9 @@ pub use quoted_words::{QuotedWords, strict_definitions};
 pub use quoting::Quoting;
 pub use reach::{can_reach, has_actions_under_ignore, may_fire_triggers, replaced_by_triggers};
 pub use reference::reference;
-#[doc(hidden)]
 pub use refusals::ALTER_COLUMN;
 pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
-#[doc(hidden)]
 pub use replace_cycles::ReplaceCycle;
 pub use scan::without_byte_order_mark;
 pub use schema_facts::{ForeignKey, Objection, SchemaFacts, TableFacts};
@@ -153,16 +148,15 @@ pub use settings::Settings;
 pub use steps::always_assigns;
 pub use traced::Tracing;
 pub use without_rowid::is_without_rowid;
+pub use workarounds::GateWorkaround;
 pub use workarounds::exact_indexes::ExactIndex;
 pub use workarounds::local_times::query_in_zone;
 pub use workarounds::planner::set_query_rewrites;
-#[doc(hidden)]
 pub use workarounds::planner::{Plan, ValueOf};
 pub use workarounds::row_by_row::KeyedWrite;
 pub use workarounds::upsert_subqueries::inner_queries;
-pub use workarounds::{GateWorkaround, Workaround};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::parsing::{parse, parse_after, parse_command};
 use crate::workarounds::{exact_like, validity};
 
@@ -187,9 +181,7 @@ pub fn inspect_with_outline(
         ));
     };
     if pieces.next().is_some() {
-        return Err(syntax::sql_error(
-            "the text holds more than one statement".into(),
-        ));
+        return Err(Error::sql("the text holds more than one statement"));
     }
     let (inspected, mut command) = match switches.case_sensitive_like {
         true => inspect_with_exact_like(&piece, facts, limits)?,

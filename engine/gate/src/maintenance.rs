@@ -5,9 +5,8 @@
 use turso_parser::ast::{Name, QualifiedName};
 
 use super::schema_facts::{SchemaFacts, key};
-use super::syntax::sql_error;
 use super::{objects, refusals};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 /// Refuses a VACUUM that would write a file, or names another database.
@@ -35,6 +34,6 @@ pub(super) fn check_analyze(object: Option<&QualifiedName>, facts: &SchemaFacts)
         || facts.indexes.contains_key(&key(name));
     match exists {
         true => Ok(()),
-        false => Err(sql_error(format!("no such table: {name}"))),
+        false => Err(Error::sql(format!("no such table: {name}"))),
     }
 }

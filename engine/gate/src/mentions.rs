@@ -11,9 +11,7 @@ use super::walk::{self, Node, Reach};
 use crate::names;
 
 /// What a statement names, also through views and triggers.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Named {
     /// The folded names of the tables in its FROM clauses.
     pub sources: Vec<String>,

@@ -3,8 +3,7 @@
 use turso_parser::ast::QualifiedName;
 
 use super::refusals;
-use super::syntax::sql_error;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 /// The names of the schema table, current and old.
@@ -59,7 +58,7 @@ pub(super) fn check_object(name: &QualifiedName) -> Result<()> {
 pub(super) fn check_new_object(name: &QualifiedName) -> Result<()> {
     check_object(name)?;
     if names::is_reserved(name.name.as_str()) {
-        return Err(sql_error(format!(
+        return Err(Error::sql(format!(
             "object name reserved for internal use: {}",
             name.name.as_str()
         )));

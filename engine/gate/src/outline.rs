@@ -19,7 +19,6 @@ use crate::error::Error;
 
 /// Describes a statement as it runs: a write to a view is an INSERT.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Outline {
     /// What it does.
     pub verb: Verb,
@@ -30,7 +29,6 @@ pub struct Outline {
     /// It can change other rows than those, through triggers or the actions of foreign keys.
     pub changes_more: bool,
     /// A BEFORE trigger can move an AUTOINCREMENT counter, even if no row changes in the end.
-    #[doc(hidden)]
     pub may_count_early: bool,
     /// The tables whose deletes in the log are no changes, but evictions or the first half of a new row id.
     pub uncounted_deletes: Vec<String>,
@@ -47,20 +45,16 @@ pub struct Outline {
     /// The tables that need triggers of ours while it runs.
     pub watched: Watched,
     /// The tables to which the actions of their own evicted rows lead back.
-    #[doc(hidden)]
     pub cycles: Vec<ReplaceCycle>,
     /// How it is compiled, if not as it stands.
     pub tracing: Option<Tracing>,
     /// It renames a table, and `PRAGMA legacy_alter_table` can change the result.
     pub is_legacy_rename: bool,
     /// What it names.
-    #[doc(hidden)]
     pub named: Named,
     /// The tables with a stored expression that it can change, and whether it can store rows there or only delete them.
-    #[doc(hidden)]
     pub computing: BTreeSet<(String, bool)>,
     /// It reads tables, so a [`Plan`](crate::Plan) may make it faster.
-    #[doc(hidden)]
     pub has_choices: bool,
     /// Each row after its first would get a wrong `last_insert_rowid()`.
     pub(super) is_for_one_row: bool,
@@ -72,7 +66,6 @@ pub struct Outline {
 
 /// What a statement does, whatever clause it begins with.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Verb {
     /// INSERT or REPLACE, without DO UPDATE.
     Insert,

@@ -29,7 +29,7 @@ pub(super) fn parse_after(before: &str, sql: &str) -> Result<Cmd> {
 pub(super) fn parse(sql: &str) -> Result<Stmt> {
     match parse_command(sql)? {
         Cmd::Stmt(statement) => Ok(statement),
-        _ => Err(syntax::sql_error("EXPLAIN is no object".into())),
+        _ => Err(Error::sql("EXPLAIN is no object")),
     }
 }
 
@@ -39,8 +39,8 @@ fn run_parser(before: &str, sql: &str) -> Result<Cmd> {
     match parsed {
         Ok(Some(Ok(command))) => Ok(command),
         Ok(Some(Err(error))) => Err(syntax::parser_error(before, sql, &error)),
-        Ok(None) => Err(syntax::sql_error("no statement".into())),
-        Err(_) => Err(syntax::sql_error("syntax error".into())),
+        Ok(None) => Err(Error::sql("no statement")),
+        Err(_) => Err(Error::sql("syntax error")),
     }
 }
 
@@ -76,7 +76,7 @@ impl Disguise {
 
     fn parse(mut self, before: &str, text: &str) -> Result<Cmd> {
         let mut command = run_parser(before, text).map_err(|error| match error {
-            Error::Sql { message, .. } => syntax::sql_error(self.removed(&message)),
+            Error::Sql { message, .. } => Error::sql(self.removed(&message)),
             other => other,
         })?;
         let (Cmd::Stmt(stmt) | Cmd::Explain(stmt) | Cmd::ExplainQueryPlan { stmt, .. }) =

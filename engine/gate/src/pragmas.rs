@@ -11,11 +11,10 @@ use turso_parser::ast::{Expr, Literal, PragmaBody, QualifiedName, UnaryOperator}
 
 use super::refusals::{self, Refusal};
 use super::schema_facts::SchemaFacts;
-use super::syntax::sql_error;
 use super::unsupported::WRITABLE_SCHEMA;
 use super::{DdlInfo, HeaderField, Kind, foreign_keys, settings};
 use crate::builtins::COMPILE_OPTIONS;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 /// What a PRAGMA becomes: its kind, and other text to run where that differs.
@@ -388,7 +387,7 @@ fn set_fixed(pragma: &str, fixed: &str, refusal: &Refusal, value: &Expr) -> Resu
 fn set_header(pragma: &str, field: HeaderField, value: &Expr) -> Result<Ruling> {
     let number = word(value).and_then(|text| text.parse::<i32>().ok());
     let Some(value) = number else {
-        return Err(sql_error(format!("{pragma} takes an integer of 32 bits")));
+        return Err(Error::sql(format!("{pragma} takes an integer of 32 bits")));
     };
     Ok(Ruling {
         kind: Kind::HeaderPragma { field, value },
@@ -408,7 +407,7 @@ fn feed_keys(pragma: &str, value: Option<&Expr>, facts: &SchemaFacts) -> Result<
             "CREATE TABLE IF NOT EXISTS {table} (id INTEGER PRIMARY KEY, name TEXT NOT NULL, keys BLOB NOT NULL)"
         ),
         "0" | "off" | "no" | "false" => format!("DROP TABLE IF EXISTS {table}"),
-        _ => return Err(sql_error(format!("{pragma} takes ON or OFF"))),
+        _ => return Err(Error::sql(format!("{pragma} takes ON or OFF"))),
     };
     Ok(Ruling {
         kind: Kind::Ddl(DdlInfo::Logged),

@@ -9,10 +9,9 @@ use turso_parser::ast::*;
 use super::mentions::Named;
 use super::quoting::{has_column, word};
 use super::schema_facts::SchemaFacts;
-use super::syntax::sql_error;
 use super::walk::{self, Reach};
 use super::{Limits, SessionValues, bind_session_values, classify, parse_piece, rewrite, scan};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 /// A query or a write, and its words in the order of [`Self::probe`].
@@ -76,7 +75,7 @@ impl QuotedWords {
         let inspected = classify::classify(&mut command, &text, facts)?;
         let named = Named::by(rewrite::statement_of(&mut command), &[], facts);
         match named.unknown_column {
-            Some(name) => Err(sql_error(format!("no such column: {name}"))),
+            Some(name) => Err(Error::sql(format!("no such column: {name}"))),
             None if inspected.uses_session_values => {
                 bind_session_values(&inspected.sql, &SessionValues::default())
             }

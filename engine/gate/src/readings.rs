@@ -122,7 +122,6 @@ impl SchemaFacts {
     }
 
     /// For tests: all that must not depend on the way by which these facts were reached.
-    #[doc(hidden)]
     pub fn printed(&self) -> String {
         self.parents_of_mixed_keys();
         let (rows, new_form) = (None, self.new_form.and(Some("any")));
@@ -137,7 +136,6 @@ impl SchemaFacts {
     }
 
     /// Each table that may differ in an `earlier` reading, as it was and as it is.
-    #[doc(hidden)]
     pub fn tables_replaced_since<'f>(
         &'f self,
         earlier: &'f Self,

@@ -16,7 +16,6 @@ use crate::error::{Error, Result};
 
 /// A table that needs a guard while a statement runs.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct ReplaceCycle {
     /// The folded name of the table.
     pub table: String,

@@ -5,9 +5,10 @@
 //! counted. Samples live in memory only.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_sql::value::Value;
 
 use crate::error::Result;
@@ -36,7 +37,6 @@ const QUERY_ROWS: i64 = 200;
 const CREDIT_FACTOR_MAX: i64 = 64;
 
 /// Runs a query, and passes on its rows until the callback returns false.
-#[doc(hidden)]
 pub type ReadRows<'r> =
     dyn FnMut(&str, &[Value], &mut dyn FnMut(Vec<Value>) -> bool) -> Result<()> + 'r;
 
@@ -113,7 +113,7 @@ impl Samples {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, Arc<Sample>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -183,10 +183,10 @@ impl Piece<'_> {
         let max = limits.params_max;
         if self.counts.variable_max > max {
             let message = format!("variable number must be between ?1 and ?{max}");
-            return Err(syntax::sql_error(message));
+            return Err(Error::sql(message));
         }
         if self.counts.variables.max(self.parameters.count()) > max {
-            return Err(syntax::sql_error("too many SQL variables".into()));
+            return Err(Error::sql("too many SQL variables"));
         }
         Ok(())
     }

@@ -356,13 +356,6 @@ impl SchemaFacts {
             .filter_map(|((_, name), ())| self.tables.get(name).map(Arc::as_ref))
     }
 
-    /// True when a user's table has an AUTOINCREMENT column, so that `sqlite_sequence` is of
-    /// interest to clients.
-    pub fn has_autoincrement(&self) -> bool {
-        self.tables_with(Trait::Autoincrement)
-            .any(|table| table.autoincrement)
-    }
-
     /// True when a foreign key is checked at COMMIT.
     pub fn has_deferred_keys(&self) -> bool {
         let mut keys = self

@@ -24,13 +24,11 @@ pub trait SchemaSource {
     fn stored_schema(&mut self) -> Result<StoredSchema>;
 
     /// The schema table in a form that tells what has changed, if the source has one.
-    #[doc(hidden)]
     fn shared_rows(&mut self) -> Result<Option<SchemaRows>> {
         Ok(None)
     }
 
     /// [`StoredSchema::declared_tables`], of at least these tables.
-    #[doc(hidden)]
     fn declared_tables(&mut self, _tables: &BTreeSet<String>) -> Result<HashMap<String, String>> {
         Ok(self.stored_schema()?.declared_tables)
     }

@@ -29,10 +29,9 @@ mod writes;
 
 use turso_parser::ast::*;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::schema_facts::{SchemaFacts, key};
 use crate::steps::{self, Step};
-use crate::syntax::sql_error;
 use crate::{names, objects, refusals, walk};
 
 pub use plan::{FUNCTION, Output, Plan, ROW_ID, SLOTS, Term, slot_name};
@@ -78,7 +77,7 @@ pub(crate) fn settle(
         return Err(refusals::SHADOW_TABLE.refuse(table.as_str()));
     }
     match refusal.filter(|_| facts.search_table(table.as_str()).is_some()) {
-        Some(message) => Err(sql_error(message.to_owned())),
+        Some(message) => Err(Error::sql(message.to_owned())),
         None => Ok(None),
     }
 }
@@ -87,7 +86,7 @@ pub(crate) fn settle(
 fn check_content(table: &SearchTable, facts: &SchemaFacts) -> Result<()> {
     match table.content() {
         Some((content, _)) if facts.is_searched(&content) || names::same(&content, &table.name) => {
-            Err(sql_error(format!(
+            Err(Error::sql(format!(
                 "the content of {} cannot be {content}, which is or reads an FTS5 table; use an ordinary table",
                 table.name
             )))
@@ -128,7 +127,7 @@ pub(crate) fn check_beside_session_values(step: &Step<'_>, facts: &SchemaFacts) 
         };
         for later in steps::of(facts, &trigger.commands[at..]) {
             if let Some(asking) = later.triggers(facts).find(|t| t.uses_session_values) {
-                return Err(sql_error(format!(
+                return Err(Error::sql(format!(
                     "trigger {} cannot call last_insert_rowid(), changes() or total_changes(), because trigger {} \
                      fires it after a write to an FTS5 table; move that write to the end",
                     asking.name, trigger.name

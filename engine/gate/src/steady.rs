@@ -12,12 +12,12 @@ use super::calls::{call, is_among};
 use super::generated::{generated_column, is_date_function, unconverted};
 use super::object_traits::{Guards, Unsteady};
 use super::schema_facts::{SchemaFacts, TableFacts, inputs, key};
-use super::syntax::{shorten, sql_error};
+use super::syntax::shorten;
 use super::walk::{self, Reach};
 use super::workarounds::parsed::expr_of;
 use super::workarounds::{rare_forms, unchecked_rows};
 use crate::builtins::FAIL;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names::{literal, quote};
 
 /// `unless_among(value, words, message)` returns the value, or fails with the message if it is one of the words.
@@ -106,12 +106,11 @@ impl SchemaFacts {
     }
 
     /// Returns the queries that must succeed after a CREATE INDEX or an ADD COLUMN on this table.
-    #[doc(hidden)]
     pub fn queries_after(&self, statement: &Stmt, table: &str) -> Result<Vec<String>> {
         let new = Guards::of(statement);
         if new.names_the_time && tidegate_sql::markers::default(statement).is_none() {
             let message = "non-deterministic functions prohibited in partial index WHERE clauses";
-            return Err(sql_error(message.to_owned()));
+            return Err(Error::sql(message.to_owned()));
         }
         // An earlier release may have admitted such a row to a generated column.
         let old = self.table(table).filter(|_| !new.binding_names.is_empty());
@@ -132,11 +131,10 @@ impl SchemaFacts {
     }
 
     /// Fails if an earlier release gave the table an index whose rows depend on the time.
-    #[doc(hidden)]
     pub fn check_index_conditions(&self, table: &str) -> Result<()> {
         let mut indexes = self.named_indexes_of(table);
         match indexes.find(|(_, it)| it.guards.names_the_time && it.default.is_none()) {
-            Some((name, _)) => Err(sql_error(format!(
+            Some((name, _)) => Err(Error::sql(format!(
                 "the condition of index {name} reads the clock, so replicas could not apply this write: drop the index"
             ))),
             None => Ok(()),

@@ -4,14 +4,6 @@ use turso_parser::error::Error as ParserError;
 
 use crate::error::Error;
 
-/// An error in the statement itself, as SQLite would report it.
-pub(super) fn sql_error(message: String) -> Error {
-    Error::Sql {
-        code: "SQLITE_ERROR",
-        message,
-    }
-}
-
 /// What the parser or the lexer has to say about `sql`, which follows `before` in what the
 /// client sent: places are told as the client counts.
 pub(super) fn parser_error(before: &str, sql: &str, error: &ParserError) -> Error {
@@ -61,7 +53,7 @@ pub(super) fn parser_error(before: &str, sql: &str, error: &ParserError) -> Erro
             .trim_start_matches("Parse error: ")
             .to_owned(),
     };
-    sql_error(message)
+    Error::sql(message)
 }
 
 /// True when the parser found an expression deeper than it takes.

@@ -10,10 +10,9 @@ use turso_parser::ast::*;
 use turso_parser::token::TokenType as T;
 
 use super::schema_facts::key;
-use super::syntax::sql_error;
 use super::walk::{self, Visitor};
 use super::{Limits, objects, parse_command, refusals, rewrite, scan};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::stored_text::{unquoted, words};
 
@@ -217,7 +216,7 @@ impl Pass<'_> {
     /// A foreign key of a TEMP table refers to another one, or to itself.
     fn create_table(&mut self, name: &mut QualifiedName, body: &mut CreateTableBody) -> Result<()> {
         if name.namespace.is_some() && !is_in_temp(name) {
-            return Err(sql_error("temporary table name must be unqualified".into()));
+            return Err(Error::sql("temporary table name must be unqualified"));
         }
         name.namespace = None;
         objects::check_new_object(name)?;

@@ -17,7 +17,6 @@ use turso_parser::ast::*;
 use super::parsing::parse;
 use super::refusals;
 use super::schema_facts::{SchemaFacts, VectorIndex, key};
-use super::syntax::sql_error;
 use super::walk::{self, Visitor};
 use crate::error::{Error, Result};
 use crate::names;
@@ -54,14 +53,14 @@ pub(super) fn declare(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool>
     let Some(arguments) = columns.iter().find_map(|c| call(&c.expr, DECLARATION)) else {
         return Ok(false);
     };
-    let invalid = |why: &str| sql_error(format!("vector index {}: {why}", idx_name.name.as_str()));
+    let invalid = |why: &str| Error::sql(format!("vector index {}: {why}", idx_name.name.as_str()));
     let (Some(Expr::Id(column) | Expr::Name(column)), 1, false) =
         (arguments.first().map(AsRef::as_ref), columns.len(), *unique)
     else {
         return Err(invalid("it takes exactly one column, and cannot be UNIQUE"));
     };
     let Some(table) = facts.table(tbl_name.as_str()) else {
-        return Err(sql_error(format!("no such table: {}", tbl_name.as_str())));
+        return Err(Error::sql(format!("no such table: {}", tbl_name.as_str())));
     };
     if table.is_without_rowid && table.primary_key.len() > 1 {
         return Err(invalid(
@@ -269,7 +268,7 @@ fn scan(arguments: &[Box<Expr>], row_ids: &BTreeSet<&str>, facts: &SchemaFacts) 
         .get(name.strip_prefix("main.").unwrap_or(&name));
     let found = index.and_then(|index| Some((facts.table(&index.table)?, index.vector.as_ref()?)));
     let Some((table, index)) = found else {
-        return Err(sql_error(format!("no such vector index: {name}")));
+        return Err(Error::sql(format!("no such vector index: {name}")));
     };
     let VectorIndex {
         column,

@@ -9,8 +9,7 @@ use super::facts_of::table_facts;
 use super::refusals;
 use super::schema_facts::{Event, SchemaFacts};
 use super::steps::Step;
-use super::syntax::sql_error;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 const MARK: &str = "_tidegate_without_rowid";
@@ -60,8 +59,8 @@ pub(super) fn lower(statement: &mut Stmt) -> Result<bool> {
         return Ok(false);
     };
     if table.autoincrement {
-        return Err(sql_error(
-            "AUTOINCREMENT not allowed on WITHOUT ROWID tables".into(),
+        return Err(Error::sql(
+            "AUTOINCREMENT not allowed on WITHOUT ROWID tables",
         ));
     }
     if table.row_id.is_some() && table.keys.len() > 1 {
@@ -88,7 +87,7 @@ pub(super) fn lower(statement: &mut Stmt) -> Result<bool> {
         }
     }
     if key.is_empty() {
-        return Err(sql_error(format!(
+        return Err(Error::sql(format!(
             "PRIMARY KEY missing on table {}",
             table.name
         )));

@@ -154,11 +154,6 @@ pub fn leading_number(text: &str) -> (Value, bool) {
     (value, end == trimmed.len())
 }
 
-/// True when a value counts as true.
-pub fn is_true(value: &Value) -> Option<bool> {
-    number(value).map(|number| number != 0.0)
-}
-
 /// A double as MySQL prints it: the shortest digits that give it back, an exponent for whole ones from 1e15 on.
 pub fn print_double(number: f64) -> String {
     if number == 0.0 {

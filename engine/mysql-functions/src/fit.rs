@@ -446,10 +446,6 @@ pub(super) fn misfit(code: errors::Code, message: String) -> Misfit {
     }
 }
 
-// Released name.
-#[doc(hidden)]
-pub use ColumnLimit as Room;
-
 #[cfg(test)]
 #[path = "fit_tests.rs"]
 mod tests;

@@ -210,8 +210,6 @@ fn convert_tz(args: &[Value]) -> Option<String> {
     Some(Digits::of(args.get(3)).moment(moved))
 }
 
-pub use super::zones::zone_seconds;
-
 #[cfg(test)]
 mod tests {
     use crate::call;

@@ -155,17 +155,6 @@ impl Json {
         self.along(&Vec::from_iter(path.iter().map(Leg::of_step)), true)
     }
 
-    /// Changes the place that a path leads to. `change` gets what is there and says what shall be.
-    pub fn change(&mut self, path: &[Step], change: &mut dyn FnMut(Option<&Self>) -> Option<Self>) {
-        let legs = Vec::from_iter(path.iter().map(Leg::of_step));
-        let old = self.at(&legs);
-        match (change(old.as_deref()), old) {
-            (Some(new), Some(old)) => *old = new,
-            (Some(new), None) => self.add(&legs, new),
-            (None, _) => self.remove(&legs),
-        }
-    }
-
     /// One value on each line. It stops once the text is longer than a result may be.
     pub fn print_indented(&self, level: usize, out: &mut String) -> Option<()> {
         let (open, close) = match self {

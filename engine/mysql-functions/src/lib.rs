@@ -33,9 +33,8 @@ mod fit_numbers;
 mod fit_times;
 mod fixed;
 mod format;
-#[doc(hidden)]
 pub mod geometry;
-pub mod intervals;
+mod intervals;
 pub mod json;
 mod json_functions;
 pub mod keys;
@@ -59,7 +58,6 @@ pub mod running_sums;
 mod search;
 mod soundex;
 mod statistics;
-#[doc(hidden)]
 pub mod stored;
 mod texts;
 pub mod time_arguments;
@@ -79,7 +77,6 @@ pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
 pub use statistics::DoubleSum;
-pub use words::indexed_words;
 
 /// All of them.
 pub fn all() -> impl Iterator<Item = &'static Function> {
@@ -127,11 +124,6 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
     ]
     .into_iter()
     .flatten()
-}
-
-/// True for the name of one of them.
-pub fn is_known(name: &str) -> bool {
-    all().any(|function| function.name.eq_ignore_ascii_case(name))
 }
 
 /// For a function that calls another.

@@ -153,7 +153,6 @@ pub struct Call {
 }
 
 /// The reason for which a query with stored functions has failed.
-#[non_exhaustive]
 pub enum Stop {
     /// It needs these results.
     Asks(Vec<Call>),

@@ -130,11 +130,6 @@ impl PartialEq for Word<'_> {
     }
 }
 
-/// The words of a value that can be found, in small letters and between spaces.
-pub fn indexed_words(value: &Value) -> String {
-    tokens(value, "")
-}
-
 /// What the index of a column with this mark is given for a value.
 pub fn tokens(value: &Value, mark: &str) -> String {
     let text = text(value).unwrap_or_default();

@@ -31,7 +31,6 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
 
 /// A table as CREATE TABLE declares it.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct DeclaredTable {
     /// Its shape.
     pub shape: TableShape,

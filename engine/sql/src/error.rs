@@ -156,6 +156,14 @@ impl Error {
         matches!(self, Self::Fatal(_))
     }
 
+    /// Returns the error of a statement that is wrong, with SQLite's general code.
+    pub fn sql(message: impl Into<String>) -> Self {
+        Self::Sql {
+            code: "SQLITE_ERROR",
+            message: message.into(),
+        }
+    }
+
     /// A refusal with its stable reason.
     pub fn refused(reason: &'static str, message: impl Into<String>) -> Self {
         Self::Refused {

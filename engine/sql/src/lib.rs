@@ -24,7 +24,6 @@ pub mod forms;
 pub mod markers;
 pub mod names;
 pub mod rules;
-#[doc(hidden)]
 pub mod schema_rows;
 pub mod shape;
 pub mod shared_map;

@@ -38,12 +38,8 @@ pub struct Reference {
 }
 
 impl Rules {
-    /// Those of a CREATE TABLE. Other statements have none.
-    pub fn read(sql: &str) -> Result<Self> {
-        Self::read_beside(sql, |_| false)
-    }
-
-    /// The same, without the table's named CHECK constraints for which `is_known` is true. It is called for each.
+    /// Returns those of a CREATE TABLE, without the named CHECK constraints for which `is_known` is true. It is called for
+    /// each. Other statements have none.
     pub fn read_beside(sql: &str, mut is_known: impl FnMut(&str) -> bool) -> Result<Self> {
         let mut rules = Self::default();
         let Stmt::CreateTable {

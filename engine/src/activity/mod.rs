@@ -28,9 +28,10 @@ mod write_lock;
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::log::meta::ClusterId;
@@ -38,8 +39,8 @@ use crate::rights::Rights;
 use crate::tenant::Tenant;
 use crate::threads::cancel::Cancel;
 pub use registry::{
-    Blocker, Listed, Sees, Viewer, find, find_forwarded, find_where, list, list_where,
-    main_blocker, main_blocker_in, next_id,
+    Blocker, Listed, Sees, Viewer, find_forwarded, find_where, list, list_where, main_blocker_in,
+    next_id,
 };
 pub use running::{Outcome, Running, TEXT_BYTES_MAX};
 pub use shape::{Dialect, IsName};
@@ -90,7 +91,6 @@ pub struct Origin {
 
 /// What a session is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[non_exhaustive]
 pub enum Phase {
     /// A statement runs.
     #[default]
@@ -242,7 +242,7 @@ impl Activity {
 
     /// Never taken while a [`Cancel`] is locked.
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock()
     }
 }
 
@@ -320,8 +320,4 @@ pub fn millis(time: Duration) -> f64 {
 
 fn name_of(database: Option<&Tenant>) -> Option<String> {
     database.map(|it| it.name().unwrap_or_default().to_owned())
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,11 +6,13 @@
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use super::{Activity, Client, Origin, Phase, Slot, State, lock, name_of, waits};
+use parking_lot::Mutex;
+
+use super::{Activity, Client, Origin, Phase, Slot, State, name_of, waits};
 use crate::log::meta::ClusterId;
 use crate::rights::Rights;
 use crate::tenant::Tenant;
@@ -53,7 +55,6 @@ pub type Sees<'a> = &'a (dyn Fn(&Client, Option<&Tenant>) -> bool + Sync);
 
 /// A session at one moment.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Listed {
     /// See [`Activity::id`].
     pub id: u32,
@@ -89,7 +90,6 @@ pub struct Listed {
 
 /// A session that others wait for, directly or behind further waiters, and that waits for none itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Blocker {
     /// Its number.
     pub session: u32,
@@ -143,15 +143,13 @@ pub(super) fn add(client: Client, id: u32) -> Arc<Slot> {
         since: (id != 0).then(Instant::now),
         ..State::default()
     };
-    let mut entries = lock(&ALL[OWN_SHARD.with(|own| *own)].0);
+    let mut entries = ALL[OWN_SHARD.with(|own| *own)].0.lock();
     let mut newest = entries.slots.iter_mut().rev().take(REUSED_AMONG);
     if let Some(slot) = newest.find(|slot| !is_live(slot))
         && let Some(dead) = Arc::get_mut(slot)
     {
-        if let Ok(old) = dead.state.get_mut() {
-            state.text = std::mem::take(&mut old.text);
-            state.text.clear();
-        }
+        state.text = std::mem::take(&mut dead.state.get_mut().text);
+        state.text.clear();
         *dead = Slot::new(id, state);
         return slot.clone();
     }
@@ -171,21 +169,14 @@ fn is_live(slot: &Arc<Slot>) -> bool {
 pub(super) fn all() -> Vec<Activity> {
     let mut all = Vec::new();
     for shard in &ALL {
-        let entries = lock(&shard.0);
+        let entries = shard.0.lock();
         let live = entries.slots.iter().filter(|slot| is_live(slot));
         all.extend(live.cloned().map(Activity));
     }
     all
 }
 
-/// The session with this number, if the viewer may see it.
-pub fn find(id: u32, viewer: Viewer<'_>) -> Option<Activity> {
-    find_where(id, &|client, database| {
-        viewer.sees_from_default(client, database)
-    })
-}
-
-/// The same among the sessions of all databases.
+/// Returns the session with this number, in any database, if the viewer may see it.
 pub fn find_where(id: u32, sees: Sees<'_>) -> Option<Activity> {
     let is_seen = |state: &State| sees(&state.client, state.database.as_deref());
     let has_id = |one: &Activity| id != 0 && one.0.id.load(Ordering::Relaxed) == id;
@@ -206,7 +197,7 @@ pub fn list(viewer: Viewer<'_>) -> Vec<Listed> {
     list_where(&|client, database| viewer.sees_from_default(client, database))
 }
 
-/// The same among the sessions of all databases.
+/// Returns the session with this number, in any database, if the viewer may see it.
 pub fn list_where(sees: Sees<'_>) -> Vec<Listed> {
     let all = all();
     let holds = |one: &Activity| {
@@ -231,12 +222,7 @@ pub fn list_where(sees: Sees<'_>) -> Vec<Listed> {
     listed
 }
 
-/// The blocker of the oldest waiting statement in `default`.
-pub fn main_blocker() -> Option<Blocker> {
-    main_blocker_in(None)
-}
-
-/// The same in any database.
+/// Returns the blocker of the oldest waiting statement in a database.
 pub fn main_blocker_in(database: Option<ClusterId>) -> Option<Blocker> {
     let sessions = list_where(&|_, of| of.map(Tenant::id) == database);
     let edge = |one: &Listed| Some((one.id, one.blocked_by?));

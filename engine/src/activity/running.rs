@@ -28,7 +28,6 @@ pub struct Running {
 
 /// How a statement ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Outcome {
     /// It succeeded, and returned or changed so many rows.
     Rows(u64),
@@ -135,7 +134,6 @@ impl Running {
     }
 
     /// Sets the time that is counted for a statement which ran as part of a larger job.
-    #[doc(hidden)]
     pub fn set_elapsed(&mut self, elapsed: Duration) {
         self.elapsed = Some(elapsed);
     }
@@ -145,18 +143,8 @@ impl Running {
         self.finish(outcome, in_transaction);
     }
 
-    /// The same for the first of several statements that were sent to the primary together. Each part has a text, the
-    /// time that it took, and its outcome.
-    pub fn end_parts<'a>(
-        self,
-        parts: impl IntoIterator<Item = (&'a str, Duration, Outcome)>,
-        is_name: IsName<'_>,
-    ) {
-        self.end_as(parts, is_name, true);
-    }
-
-    /// Does the same for statements that may have ended their transaction. Without any, nothing is counted.
-    #[doc(hidden)]
+    /// Ends the first of several statements that were sent to the primary together. Each part has a text, the time that
+    /// it took, and its outcome. They may have ended their transaction. Without any, nothing is counted.
     pub fn end_as<'a>(
         mut self,
         parts: impl IntoIterator<Item = (&'a str, Duration, Outcome)>,

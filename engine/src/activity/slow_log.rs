@@ -2,13 +2,14 @@
 //!
 //! A line has the statement's shape, never its text or its error message: both may hold values.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
+
 use super::shape::{self, Dialect, Words};
 use super::statistics::Entry;
-use super::{Activity, Outcome, Scope, lock, millis};
+use super::{Activity, Outcome, Scope, millis};
 
 /// Behind a held lock every write is slow. Further lines are counted in the next one's `suppressed`.
 const LINES_PER_SECOND_MAX: u32 = 50;
@@ -22,7 +23,6 @@ static THROTTLE: Mutex<Throttle> = Mutex::new(Throttle::new());
 
 /// Statements since the process started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Counts {
     /// That took as long as the threshold, or longer.
     pub slow: u64,
@@ -122,7 +122,7 @@ pub(super) fn write_lock(activity: &Activity, held: Duration) {
 /// Reports a statement that has used a string in double quotes. The string may be a value, so only the shape is shown.
 pub(crate) fn quoted_string(activity: &Activity, sql: &str) {
     static LINES: Mutex<Throttle> = Mutex::new(Throttle::new());
-    let Some(suppressed) = lock(&LINES).admit(Instant::now()) else {
+    let Some(suppressed) = LINES.lock().admit(Instant::now()) else {
         return;
     };
     let (client, mut text) = (activity.client(), String::new());
@@ -164,7 +164,7 @@ fn write(
     outcome: Option<Outcome>,
     message: &str,
 ) {
-    let Some(suppressed) = lock(&THROTTLE).admit(Instant::now()) else {
+    let Some(suppressed) = THROTTLE.lock().admit(Instant::now()) else {
         return;
     };
     let client = activity.client();

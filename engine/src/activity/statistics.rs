@@ -6,13 +6,14 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::shape::{self, Dialect, IsName, Words};
-use super::{Client, Protocol, State, lock, name_of};
+use super::{Client, Protocol, State, name_of};
 use crate::log::meta::ClusterId;
 use crate::tenant::Tenant;
 
@@ -33,7 +34,6 @@ thread_local! {
 
 /// How statements reached this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Source {
     /// From a client, over Hrana.
     Hrana,
@@ -52,7 +52,6 @@ pub(super) struct Group {
 
 /// The statistics at one moment.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Snapshot {
     /// Time since the first statement, or the last reset.
     pub age: Duration,
@@ -64,7 +63,6 @@ pub struct Snapshot {
 
 /// The totals of one shape.
 #[derive(Debug, Clone, PartialEq)]
-#[non_exhaustive]
 pub struct Totals {
     /// A hash of database, source and shape.
     pub id: u64,
@@ -139,7 +137,7 @@ pub fn snapshot_in(database: Option<ClusterId>) -> Snapshot {
 }
 
 fn snapshot_where(is_wanted: impl Fn(&Group) -> bool) -> Snapshot {
-    let table = lock(&TABLE);
+    let table = TABLE.lock();
     let entries: Vec<Arc<Entry>> = table.entries.values().cloned().collect();
     let (age, evicted) = (table.since.elapsed(), table.evicted);
     drop(table);
@@ -156,7 +154,7 @@ fn snapshot_where(is_wanted: impl Fn(&Group) -> bool) -> Snapshot {
 
 /// Forgets all shapes.
 pub fn reset() {
-    let before = std::mem::replace(&mut *lock(&TABLE), Table::new());
+    let before = std::mem::replace(&mut *TABLE.lock(), Table::new());
     for entry in before.entries.values() {
         entry.is_dropped.store(true, Ordering::Relaxed);
     }
@@ -164,7 +162,7 @@ pub fn reset() {
 
 /// Forgets the shapes of a named database.
 pub fn reset_in(database: ClusterId) {
-    let mut table = lock(&TABLE);
+    let mut table = TABLE.lock();
     for (_, entry) in table
         .entries
         .extract_if(|_, entry| entry.group.database_id() == Some(database))
@@ -223,7 +221,7 @@ impl Shape {
             shape::write(&mut cache.scratch, (sql, dialect), Words::All, is_name);
             let id = group.hash(&cache.scratch);
             let known = cached(&cache.by_shape, id);
-            if let Some(entry) = known.or_else(|| lock(&TABLE).entries.get(&id).cloned()) {
+            if let Some(entry) = known.or_else(|| TABLE.lock().entries.get(&id).cloned()) {
                 cache.by_shape[id as usize % CACHED] = Some((id, entry.clone()));
                 cache.by_text[text as usize % CACHED] = Some((text, entry.clone()));
                 return Self::Known(entry);
@@ -245,7 +243,9 @@ impl Shape {
                 group,
                 if_valid,
                 otherwise,
-            } => lock(&TABLE).entry(group, if is_valid { if_valid } else { otherwise }),
+            } => TABLE
+                .lock()
+                .entry(group, if is_valid { if_valid } else { otherwise }),
         }
     }
 }

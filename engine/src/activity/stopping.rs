@@ -40,7 +40,6 @@ pub enum Progress {
 
 /// What the primary must know of a statement that is forwarded to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Forwarding {
     /// See [`Origin::session`](super::Origin::session).
     pub session: u64,
@@ -142,7 +141,6 @@ impl Activity {
     }
 
     /// Stops a statement between two statements of the engine, if it must stop. Returns the message for its client.
-    #[doc(hidden)]
     pub fn take_due_stop(&self) -> Option<String> {
         let mut state = self.lock();
         state.stop.due()?;

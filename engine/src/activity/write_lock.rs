@@ -1,9 +1,10 @@
 //! The session that holds the write lock.
 
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use super::{Activity, lock, registry, slow_log};
+use parking_lot::Mutex;
+
+use super::{Activity, registry, slow_log};
 use crate::log::meta::ClusterId;
 
 /// A shorter hold is never the reason why a write timed out.
@@ -41,7 +42,7 @@ impl Drop for WriteLockHold {
         }
         let (holder, ended) = (self.0.describe(), Instant::now());
         let database = self.0.lock().database_id();
-        let mut all = lock(&LAST_LONG);
+        let mut all = LAST_LONG.lock();
         all.retain(|past| past.database != database);
         all.insert(
             0,
@@ -84,7 +85,7 @@ pub(crate) fn describe_write_lock_holder(
 ) -> Option<String> {
     let now =
         write_lock_holder_in(database).map(|(holder, held)| (held, holder.describe(), "has held"));
-    let past = lock(&LAST_LONG);
+    let past = LAST_LONG.lock();
     let past = past
         .iter()
         .find(|past| past.database == database && past.ended.elapsed() < waited);

@@ -45,7 +45,6 @@ impl Connection {
 }
 
 /// Has the calling thread keep no freed buffers of the usual size. It keeps those of the size that a pool last named.
-#[doc(hidden)]
 pub fn keep_no_buffers() {
     static POOL: LazyLock<Arc<tc::BufferPool>> = LazyLock::new(|| {
         let io: Arc<dyn tc::IO> = Arc::new(tc::MemoryIO::new());

@@ -15,10 +15,11 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock, Weak};
+use std::sync::{Arc, Weak};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
+use parking_lot::{Condvar, Mutex, RwLock};
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 use turso_core as tc;
@@ -121,12 +122,12 @@ impl Hooks {
             reserve,
             guard,
         });
-        *lock(&self.file) = Arc::downgrade(&file);
+        *self.file.lock() = Arc::downgrade(&file);
         file
     }
 
     pub(super) fn data_file(&self) -> Result<Arc<DataFile>> {
-        lock(&self.file).upgrade().ok_or(Error::Closed)
+        self.file.lock().upgrade().ok_or(Error::Closed)
     }
 
     /// Before each read of either file.
@@ -137,8 +138,8 @@ impl Hooks {
         let is_other =
             |id: &mut Option<ThreadId>| id.is_some_and(|id| id != thread::current().id());
         let waited =
-            (self.unblocked).wait_timeout_while(lock(&self.blocker), BLOCKED_MAX, is_other);
-        match waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() {
+            (self.unblocked).wait_while_for(&mut self.blocker.lock(), is_other, BLOCKED_MAX);
+        match waited.timed_out() {
             true => Err(tc::LimboError::Busy),
             false => Ok(()),
         }
@@ -149,7 +150,7 @@ impl Hooks {
         if !self.is_tracking.load(Ordering::SeqCst) {
             return;
         }
-        let mut written = lock(&self.written);
+        let mut written = self.written.lock();
         for buffer in buffers {
             written.note(at, buffer.as_slice());
             at += buffer.len() as u64;
@@ -159,7 +160,7 @@ impl Hooks {
     /// Begins to collect written pages. There is one tracker at a time.
     pub(crate) fn track_writes(self: &Arc<Self>, page_bytes: u64) -> Tracker {
         let hooks = self.clone();
-        *lock(&hooks.written) = Written {
+        *hooks.written.lock() = Written {
             frame_bytes: FRAME_HEADER_BYTES + page_bytes,
             ..Written::default()
         };
@@ -191,7 +192,7 @@ impl Hooks {
     /// Makes other threads wait at their next read of a page.
     pub(crate) fn block_reads(self: &Arc<Self>) -> Blocked {
         let hooks = self.clone();
-        *lock(&hooks.blocker) = Some(thread::current().id());
+        *hooks.blocker.lock() = Some(thread::current().id());
         hooks.is_blocked.store(true, Ordering::SeqCst);
         Blocked(hooks)
     }
@@ -217,7 +218,7 @@ impl Written {
 impl Tracker {
     /// The pages written since the last call. No write transaction may have written and not yet ended.
     pub(crate) fn take(&self) -> Result<BTreeSet<u32>> {
-        let mut written = lock(&self.0.written);
+        let mut written = self.0.written.lock();
         match written.is_incomplete {
             true => Err(Error::Io("a write to the log is not a whole frame".into())),
             false => Ok(std::mem::take(&mut written.pages)),
@@ -226,14 +227,14 @@ impl Tracker {
 
     /// True when no page was written since.
     pub(crate) fn is_empty(&self) -> bool {
-        lock(&self.0.written).pages.is_empty()
+        self.0.written.lock().pages.is_empty()
     }
 }
 
 impl Drop for Tracker {
     fn drop(&mut self) {
         self.0.is_tracking.store(false, Ordering::SeqCst);
-        lock(&self.0.written).pages.clear();
+        self.0.written.lock().pages.clear();
     }
 }
 
@@ -251,10 +252,10 @@ impl Blocked {
     /// From now on the engine reads and writes this file. The write-ahead log must be empty.
     pub(crate) fn replace(&self, next: Replacement) -> Result<Replaced> {
         let file = self.0.data_file()?;
-        let mut current = file.current.write().unwrap_or_else(PoisonError::into_inner);
+        let mut current = file.current.write();
         let previous = std::mem::replace(&mut *current, next.0);
         file.is_synced.store(false, Ordering::Release);
-        drop((current, lock(&file.own).take()));
+        drop((current, file.own.lock().take()));
         Ok(Replaced(previous))
     }
 }
@@ -262,7 +263,7 @@ impl Blocked {
 impl Drop for Blocked {
     fn drop(&mut self) {
         self.0.is_blocked.store(false, Ordering::SeqCst);
-        *lock(&self.0.blocker) = None;
+        *self.0.blocker.lock() = None;
         self.0.unblocked.notify_all();
     }
 }
@@ -350,7 +351,7 @@ impl DataFile {
         path: &Path,
         work: impl FnOnce(&mut OwnHandle) -> io::Result<T>,
     ) -> io::Result<T> {
-        let mut kept = lock(&self.own);
+        let mut kept = self.own.lock();
         let own = match kept.take() {
             Some(own) => own,
             None => OwnHandle {
@@ -362,7 +363,7 @@ impl DataFile {
     }
 
     fn with<T>(&self, work: impl FnOnce(&File) -> T) -> T {
-        work(&self.current.read().unwrap_or_else(PoisonError::into_inner))
+        work(&self.current.read())
     }
 }
 
@@ -396,7 +397,7 @@ impl tc::File for DataFile {
     }
 
     fn truncate(&self, len: u64, c: tc::Completion) -> Begun {
-        if let Some(own) = &mut *lock(&self.own) {
+        if let Some(own) = &mut *self.own.lock() {
             own.blocks.end = own.blocks.end.min(len);
         }
         let cut = || self.with(|file| file.truncate(len, c));
@@ -425,8 +426,4 @@ pub(super) fn sync_error(error: io::Error) -> tc::LimboError {
         None | Some(Errno::NOSPC | Errno::DQUOT) => tc::io_error(error, "sync"),
         Some(errno) => tc::LimboError::CompletionError(tc::CompletionError::RustixIOError(errno)),
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,8 +6,9 @@
 //! log after all.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use turso_core as tc;
 
 /// Of one log.
@@ -23,12 +24,12 @@ struct Write {
 impl HeldFrames {
     /// From now on frames wait.
     pub fn begin(&self) {
-        self.lock().get_or_insert_default();
+        self.0.lock().get_or_insert_default();
     }
 
     /// False when they are to be written now.
     pub fn hold(&self, file: &Arc<dyn tc::File>, at: u64, frames: &[Arc<tc::Buffer>]) -> bool {
-        let mut held = self.lock();
+        let mut held = self.0.lock();
         if let Some(writes) = held.as_mut() {
             let (file, frames) = (file.clone(), frames.to_vec());
             writes.push_back(Write { file, at, frames });
@@ -38,7 +39,7 @@ impl HeldFrames {
 
     /// Makes the file what the engine takes it for, up to this place at least. What cannot be written goes on waiting.
     pub fn write_below(&self, end: u64) -> tc::Result<()> {
-        let mut held = self.lock();
+        let mut held = self.0.lock();
         let Some(writes) = held
             .as_mut()
             .filter(|all| all.iter().any(|one| one.at < end))
@@ -60,10 +61,6 @@ impl HeldFrames {
 
     /// Nothing waits any longer: it was written, or the log is cut.
     pub fn forget(&self) {
-        self.lock().take();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<VecDeque<Write>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().take();
     }
 }

@@ -22,9 +22,10 @@ use std::collections::HashMap;
 use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::sync::{Arc, LazyLock, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use turso_core as tc;
 
 use super::data_file::{Hooks, sync_error};
@@ -73,7 +74,7 @@ impl Log {
     }
 
     fn at(path: &str) -> Arc<Self> {
-        let mut logs = LOGS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logs = LOGS.lock();
         if let Some(log) = logs.get(path).and_then(Weak::upgrade) {
             return log;
         }

@@ -28,7 +28,6 @@ pub trait Reads {
     }
 
     /// The schema table as these queries see it, if it is in memory.
-    #[doc(hidden)]
     fn known_schema(&mut self) -> Result<Option<SchemaRows>> {
         Ok(None)
     }

@@ -56,10 +56,7 @@ pub(crate) fn real_as_text(real: f64) -> String {
 }
 
 pub(super) fn not_utf8() -> Error {
-    Error::Sql {
-        code: "SQLITE_ERROR",
-        message: "text that is not UTF-8; read it with CAST(column AS BLOB)".into(),
-    }
+    Error::sql("text that is not UTF-8; read it with CAST(column AS BLOB)")
 }
 
 pub(super) fn from_core_error(error: tc::LimboError) -> Error {

@@ -6,7 +6,9 @@
 mod offered;
 mod steps;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
@@ -24,7 +26,6 @@ use crate::reserve::Claim;
 use crate::schema::objects::Objects;
 use crate::schema::triggers;
 use crate::store::Store;
-
 use steps::{Apply, check_open};
 
 /// Applies batches to one copy, in order.
@@ -87,14 +88,12 @@ impl Applier {
     }
 
     /// Goes on without the indexes. The copy must be thrown away after an error.
-    #[doc(hidden)]
     pub fn defer_indexes(&mut self) -> Result<()> {
         self.deferred = Some(self.connection.in_transaction(Deferred::begin)?);
         Ok(())
     }
 
     /// Returns the indexes that the copy lacks since [`Self::defer_indexes`].
-    #[doc(hidden)]
     pub fn deferred(&mut self) -> Option<&mut Deferred> {
         self.deferred.as_mut()
     }
@@ -102,11 +101,6 @@ impl Applier {
     /// The position of this copy.
     pub fn position(&self) -> Seq {
         self.position
-    }
-
-    /// True after a panic of the engine: open another applier.
-    pub fn is_broken(&self) -> bool {
-        self.connection.is_broken()
     }
 
     /// Applies one batch, durably and wholly, or not at all.
@@ -198,7 +192,7 @@ impl Applier {
     /// After an error, `applied` has those that were rolled back without being at fault.
     fn run_together(&mut self, batches: &[&Spool], applied: &mut Vec<Applied>) -> Result<()> {
         let position = self.position;
-        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let _turn = self.turn.lock();
         if !self.connection.remembers_schema() {
             // Outside of the transaction, where they are kept for the next batch.
             Objects::of(&mut self.connection)?;

@@ -71,16 +71,7 @@ pub struct Changed {
     pub triggers: bool,
 }
 
-impl Finals {
-    /// Reads all of them; inside a transaction they belong together.
-    pub fn read(connection: &mut Connection) -> Result<Self> {
-        Ok(Self {
-            sequences: read_sequences(connection)?,
-            header: read_header(connection)?,
-            triggers: read_triggers(connection)?,
-        })
-    }
-}
+impl Finals {}
 
 impl FinalsKnown {
     /// What of `finals` the receiver does not have yet.

@@ -246,10 +246,7 @@ impl RowHasher {
 /// Under the name that a node of an earlier version has for it: it is a part of each hash.
 fn shape_in(view: &mut ReadView<'_>, table: &str) -> Result<TableShape> {
     let shape = view.with(Objects::of)?.shape(table)?;
-    let shape = shape.ok_or_else(|| Error::Sql {
-        code: "SQLITE_ERROR",
-        message: format!("no such table: {table}"),
-    })?;
+    let shape = shape.ok_or_else(|| Error::sql(format!("no such table: {table}")))?;
     let name = spelling::of_table(view, &shape.name)?;
     Ok(TableShape { name, ..shape })
 }

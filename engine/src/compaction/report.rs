@@ -1,14 +1,14 @@
 //! What a compaction could gain, and what it tells of its progress.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::error::Result;
 use crate::log::view::ReadView;
 
 /// How the pages of a database are used.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Usage {
     /// All pages: the size of the file after a checkpoint.
     pub bytes: u64,
@@ -41,7 +41,6 @@ impl Usage {
 
 /// What a compaction is doing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Step {
     /// Checks the disk space.
     #[default]
@@ -89,7 +88,6 @@ impl Step {
 
 /// The progress or the result of a compaction.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Report {
     /// Tells it from other compactions.
     pub id: u64,
@@ -128,7 +126,7 @@ pub(crate) struct Latest {
 
 impl Latest {
     pub(super) fn usage(&self) -> MutexGuard<'_, Usage> {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
+        self.usage.lock()
     }
 
     pub(super) fn publish(&self, report: &Report) {
@@ -136,6 +134,6 @@ impl Latest {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Option<Report>> {
-        self.report.lock().unwrap_or_else(PoisonError::into_inner)
+        self.report.lock()
     }
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Mutex, MutexGuard};
 
 /// Ends when dropped.
 pub(super) struct Turn(PathBuf);
@@ -23,5 +24,5 @@ impl Drop for Turn {
 
 fn compacting() -> MutexGuard<'static, BTreeSet<PathBuf>> {
     static NODES: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
-    NODES.lock().unwrap_or_else(PoisonError::into_inner)
+    NODES.lock()
 }

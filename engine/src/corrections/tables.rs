@@ -91,10 +91,7 @@ fn renew(connection: &mut Connection, shared: &Shared, name: &str) -> Result<()>
     .run(connection, |declared| Ok(declared.to_owned()))?;
     // The hidden indexes and triggers behind MySQL's keys are not made again.
     if let Some(lost) = parts.difference(&parts_of(connection, name)?).next() {
-        return Err(Error::Sql {
-            code: "SQLITE_ERROR",
-            message: format!("{lost} would be lost"),
-        });
+        return Err(Error::sql(format!("{lost} would be lost")));
     }
     for content in contents {
         content.follow(connection)?;

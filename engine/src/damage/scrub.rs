@@ -30,7 +30,6 @@ const PAUSE_MIN: Duration = Duration::from_millis(1);
 
 /// How much a scrub checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Depth {
     /// Every page is read from the disk, past the kernel's cache, and compared with its checksum.
     Pages,
@@ -51,14 +50,12 @@ pub struct Scrub {
 
 /// What a scrub has found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Scrubbed {
     /// The bytes of the database file that were read.
     pub bytes: u64,
     /// The pages that failed their checksums or could not be read.
     pub damaged_pages: u64,
     /// The numbers of the first pages of the file that failed their checksums.
-    #[doc(hidden)]
     pub pages: Vec<u64>,
     /// The pages that had no checksum, and have one now.
     pub new_checksums: u64,

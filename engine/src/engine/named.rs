@@ -66,7 +66,6 @@ impl Engine {
     }
 
     /// Returns the number of its checkpoints, after each of which its file may have another size.
-    #[doc(hidden)]
     pub fn checkpoints(&self) -> u64 {
         let counters = &self.shared.counters;
         counters.checkpoints_complete.load(Ordering::Relaxed)
@@ -78,7 +77,6 @@ impl Engine {
     }
 
     /// True if these locks are in force in this engine.
-    #[doc(hidden)]
     pub fn has_parked(&self, locks: &ParkedLocks) -> bool {
         locks.parking.is_in(&self.shared.locks)
     }

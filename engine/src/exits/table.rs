@@ -2,7 +2,6 @@
 
 /// Why a database is read. These are the columns of the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Purpose {
     /// A client's statement, also a forwarded one, a mirror for embedded replicas, or a fork.
     Client,
@@ -30,7 +29,6 @@ pub enum Purpose {
 ///
 /// A store knows the first four. The others follow from the node's status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Condition {
     /// Another program has changed the file, and this copy does not lead.
     Edited,
@@ -62,7 +60,6 @@ pub enum Condition {
 
 /// Whether rows leave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Ruling {
     /// They do.
     Yes,

@@ -4,8 +4,9 @@
 //! what can run alone. Small claims have a queue of their own, so that large ones cannot starve them.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::pressure::{self, Expected, ceiling};
 use crate::error::{Error, Result};
@@ -41,12 +42,6 @@ impl Claim {
     /// Returns its size.
     pub fn bytes(&self) -> usize {
         self.amounts.small + self.amounts.large
-    }
-
-    /// Takes another one over.
-    pub fn merge(&mut self, mut other: Self) {
-        self.amounts.add(std::mem::take(&mut other.amounts));
-        self.expected.append(&mut other.expected);
     }
 
     /// Counts memory that will be taken whether or not it fits.
@@ -211,7 +206,7 @@ fn is_small(bytes: usize, limit: usize) -> bool {
 }
 
 fn claimed() -> MutexGuard<'static, Amounts> {
-    CLAIMED.lock().unwrap_or_else(PoisonError::into_inner)
+    CLAIMED.lock()
 }
 
 #[cfg(test)]

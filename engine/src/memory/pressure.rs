@@ -10,9 +10,11 @@
 //!
 //! The last eighth is for the program's code, the kernel's buffers and small requests.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use super::usage::resident_bytes;
 
@@ -117,7 +119,7 @@ pub fn excess_bytes() -> usize {
 
 /// Returns false if that was done less than `age` ago, or is being done.
 fn return_free_pages(age: Duration) -> bool {
-    let allocator = ALLOCATOR.get().and_then(|it| it.try_lock().ok());
+    let allocator = ALLOCATOR.get().and_then(|it| it.try_lock());
     let Some(mut allocator) = allocator.filter(|it| it.returned.elapsed() >= age) else {
         return false;
     };

@@ -19,7 +19,6 @@ use crate::stored_text::{layout, print};
 
 /// Everything but the rows from which a mirror is built. The mirror is replaced when this changes.
 #[derive(Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Contents {
     /// Its tables include the shadow tables of `searches`.
     pub schema: Schema,
@@ -76,11 +75,6 @@ impl Contents {
 }
 
 impl Schema {
-    /// That of a view's snapshot.
-    pub fn read(view: &mut ReadView<'_>) -> Result<Self> {
-        Contents::read(view, false).map(|it| it.schema)
-    }
-
     fn of(
         view: &mut ReadView<'_>,
         names: &Names,

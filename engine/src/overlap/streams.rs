@@ -1,18 +1,15 @@
 //! What both ends of a replication stream ask of their engines.
 
-use std::sync::atomic::Ordering;
-
-use super::{IS_ON, Offers};
+use super::Offers;
 use crate::change::Seq;
 use crate::engine::Engine;
 use crate::error::Result;
 use crate::store::Synchronous;
 
-#[doc(hidden)]
 impl Engine {
     /// True if this node offers the commits of this database, and takes such offers.
     pub fn overlaps_syncs(&self) -> bool {
-        IS_ON.load(Ordering::Relaxed)
+        self.options().overlaps_syncs
             && self.options().synchronous == Synchronous::Full
             && self.tenant().is_none_or(|tenant| tenant.may_overlap)
     }

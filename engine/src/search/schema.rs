@@ -120,13 +120,10 @@ fn during(alter: &AlterTable, declared: &str, stored: &str) -> Result<String> {
             trigger_name,
             time: Some(TriggerTime::InsteadOf),
             ..
-        }) => Err(Error::Sql {
-            code: "SQLITE_ERROR",
-            message: format!(
-                "in a database with FTS5 tables, INSTEAD OF trigger {trigger_name} cannot follow this ALTER TABLE; \
+        }) => Err(Error::sql(format!(
+            "in a database with FTS5 tables, INSTEAD OF trigger {trigger_name} cannot follow this ALTER TABLE; \
                  nothing was changed. Drop the trigger, alter the table, and create the trigger again"
-            ),
-        }),
+        ))),
         _ => Ok(declared.to_owned()),
     };
     match &alter.body {

@@ -3,7 +3,6 @@
 //! Before a read or a BEGIN it makes sure that it still leads: by its lease, or for a linearizable one by a new round of
 //! its voters. Behind a linearizable read it waits until the replicas hold all that the read may have seen.
 
-use std::sync::PoisonError;
 use std::time::{Duration, Instant};
 
 use crate::change::Seq;
@@ -41,12 +40,7 @@ pub(super) async fn confirm_leadership(shared: &Shared, level: Freshness) -> Res
 
 /// Waits until no failover can take back what a read has seen. One that failed, or ran in a transaction, has no position.
 pub(super) async fn await_acknowledged(shared: &Shared, position: Option<Seq>) -> Result<()> {
-    let committing = || {
-        *shared
-            .committing
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    };
+    let committing = || *shared.committing.lock();
     // A commit is visible a moment before the head moves.
     let running = committing().filter(|_| position.is_none());
     while running.is_some() && committing() == running {

@@ -20,7 +20,6 @@ pub struct Inspection {
 
 impl Session {
     /// Waits for a turn and inspects a large statement. Keep the result until the statement has run.
-    #[doc(hidden)]
     pub async fn inspect_ahead(
         &mut self,
         sql: &str,

@@ -155,7 +155,6 @@ impl Session {
     }
 
     /// Takes its named locks out of it, unless it has a transaction or table locks too.
-    #[doc(hidden)]
     pub fn park_locks(&mut self) -> Option<ParkedLocks> {
         if self.locks.has_tables || self.locks.names.is_empty() || !self.is_autocommit() {
             return None;
@@ -166,7 +165,6 @@ impl Session {
     }
 
     /// Gives parked locks to a session that has run nothing. False if they have ended.
-    #[doc(hidden)]
     pub fn resume_locks(&mut self, parked: ParkedLocks) -> bool {
         let lasted = parked.parking.is_in(&self.shared().locks);
         if lasted {

@@ -15,7 +15,6 @@ const READ_ONLY: &str =
 
 impl Session {
     /// Returns the rows that the engine has visited for all of this session's successful statements.
-    #[doc(hidden)]
     pub fn rows_scanned(&self) -> u64 {
         self.rows_scanned
     }

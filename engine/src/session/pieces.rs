@@ -23,7 +23,6 @@ pub(super) struct Streamed {
 
 impl Session {
     /// Gives up the rest of a streamed result, if there is one. Its transaction stays open.
-    #[doc(hidden)]
     pub fn abandon_rows(&mut self) {
         // The thread stops at its next piece. An interrupt might end the transaction as well.
         if let Some(streamed) = self.streamed.take() {
@@ -38,8 +37,9 @@ impl Session {
         options: &StatementOptions,
         params: Params,
     ) -> Result<ResultSet> {
-        let whole_max = self.shared().options.result_bytes_max as u64;
-        let is_off = (streaming::limits().bytes_max).is_some_and(|max| max <= whole_max);
+        let node = &self.shared().options;
+        let whole_max = node.result_bytes_max as u64;
+        let is_off = (node.streaming.bytes_max).is_some_and(|max| max <= whole_max);
         let transaction = (self.transaction.as_ref())
             .filter(|open| !is_off && open.when_suspended(|_| ()).is_none())
             .ok_or_else(streaming::impossible)?;

@@ -27,7 +27,6 @@ type Step<'a> = (&'a str, &'a StatementOptions, &'a Params, bool);
 
 impl Session {
     /// True if these statements are worth a call of [`Self::execute_whole`], on this node or on its primary.
-    #[doc(hidden)]
     pub fn may_be_whole(&self, steps: &[Step<'_>]) -> bool {
         self.inspect_whole(&self.shared().facts.get(), steps)
             .is_some()
@@ -37,7 +36,6 @@ impl Session {
     ///
     /// No outcomes mean that nothing has happened, and that the statements have to be run one by one. Otherwise each has its
     /// outcome, of which only the COMMIT's can be an error, or there is one error for all.
-    #[doc(hidden)]
     pub async fn execute_whole(&mut self, steps: &[Step<'_>]) -> Vec<Result<ResultSet>> {
         let (began, facts) = (Instant::now(), self.shared().facts.get());
         let outcomes = match self.inspect_whole(&facts, steps) {

@@ -118,7 +118,6 @@ pub fn write(
 /// # Errors
 ///
 /// [`Error::SnapshotRequired`] when the log does not reach back to `from`.
-#[doc(hidden)]
 pub fn has_writes(view: &mut ReadView<'_>, from: Seq) -> Result<bool> {
     let to = view.head();
     let items = view.with(|connection| read_tail(connection, from, to))?;

@@ -1,8 +1,9 @@
 //! One connection that is kept for the node's own short reads. A new one costs many times what such a read does.
 
 use std::ops::{Deref, DerefMut};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::adapter::Connection;
 use crate::error::Result;
@@ -56,7 +57,7 @@ impl KeptReader {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

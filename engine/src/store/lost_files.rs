@@ -14,8 +14,9 @@ use std::fs::{self, Metadata};
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::error::{Error, Result};
 
@@ -70,7 +71,7 @@ impl OpenFiles {
             return found.lost.clone();
         }
         drop(found);
-        let lost = first_lost(&self.files.lock().unwrap_or_else(PoisonError::into_inner));
+        let lost = first_lost(&self.files.lock());
         let mut found = self.lock();
         match (&found.lost, &lost) {
             (None, Some(why)) => tracing::error!("{why}; writes are refused"),
@@ -84,7 +85,7 @@ impl OpenFiles {
 
     /// Renames another file to the database's name, unless what stands there is not the open database.
     pub(crate) fn replace_database(&self, by: &Path) -> Result<()> {
-        let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut files = self.files.lock();
         if let Some(why) = first_lost(&files) {
             return Err(Error::Io(why));
         }
@@ -95,7 +96,7 @@ impl OpenFiles {
     }
 
     fn lock(&self) -> MutexGuard<'_, Found> {
-        self.found.lock().unwrap_or_else(PoisonError::into_inner)
+        self.found.lock()
     }
 }
 

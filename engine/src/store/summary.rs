@@ -6,7 +6,8 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::disk::{DATABASE_FILE, node_of};
 use crate::sums::header::Seal;
@@ -40,7 +41,7 @@ pub(crate) struct Summary {
 impl Summary {
     /// Takes what was kept for a directory whose lock the caller holds, unless its files have changed.
     pub(super) fn take(dir: &Path) -> Self {
-        let kept = lock(&CLOSED).remove(dir);
+        let kept = CLOSED.lock().remove(dir);
         let kept = kept.filter(|(seal, _)| Some(*seal) == seal_of(dir));
         Self {
             dir: node_of(dir).map(|_| dir.to_owned()),
@@ -49,16 +50,16 @@ impl Summary {
     }
 
     pub(crate) fn has(&self, step: Step, version: i64) -> bool {
-        lock(&self.done)[step as usize] == Some(version)
+        self.done.lock()[step as usize] == Some(version)
     }
 
     pub(crate) fn note(&self, step: Step, version: i64) {
-        lock(&self.done)[step as usize] = Some(version);
+        self.done.lock()[step as usize] = Some(version);
     }
 
     /// A damaged file gets every check.
     pub(super) fn forget(&self) {
-        *lock(&self.done) = Done::default();
+        *self.done.lock() = Done::default();
     }
 }
 
@@ -67,11 +68,11 @@ impl Drop for Summary {
         let Some((seal, dir)) = self.dir.take().and_then(|dir| Some((seal_of(&dir)?, dir))) else {
             return;
         };
-        let mut closed = lock(&CLOSED);
+        let mut closed = CLOSED.lock();
         if closed.len() >= CLOSED_MAX {
             closed.clear();
         }
-        closed.insert(dir, (seal, *lock(&self.done)));
+        closed.insert(dir, (seal, *self.done.lock()));
     }
 }
 
@@ -79,10 +80,6 @@ impl Drop for Summary {
 fn seal_of(dir: &Path) -> Option<Seal> {
     let log = dir.join(format!("{DATABASE_FILE}-wal")).metadata().ok()?;
     Seal::of(dir).filter(|_| log.len() == 0)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -114,7 +111,7 @@ mod tests {
     }
 
     fn kept(dir: &Path) -> Option<Done> {
-        let (seal, done) = lock(&CLOSED).get(dir).copied()?;
+        let (seal, done) = CLOSED.lock().get(dir).copied()?;
         (Some(seal) == seal_of(dir)).then_some(done)
     }
 
@@ -151,6 +148,6 @@ mod tests {
         assert!(kept(&dir).is_some_and(|done| done[0].is_some()));
         let file = std::fs::File::open(dir.join(DATABASE_FILE)).unwrap();
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
-        assert_eq!(*lock(&Summary::take(&dir).done), Done::default());
+        assert_eq!(*Summary::take(&dir).done.lock(), Done::default());
     }
 }

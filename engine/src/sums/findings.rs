@@ -21,7 +21,6 @@ static UNWRITTEN: Mutex<BTreeMap<PathBuf, Damage>> = Mutex::new(BTreeMap::new())
 
 /// What is wrong. A later kind is harder to get rid of, and replaces the record of an earlier one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Kind {
     /// The disk has failed the same read twice.
     Unreadable,
@@ -39,7 +38,6 @@ pub enum Kind {
 
 /// A finding about one copy of a database.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Damage {
     /// What is wrong.
     pub kind: Kind,

@@ -4,7 +4,9 @@ mod lookup;
 mod table;
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 pub(crate) use table::{ReservingInsert, Table, add};
 

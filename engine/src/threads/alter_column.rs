@@ -96,12 +96,9 @@ impl<'f> AlteredColumn<'f> {
         {
             return Ok(());
         }
-        Err(Error::Sql {
-            code: "SQLITE_ERROR",
-            message: format!(
-                "a MySQL client has defined table {name}; use MODIFY COLUMN in such a client"
-            ),
-        })
+        Err(Error::sql(format!(
+            "a MySQL client has defined table {name}; use MODIFY COLUMN in such a client"
+        )))
     }
 
     fn edited(&self, create: &str, alter: &str) -> Result<String> {

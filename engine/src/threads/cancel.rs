@@ -11,10 +11,11 @@
 use std::ops::Deref;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::{Poll, Waker};
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::activity::{Activity, LockWait, Phase, WriteLockHold};
@@ -166,7 +167,7 @@ impl Cancel {
             if (timer.take_if(|timer| timer.as_mut().poll(context).is_ready())).is_some() {
                 self.cancel(Reason::Killed);
             }
-            let mut state = self.lock();
+            let mut state = self.state.lock();
             if state.reason == Some(Reason::Killed) && !state.is_claimed {
                 return Poll::Ready(Err(Error::Interrupted));
             }
@@ -181,30 +182,30 @@ impl Cancel {
     /// Before anything is done that may be committed. False when the statement was cancelled: its client may have
     /// been told so already, and it must not run.
     pub(crate) fn claim(&self) -> bool {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         (state.is_claimed, state.phase) = (true, Phase::Running);
         state.reason.is_none()
     }
 
     /// Says what the statement is doing now.
     pub(crate) fn note(&self, phase: Phase) {
-        self.lock().phase = phase;
+        self.state.lock().phase = phase;
     }
 
     /// The statement waits for another lock than the write lock.
     pub(crate) fn note_lock_wait(&self, wait: LockWait) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         (state.phase, state.lock_wait) = (Phase::WaitingForLock, Some(Box::new(wait)));
     }
 
     /// See [`Self::note_lock_wait`].
     pub(crate) fn lock_wait(&self) -> Option<LockWait> {
-        self.lock().lock_wait.as_deref().cloned()
+        self.state.lock().lock_wait.as_deref().cloned()
     }
 
     /// See [`Self::note`].
     pub(crate) fn phase(&self) -> Phase {
-        self.lock().phase
+        self.state.lock().phase
     }
 
     /// Its session is listed as the holder of the write lock until this is dropped.
@@ -219,12 +220,12 @@ impl Cancel {
 
     /// True once it was killed.
     pub(crate) fn is_killed(&self) -> bool {
-        self.lock().reason == Some(Reason::Killed)
+        self.state.lock().reason == Some(Reason::Killed)
     }
 
     /// The engine is about to run the statement. False when it was cancelled before.
     pub(crate) fn start(&self, handle: InterruptHandle) -> bool {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.running = Some(handle);
         state.lacking = None;
         state.phase = Phase::Running;
@@ -233,7 +234,7 @@ impl Cancel {
 
     /// The engine is done with the statement. Tells why it was stopped, if it was.
     pub(crate) fn finish(&self) -> Option<Reason> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.running = None;
         state.reason
     }
@@ -248,7 +249,7 @@ impl Cancel {
     /// Stops the statement, now or before it starts. Who only wanted it out of the way of a
     /// checkpoint gives way to one who wants it gone.
     pub(crate) fn cancel(&self, reason: Reason) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if matches!(state.reason, None | Some(Reason::Checkpoint)) {
             state.reason = Some(reason);
         }
@@ -263,7 +264,7 @@ impl Cancel {
     /// Lets a statement that was only in the way of a checkpoint run once more. False when
     /// it was stopped for another reason, or not at all.
     pub(crate) fn pardon(&self) -> bool {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let pardoned = state.reason == Some(Reason::Checkpoint);
         if pardoned {
             state.reason = None;
@@ -273,55 +274,51 @@ impl Cancel {
 
     /// True once it was cancelled.
     pub(crate) fn is_cancelled(&self) -> bool {
-        self.lock().reason.is_some()
+        self.state.lock().reason.is_some()
     }
 
     /// Keeps the memory of the statement's result.
     pub(crate) fn hold_memory(&self, memory: Reservation) {
         if memory.bytes() > 0 {
-            self.lock().memory = memory;
+            self.state.lock().memory = memory;
         }
     }
 
     /// Gives that memory away.
     pub(crate) fn take_memory(&self) -> Reservation {
-        std::mem::take(&mut self.lock().memory)
+        std::mem::take(&mut self.state.lock().memory)
     }
 
     /// The read ran to its end, but there was no memory for its result of this size.
     pub(crate) fn note_lacking(&self, bytes: usize) {
         self.note_result_not_held();
-        self.lock().lacking = Some(bytes);
+        self.state.lock().lacking = Some(bytes);
     }
 
     /// The statement has left nothing behind, and may be sent again when it has this lock.
     pub(crate) fn note_blocked(&self, claim: Claim, params: Params) {
-        self.lock().blocked = Some(Box::new((claim, params)));
+        self.state.lock().blocked = Some(Box::new((claim, params)));
     }
 
     /// That lock and the parameters, if this outcome says that the statement was blocked.
     pub(crate) fn take_blocked<T>(&self, outcome: &Result<T>) -> Option<(Claim, Params)> {
-        let blocked = matches!(outcome, Err(Error::Busy)).then(|| self.lock().blocked.take());
+        let blocked = matches!(outcome, Err(Error::Busy)).then(|| self.state.lock().blocked.take());
         blocked.flatten().map(|blocked| *blocked)
     }
 
     /// A write that fails changes its session's values too. A final error stands for no refusal.
     pub(crate) fn note_values(&self, values: SessionValues, is_error_final: bool) {
-        self.lock().values = Some((values, is_error_final));
+        self.state.lock().values = Some((values, is_error_final));
     }
 
     /// See [`Self::note_values`].
     pub(crate) fn take_values(&self) -> Option<(SessionValues, bool)> {
-        self.lock().values.take()
+        self.state.lock().values.take()
     }
 
     /// The size that was lacking, once.
     pub(crate) fn take_lacking(&self) -> Option<usize> {
-        self.lock().lacking.take()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().lacking.take()
     }
 }
 

@@ -59,7 +59,7 @@ impl Checkpointer {
         }
         let is_held = shared.lasting.any();
         let too_large = match is_held {
-            true => !lasting::may_grow(shared.store.dir(), bytes),
+            true => !lasting::may_grow(shared.store.dir(), bytes, &shared.options.streaming),
             false => bytes >= options.wal_bytes_max,
         };
         if !too_large && (is_held || self.must_wait()) {

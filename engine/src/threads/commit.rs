@@ -5,7 +5,6 @@
 //! when the disk failed (an fsync that reported an error, or a panic on the way), nothing on
 //! this node may be acknowledged any more.
 
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
@@ -135,8 +134,7 @@ impl<'a> Running<'a> {
     }
 
     fn note(shared: &Shared, since: Option<Instant>) {
-        let committing = shared.committing.lock();
-        *committing.unwrap_or_else(PoisonError::into_inner) = since;
+        *shared.committing.lock() = since;
     }
 }
 

@@ -4,11 +4,10 @@ use turso_parser::ast::Stmt;
 
 use crate::adapter::Connection;
 use crate::ddl::parse_one;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::schema::texts;
 use crate::statement_gate::{SchemaFacts, has_copy_of_view};
-use crate::threads::own_words::sql_error;
 
 /// Refuses to drop a view of which a surviving trigger has a copy.
 pub(super) fn check_drop(
@@ -32,7 +31,7 @@ pub(super) fn check_drop(
         let is_on_view = matches!(&declared, Stmt::CreateTrigger { tbl_name, .. }
             if names::same(tbl_name.name.as_str(), view));
         if !is_on_view && has_copy_of_view(&stored, &declared, view, facts) {
-            return Err(sql_error(format!(
+            return Err(Error::sql(format!(
                 "trigger {} reads view {view}, and would keep its present definition; nothing was changed. Drop the \
                  trigger first, and create it again after the view",
                 trigger.name

@@ -90,13 +90,12 @@ impl<'a> Dependents<'a> {
         };
         let (table, column) = (self.alter.name.name.as_str(), column.as_str());
         match connection.schema_rows()?.object("table", table) {
-            Some(row) if splice::is_read_by_other_column(row.text(), column) => Err(Error::Sql {
-                code: "SQLITE_ERROR",
-                message: format!(
+            Some(row) if splice::is_read_by_other_column(row.text(), column) => {
+                Err(Error::sql(format!(
                     "error in table {table} after drop column: no such column: {column}; nothing was changed. First \
                      alter or drop the column whose definition reads it"
-                ),
-            }),
+                )))
+            }
             _ => Ok(()),
         }
     }
@@ -139,13 +138,10 @@ impl<'a> Dependents<'a> {
         for object in objects {
             let Object { kind, name, .. } = object;
             self.compile(connection, &facts, object)?
-                .map_err(|why| Error::Sql {
-                    code: "SQLITE_ERROR",
-                    message: format!(
+                .map_err(|why| Error::sql(format!(
                         "error in {kind} {name} after ALTER TABLE: {why}; nothing was changed. Drop the {kind}, \
                          alter the table, and create the {kind} again"
-                    ),
-                })?;
+                    )))?;
         }
         Ok(())
     }

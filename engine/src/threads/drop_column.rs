@@ -78,14 +78,11 @@ impl<'f> KeyColumn<'f> {
         constraints.retain(|c| !matches!(c.constraint, ColumnConstraint::ForeignKey { .. }));
         let in_keys = self.table.foreign_keys.iter().flat_map(|key| &key.columns);
         if in_keys.filter(|c| names::same(c, self.column)).count() > before - constraints.len() {
-            return Err(Error::Sql {
-                code: "SQLITE_ERROR",
-                message: format!(
-                    "error in table {} after drop column: unknown column \"{}\" in foreign key \
+            return Err(Error::sql(format!(
+                "error in table {} after drop column: unknown column \"{}\" in foreign key \
                      definition",
-                    self.table.name, self.column
-                ),
-            });
+                self.table.name, self.column
+            )));
         }
         let written = layout::columns(create).into_iter().nth(at);
         let place = written.ok_or_else(|| self.unreadable())?.place;

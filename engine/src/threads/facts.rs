@@ -5,9 +5,10 @@
 //! of the statements inspected under them, so that a statement sent again is not parsed
 //! again. When the schema changes, both are replaced together.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
+use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
 use tidegate_sql::shared_map::SharedMap;
 use tokio::sync::watch;
@@ -227,10 +228,8 @@ impl Facts {
         Some(known)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Remembered> {
-        self.remembered
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Remembered> {
+        self.remembered.lock()
     }
 }
 
@@ -265,7 +264,7 @@ impl CurrentFacts {
 
     /// The facts in force.
     pub(crate) fn get(&self) -> Arc<Facts> {
-        let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
+        let current = self.current.read();
         current.clone()
     }
 
@@ -290,7 +289,7 @@ impl CurrentFacts {
             },
             false => nearest.read_again(connection)?,
         });
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
+        *self.current.write() = fresh;
         self.note_protocol(connection);
         self.replaced.send_replace(());
         Ok(())

@@ -11,8 +11,10 @@
 //!   miss (`adapter::spared`), so the others go on.
 
 use std::cell::Cell;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::adapter::sparing;
 use crate::error::Result;
@@ -58,7 +60,7 @@ impl Here {
         }
         let count = self.readers.len();
         let mut slots = (0..count).map(|step| (LAST.get() + step) % count);
-        let try_lock = |slot: usize| Some((slot, self.readers[slot].try_lock().ok()?));
+        let try_lock = |slot: usize| Some((slot, self.readers[slot].try_lock()?));
         let (slot, mut reader) = slots.find_map(try_lock)?;
         LAST.set(slot);
         reader.as_mut()?.connect()?;
@@ -68,7 +70,7 @@ impl Here {
     /// Closes the connections. From now on nothing is read here.
     pub(crate) fn close(&self) {
         for reader in &self.readers {
-            let mut reader = reader.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reader = reader.lock();
             if let Some(mut reader) = reader.take() {
                 reader.close();
             }

@@ -8,9 +8,11 @@
 //! mark waits for the syncs of another.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use crate::error::Result;
 use crate::threads::shared::Shared;
@@ -39,7 +41,7 @@ impl Keeper {
     pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<Self> {
         let watched = Arc::new(Mutex::new(Some(shared.clone())));
         if shared.tenant.is_some() {
-            let mut named = lock(&NAMED);
+            let mut named = NAMED.lock();
             if named.is_empty() {
                 start(watch_named)?;
             }
@@ -67,15 +69,11 @@ impl Drop for Keeper {
             drop(stop);
             thread.join().ok();
         }
-        let shared = lock(&self.watched).take();
+        let shared = self.watched.lock().take();
         if let Some(shared) = shared {
             keep(&shared, true);
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn start(work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
@@ -86,7 +84,7 @@ fn watch_named() {
     for round in 0_usize.. {
         thread::sleep(INTERVAL);
         let all = {
-            let mut named = lock(&NAMED);
+            let mut named = NAMED.lock();
             named.retain(|it| it.strong_count() > 0);
             named.clone()
         };
@@ -96,13 +94,14 @@ fn watch_named() {
         let rounds = all.len().div_ceil(EXAMINED_MAX).max(IDLE_ROUNDS);
         for (at, watched) in all.iter().filter_map(Weak::upgrade).enumerate() {
             // A panic in one database must not end the care of the others.
-            std::panic::catch_unwind(|| visit(&watched, at % rounds == round % rounds)).ok();
+            let visit = || visit(&watched, at % rounds == round % rounds);
+            std::panic::catch_unwind(std::panic::AssertUnwindSafe(visit)).ok();
         }
     }
 }
 
 fn visit(watched: &Arc<Watched>, examines_files: bool) {
-    let Ok(guard) = watched.try_lock() else {
+    let Some(guard) = watched.try_lock() else {
         return;
     };
     let Some(shared) = guard.as_ref() else {
@@ -110,7 +109,7 @@ fn visit(watched: &Arc<Watched>, examines_files: bool) {
     };
     shared.store.kept.expire();
     let head = shared.head.borrow().seq;
-    let is_due = lock(&shared.high_water).is_due(head, Instant::now());
+    let is_due = shared.high_water.lock().is_due(head, Instant::now());
     if is_due {
         let of_thread = watched.clone();
         let work = move || keep_if_open(&of_thread);
@@ -125,7 +124,7 @@ fn visit(watched: &Arc<Watched>, examines_files: bool) {
 }
 
 fn keep_if_open(watched: &Watched) {
-    if let Some(shared) = lock(watched).as_ref() {
+    if let Some(shared) = watched.lock().as_ref() {
         keep(shared, false);
     }
 }
@@ -136,7 +135,7 @@ fn keep(shared: &Shared, last: bool) {
     }
     shared.store.database().reserve().keep();
     let head = shared.head.borrow().seq;
-    let mut mark = lock(&shared.high_water);
+    let mut mark = shared.high_water.lock();
     let kept = mark.reach(head, Instant::now());
     let kept = if last { kept.and(mark.flush()) } else { kept };
     if let Err(error) = kept {

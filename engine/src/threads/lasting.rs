@@ -4,8 +4,9 @@
 
 use std::collections::HashMap;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::error::Error;
 use crate::{disk, memory, streaming};
@@ -53,7 +54,7 @@ impl Lasting {
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<u64, (Instant, Duration)>> {
-        self.terms.lock().unwrap_or_else(PoisonError::into_inner)
+        self.terms.lock()
     }
 }
 
@@ -75,9 +76,9 @@ impl Drop for Term<'_> {
 }
 
 /// True while a write-ahead log of this size may grow on. It leaves as much space free as it takes.
-pub(crate) fn may_grow(dir: &Path, wal_bytes: u64) -> bool {
+pub(crate) fn may_grow(dir: &Path, wal_bytes: u64, limits: &streaming::Limits) -> bool {
     let by_memory = memory::limit().map(|bytes| (bytes as u64).saturating_mul(WAL_PER_MEMORY));
-    let max = streaming::limits().wal_bytes_max.or(by_memory);
+    let max = limits.wal_bytes_max.or(by_memory);
     max.is_none_or(|max| wal_bytes < max)
         && !matches!(disk::require_space(dir, wal_bytes), Err(Error::NoSpace(_)))
 }

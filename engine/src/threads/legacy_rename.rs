@@ -60,10 +60,9 @@ fn copy(connection: &mut Connection, table: &TableFacts, new: &str) -> Result<()
         if object.kind != "table" {
             indexes.push(create);
         } else if !logged::run_ddl(connection, &create)? {
-            return Err(Error::Sql {
-                code: "SQLITE_ERROR",
-                message: format!("there is already another table or index with this name: {new}"),
-            });
+            return Err(Error::sql(format!(
+                "there is already another table or index with this name: {new}"
+            )));
         }
     }
     let mut sequences = finals::read_sequences(connection)?;

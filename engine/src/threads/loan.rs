@@ -6,9 +6,11 @@
 
 use std::any::Any;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::adapter::{Connection, sparing};
 use crate::error::Error;
@@ -59,7 +61,7 @@ impl Loan {
 
     /// For the thread. Waits for a read that is running.
     pub(crate) fn lock(&self) -> MutexGuard<'_, Option<Lent>> {
-        self.lent.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lent.lock()
     }
 
     /// The answer, unless the statement has to be sent to the thread. The runtime can miss `spared` threads.
@@ -70,7 +72,7 @@ impl Loan {
         limits: RunLimits,
         spared: usize,
     ) -> Option<ResultSet> {
-        let mut lent = self.lent.try_lock().ok()?;
+        let mut lent = self.lent.try_lock()?;
         let (lent, started) = (lent.as_mut()?, Instant::now());
         if lent.steps_served != self.steps_sent()
             || params.size_bytes() > PARAMETER_BYTES_MAX

@@ -30,12 +30,12 @@ pub(crate) struct Outlet<'a> {
     /// Counts the steps that are sent to the transaction. Any further one stops the read.
     loan: &'a Loan,
     steps_sent: u64,
+    limits: Limits,
 }
 
 struct Pieces<'a> {
     outlet: &'a Outlet<'a>,
     statement: &'a Statement,
-    limits: Limits,
     /// The limits of a whole result apply to each row, and to the time for each piece.
     of_piece: RunLimits,
     began: Instant,
@@ -49,11 +49,12 @@ struct Pieces<'a> {
 }
 
 impl<'a> Outlet<'a> {
-    pub(crate) fn new(asks: Receiver<Ask>, loan: &'a Loan) -> Self {
+    pub(crate) fn new(asks: Receiver<Ask>, loan: &'a Loan, limits: Limits) -> Self {
         Self {
             asks,
             loan,
             steps_sent: loan.steps_sent(),
+            limits,
         }
     }
 
@@ -67,7 +68,6 @@ impl<'a> Outlet<'a> {
         let mut pieces = Pieces {
             outlet: self,
             statement,
-            limits: streaming::limits(),
             of_piece,
             began: Instant::now(),
             piece: ResultSet::default(),
@@ -106,7 +106,7 @@ impl Pieces<'_> {
         if bytes > self.of_piece.result_bytes_max {
             return Err(streaming::too_large(self.of_piece.result_bytes_max));
         }
-        if let Some(max) = self.limits.bytes_max.filter(|max| self.bytes > *max) {
+        if let Some(max) = self.outlet.limits.bytes_max.filter(|max| self.bytes > *max) {
             return Err(Error::TooLarge(format!(
                 "the streamed result is larger than {max} bytes (sql.streaming_bytes_max)"
             )));
@@ -137,7 +137,7 @@ impl Pieces<'_> {
     /// Waits until the session asks for the piece.
     fn send(&mut self) -> Result<()> {
         supervision::end_turn();
-        let (since, idle_max) = (Instant::now(), self.limits.idle_max);
+        let (since, idle_max) = (Instant::now(), self.outlet.limits.idle_max);
         let ask = loop {
             self.check()?;
             match self.outlet.asks.recv_timeout(POLL) {
@@ -160,7 +160,7 @@ impl Pieces<'_> {
     }
 
     fn check(&self) -> Result<()> {
-        let (outlet, time_max) = (self.outlet, self.limits.time_max);
+        let (outlet, time_max) = (self.outlet, self.outlet.limits.time_max);
         if self.statement.cancel.is_cancelled() || outlet.loan.steps_sent() != outlet.steps_sent {
             return Err(Error::Interrupted);
         }

@@ -119,10 +119,3 @@ fn mistake(
         Err(error) => Err(error),
     }
 }
-
-pub(super) fn sql_error(message: String) -> Error {
-    Error::Sql {
-        code: "SQLITE_ERROR",
-        message,
-    }
-}

@@ -4,9 +4,10 @@
 //! other code sees the inspected text, which gives the same rows and remains the fallback.
 
 use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::adapter::{Connection, recording};
@@ -100,7 +101,7 @@ impl Plans {
     }
 
     fn current(&self, slot: usize, digest: Option<u64>) -> Option<Arc<Plan>> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.kept.lock();
         let (of, plan) = kept[slot].as_ref()?;
         let is_due = plan
             .cost()
@@ -157,8 +158,7 @@ impl Plans {
         }
         self.change_credit(|it| it.saturating_sub(plan.cost().unwrap_or(0)));
         let plan = Arc::new(plan);
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)[slot] =
-            Some((digest, plan.clone()));
+        self.kept.lock()[slot] = Some((digest, plan.clone()));
         Ok(plan)
     }
 }

@@ -4,9 +4,10 @@
 //! it while its answer is still of use; nothing ever waits for capacity.
 
 use std::collections::VecDeque;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
+
+use parking_lot::{Condvar, Mutex};
 
 use crate::budget::{Account, WRITES};
 
@@ -81,7 +82,7 @@ impl<T> Queue<T> {
     }
 
     fn add(&self, entry: T, bytes: usize, is_bounded: bool) -> Result<(), (T, Refused)> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.closed {
             return Err((entry, Refused::Closed));
         }
@@ -106,7 +107,7 @@ impl<T> Queue<T> {
 
     /// Takes the oldest entry, or has the waker called when there is news. Only one loop may wait in this way.
     pub(crate) fn poll_pop(&self, waker: &Waker) -> Poll<Popped<T>> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         match state.take_front() {
             Some(entry) => Poll::Ready(Popped::Entry(entry)),
             None if state.closed => Poll::Ready(Popped::Closed),
@@ -120,7 +121,7 @@ impl<T> Queue<T> {
     /// Takes the oldest entry; waits for one at most `limit`.
     pub(crate) fn pop(&self, limit: Duration) -> Popped<T> {
         let deadline = Instant::now() + limit;
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         loop {
             if let Some(entry) = state.take_front() {
                 return Popped::Entry(entry);
@@ -133,8 +134,7 @@ impl<T> Queue<T> {
                 return Popped::TimedOut;
             }
             state.waiting += 1;
-            let waited = self.arrived.wait_timeout(state, left);
-            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            self.arrived.wait_for(&mut state, left);
             state.waiting -= 1;
         }
     }
@@ -142,7 +142,7 @@ impl<T> Queue<T> {
     /// Takes entries from the front for as long as `wanted` says so, without waiting.
     /// `wanted` sees each entry and its bytes.
     pub(crate) fn take_while(&self, mut wanted: impl FnMut(&T, usize) -> bool) -> Vec<T> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let mut taken = Vec::new();
         while let Some((entry, bytes)) = state.entries.front() {
             if !wanted(entry, *bytes) {
@@ -155,7 +155,7 @@ impl<T> Queue<T> {
 
     /// Takes the wanted entries wherever they stand, in their order, without waiting.
     pub(crate) fn take_all(&self, mut wanted: impl FnMut(&T) -> bool) -> Vec<T> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let (mut taken, mut at) = (Vec::new(), 0);
         while let Some((entry, _)) = state.entries.get(at) {
             if !wanted(entry) {
@@ -171,11 +171,10 @@ impl<T> Queue<T> {
     /// Takes the first wanted entry. Without one it waits for the next arrival, at most `limit`.
     pub(crate) fn take_first(&self, limit: Duration, wanted: impl Fn(&T) -> bool) -> Option<T> {
         let find = |state: &State<T>| state.entries.iter().position(|(entry, _)| wanted(entry));
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if !limit.is_zero() && find(&state).is_none() {
             state.waiting += 1;
-            let waited = self.arrived.wait_timeout(state, limit);
-            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            self.arrived.wait_for(&mut state, limit);
             state.waiting -= 1;
         }
         let at = find(&state)?;
@@ -186,12 +185,13 @@ impl<T> Queue<T> {
 
     /// Returns an entry of [`Self::push_admitted`] to the front.
     pub(crate) fn put_back(&self, entry: T) {
-        self.lock().entries.push_front((entry, 0));
+        self.state.lock().entries.push_front((entry, 0));
     }
 
     /// Counts such entries.
     pub(crate) fn count(&self, wanted: impl Fn(&T) -> bool) -> usize {
-        self.lock()
+        self.state
+            .lock()
             .entries
             .iter()
             .filter(|(entry, _)| wanted(entry))
@@ -200,14 +200,18 @@ impl<T> Queue<T> {
 
     /// True when such an entry waits.
     pub(crate) fn has(&self, wanted: impl Fn(&T) -> bool) -> bool {
-        self.lock().entries.iter().any(|(entry, _)| wanted(entry))
+        self.state
+            .lock()
+            .entries
+            .iter()
+            .any(|(entry, _)| wanted(entry))
     }
 
     /// Refuses new entries from now on; those that wait are still taken.
     pub(crate) fn finish(&self) {
-        self.lock().closed = true;
+        self.state.lock().closed = true;
         self.arrived.notify_all();
-        let resting = self.lock().resting.take();
+        let resting = self.state.lock().resting.take();
         if let Some(waker) = resting {
             waker.wake();
         }
@@ -215,11 +219,7 @@ impl<T> Queue<T> {
 
     /// Entries waiting.
     pub(crate) fn len(&self) -> usize {
-        self.lock().entries.len()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State<T>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().entries.len()
     }
 }
 

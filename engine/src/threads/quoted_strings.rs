@@ -9,7 +9,6 @@ use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::quotes::{self, Rule};
 use crate::statement_gate::Kind;
-use crate::threads::own_words::sql_error;
 use crate::threads::statement::Statement;
 
 /// Lets `work` run a statement, unless it takes a word of its own as a string and may not. It is always refused if the
@@ -22,7 +21,7 @@ pub(super) fn around<T>(
     let known = &*statement.inspected;
     (known.outline).check_validity(statement.cancel.is_translated)?;
     if let Some(name) = &known.outline.named.unknown_column {
-        return Err(sql_error(format!("no such column: {name}")));
+        return Err(Error::sql(format!("no such column: {name}")));
     }
     let (Some(own), Some(rule)) = (&known.own_words, statement.cancel.quotes.get()) else {
         return work(connection);
@@ -54,7 +53,7 @@ pub(super) fn count(statement: &Statement, is_first: bool) {
 
 /// Returns the error for a word that would be a string.
 pub(super) fn no_such_column(word: &str) -> Error {
-    sql_error(format!(
+    Error::sql(format!(
         "no such column: {word}; write a string in single quotes, or set sql.strict_quotes = false to allow double ones"
     ))
 }

@@ -13,9 +13,10 @@
 //! that have waited too long; one of them is idle, or will be within a short time slice.
 
 use std::collections::VecDeque;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 use std::time::{Duration, Instant};
+
+use parking_lot::{Condvar, Mutex};
 
 use crate::budget::{Account, READS};
 use crate::memory::Reservation;
@@ -110,7 +111,7 @@ impl ReadQueue {
     /// Adds a read, or gives its job back. A single one larger than the bound in bytes passes when
     /// its line is empty.
     pub(crate) fn push(&self, read: Waiting) -> Result<(), (Box<ReadJob>, Refused)> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.closed {
             return Err((Box::new(read.job), Refused::Closed));
         }
@@ -151,16 +152,16 @@ impl ReadQueue {
         woken.into_iter().for_each(Waker::wake);
         match (is_awaited, index) {
             (false, _) => {}
-            (true, 0) => self.changed.notify_one(),
+            (true, 0) => _ = self.changed.notify_one(),
             // It may stay, and whichever thread remains idle has to know its deadline.
-            (true, _) => self.changed.notify_all(),
+            (true, _) => _ = self.changed.notify_all(),
         }
         Ok(())
     }
 
     /// Waits until there is something to do. A reader with a waker rests instead while the queue is empty.
     pub(crate) fn next(&self, waker: Option<&Waker>) -> Next {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         loop {
             let now = Instant::now();
             let expired = state.expire(now);
@@ -187,15 +188,14 @@ impl ReadQueue {
                 _ => Duration::from_secs(60),
             };
             state.idle += 1;
-            let waited = self.changed.wait_timeout(state, limit);
-            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            self.changed.wait_for(&mut state, limit);
             state.idle -= 1;
         }
     }
 
     /// Exchanges the slot of a running read for one of this class or a longer one, if one is free.
     pub(crate) fn promote(&self, slot: Class, class: Class) -> Option<Class> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.lines[slot as usize].was_outgrown = true;
         let longer = state.free_slot(class).filter(|_| !state.closed)?;
         state.free[longer as usize] -= 1;
@@ -208,14 +208,14 @@ impl ReadQueue {
 
     /// Frees the slot of a read that has stopped. Its thread asks for the [next](Self::next) one.
     pub(crate) fn release(&self, slot: Class, has_ended: bool) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.free[slot as usize] += 1;
         state.lines[slot as usize].was_outgrown = !has_ended;
     }
 
     /// Refuses new reads from now on. Of those that wait, only the new ones are still run.
     pub(crate) fn finish(&self) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.closed = true;
         state.lines[1..].fill_with(Line::default);
         state.resting.drain(..).for_each(Waker::wake);
@@ -224,17 +224,13 @@ impl ReadQueue {
 
     /// True when a thread would take one more read at once.
     pub(crate) fn has_spare_thread(&self) -> bool {
-        let state = self.lock();
+        let state = self.state.lock();
         state.idle + state.resting.len() > state.len()
     }
 
     /// Reads waiting.
     pub(crate) fn len(&self) -> usize {
-        self.lock().len()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().len()
     }
 }
 

@@ -28,11 +28,9 @@ impl Remake<'_> {
     ) -> Result<()> {
         let texts = self.texts(connection)?;
         let missing = || match names::is_temporary(&self.table.name) {
-            true => Error::Sql {
-                code: "SQLITE_ERROR",
-                message: "a TEMP table cannot be altered in this way; copy its rows to a new one"
-                    .into(),
-            },
+            true => {
+                Error::sql("a TEMP table cannot be altered in this way; copy its rows to a new one")
+            }
             false => Error::Corrupt(format!("table {} has no text", self.table.name)),
         };
         let (create, others) = texts.split_first().ok_or_else(missing)?;

@@ -1,9 +1,10 @@
 //! What the threads of one engine share.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::adapter::Connection;
@@ -434,16 +435,14 @@ true => Ok(()),
 
     /// Notes what a reader thread is running, so that a checkpoint can stop it.
     pub(crate) fn set_reading(&self, slot: usize, cancel: Option<Arc<Cancel>>) {
-        let mut reading = self.reading[slot]
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut reading = self.reading[slot].lock();
         *reading = cancel;
     }
 
     /// Stops what the reader threads are running.
     pub(crate) fn stop_reads(&self, reason: Reason) {
         for slot in &self.reading {
-            let reading = slot.lock().unwrap_or_else(PoisonError::into_inner);
+            let reading = slot.lock();
             if let Some(cancel) = reading.as_ref() {
                 cancel.cancel(reason);
             }
@@ -483,12 +482,7 @@ true => Ok(()),
 
     /// The engine has failed by its panics, and not by its storage.
     pub(crate) fn has_panicked(&self) -> bool {
-        self.panics
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .len()
-            >= PANICS_MAX
-            && !overlap::has_failed()
+        self.panics.lock().len() >= PANICS_MAX && !overlap::has_failed()
     }
 
     /// One panic is a statement's own misfortune. Several in a short time are not, and what
@@ -499,7 +493,7 @@ true => Ok(()),
         if was_planning {
             return;
         }
-        let mut panics = self.panics.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut panics = self.panics.lock();
         panics.retain(|at| at.elapsed() < PANIC_WINDOW);
         panics.push(Instant::now());
         if panics.len() >= PANICS_MAX {

@@ -1,10 +1,10 @@
 //! The strings in double quotes of stored views and triggers (ADR 417).
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::error::{Error, Result};
-use crate::threads::own_words::sql_error;
 
 /// The strings in double quotes of one view or trigger.
 #[derive(Clone)]
@@ -41,7 +41,7 @@ impl Strings {
 
     fn error(&self, why: &str) -> Error {
         let Self { kind, name, .. } = self;
-        sql_error(format!(
+        Error::sql(format!(
             "error in {kind} {name} after this statement: {why}; nothing was changed. Drop the {kind} first, and create \
              it again with its strings in single quotes"
         ))
@@ -54,18 +54,15 @@ impl Strings {
 pub(super) struct Orphaned(Mutex<BTreeMap<(String, String), Strings>>);
 
 impl Orphaned {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, String), Strings>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn remember(&self, all: Vec<Strings>) {
         let complete = all.into_iter().filter(|it| it.is_complete);
-        (self.lock()).extend(complete.map(|it| ((it.kind.clone(), it.name.clone()), it)));
+        (self.0.lock()).extend(complete.map(|it| ((it.kind.clone(), it.name.clone()), it)));
     }
 
     /// Returns the remembered strings of an object that does not compile, or else those that were found.
     pub(super) fn recall(&self, now: Strings) -> Strings {
         let known = self
+            .0
             .lock()
             .get(&(now.kind.clone(), now.name.clone()))
             .cloned();

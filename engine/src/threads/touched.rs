@@ -160,10 +160,7 @@ impl Touched {
                 continue;
             }
             let Some(table) = Table::named(connection, facts, name)? else {
-                return Err(Error::Sql {
-                    code: "SQLITE_ERROR",
-                    message: format!("no such table: {name}"),
-                });
+                return Err(Error::sql(format!("no such table: {name}")));
             };
             for (_, id) in rows {
                 each(connection, &table, *id)?;

@@ -475,7 +475,9 @@ impl<'a> Transaction<'a> {
 
     fn begin(&mut self, kind: BeginKind, cancel: &Cancel) -> Result<ResultSet> {
         if self.is_open() {
-            return Err(sql_error("cannot start a transaction within a transaction"));
+            return Err(Error::sql(
+                "cannot start a transaction within a transaction",
+            ));
         }
         match kind {
             BeginKind::Immediate => {
@@ -590,7 +592,7 @@ impl<'a> Transaction<'a> {
     fn find_savepoint(&self, name: &str) -> Result<usize> {
         let mut open = self.state.savepoints.iter();
         open.rposition(|open| names::same(open, name))
-            .ok_or_else(|| sql_error(&format!("no such savepoint: {name}")))
+            .ok_or_else(|| Error::sql(format!("no such savepoint: {name}")))
     }
 
     fn read(
@@ -788,11 +790,4 @@ impl<'a> Transaction<'a> {
 
 fn savepoint_sql(name: &str) -> String {
     format!("SAVEPOINT {}", names::quote(name))
-}
-
-fn sql_error(message: &str) -> Error {
-    Error::Sql {
-        code: "SQLITE_ERROR",
-        message: message.to_owned(),
-    }
 }

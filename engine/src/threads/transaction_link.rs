@@ -3,7 +3,9 @@
 //! A transaction is on a thread, on its way to one, or suspended. In the first two cases a step goes into its
 //! channel. A suspended one lies in the [`Link`], and its next step takes it along to the writer.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::activity::LocalTransaction;
 use crate::error::{Error, Result};
@@ -177,13 +179,11 @@ impl Link {
     }
 
     fn lock_suspended(&self) -> MutexGuard<'_, Option<Box<Start>>> {
-        self.suspended
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.suspended.lock()
     }
 
     fn lock_ended(&self) -> MutexGuard<'_, Option<Error>> {
-        self.ended.lock().unwrap_or_else(PoisonError::into_inner)
+        self.ended.lock()
     }
 }
 

@@ -188,7 +188,8 @@ impl Life<'_, '_> {
         } = step;
         let (transactions, id) = (&self.shared.transactions, self.inbox.holder.id);
         if request.options.is_lasting && self.dump.is_none() {
-            self.dump = (self.shared.lasting).begin(id, streaming::limits().snapshot_time_max);
+            self.dump =
+                (self.shared.lasting).begin(id, self.shared.options.streaming.snapshot_time_max);
         }
         transactions.set_running(id, Some(request.cancel.clone()));
         let mut outcome = self.transaction.run(request, self.time_for_statement());
@@ -206,7 +207,10 @@ impl Life<'_, '_> {
             request, respond, ..
         } = step;
         let (shared, inbox) = (self.shared, self.inbox);
-        let (outlet, id) = (Outlet::new(asks, &inbox.link.loan), inbox.holder.id);
+        let (outlet, id) = (
+            Outlet::new(asks, &inbox.link.loan, self.shared.options.streaming),
+            inbox.holder.id,
+        );
         if !self.transaction.can_stream(&request) {
             return self.reply(
                 respond,
@@ -214,7 +218,7 @@ impl Life<'_, '_> {
                 self.transaction.is_open(),
             );
         }
-        let Some(term) = shared.lasting.begin(id, streaming::limits().time_max) else {
+        let Some(term) = shared.lasting.begin(id, shared.options.streaming.time_max) else {
             let message = "too many large results are being sent (sql.transactions_max); try again in a moment";
             return self.reply(
                 respond,
@@ -314,7 +318,7 @@ impl Life<'_, '_> {
             self.shared.options.transaction_permit_idle_max
         } else {
             let dump = self.dump.as_ref().and_then(Term::time);
-            let dump = dump.filter(|_| !streaming::limits().limits_idle_snapshots);
+            let dump = dump.filter(|_| !self.shared.options.streaming.limits_idle_snapshots);
             (self.shared.options.transaction_idle_max).max(dump.unwrap_or_default())
         }
     }

@@ -4,9 +4,11 @@
 //! can ask a transaction to go. The threads themselves are in `transaction_pool`.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use crate::error::{Error, Result};
 use crate::threads::cancel::{Cancel, Reason};
@@ -92,31 +94,23 @@ impl Transactions {
 
     /// Waits until every thread has ended, after [`Self::close`].
     pub(crate) fn wait_for_threads(&self) {
-        let mut threads = self.lock_threads();
-        while *threads > 0 {
-            let waited = self.thread_ended.wait(threads);
-            threads = waited.unwrap_or_else(PoisonError::into_inner);
-        }
+        (self.thread_ended).wait_while(&mut self.threads.lock(), |threads| *threads > 0);
     }
 
     /// A thread of the pool began.
     pub(crate) fn thread_began(&self) {
-        *self.lock_threads() += 1;
+        *self.threads.lock() += 1;
     }
 
     /// How many threads the pool has.
     pub(crate) fn threads(&self) -> usize {
-        *self.lock_threads()
+        *self.threads.lock()
     }
 
     /// A thread of the pool ended.
     pub(crate) fn thread_ended(&self) {
-        *self.lock_threads() -= 1;
+        *self.threads.lock() -= 1;
         self.thread_ended.notify_all();
-    }
-
-    fn lock_threads(&self) -> MutexGuard<'_, usize> {
-        self.threads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The number for a new one.
@@ -156,16 +150,12 @@ impl Transactions {
 
     /// This transaction holds the write lock, and is told of the next writer that comes.
     pub(crate) fn note_writing(&self, link: &Arc<Link>) {
-        *self.writing.lock().unwrap_or_else(PoisonError::into_inner) = Some(link.clone());
+        *self.writing.lock() = Some(link.clone());
     }
 
     /// A writer has been queued.
     pub(crate) fn want_write_lock(&self) {
-        let writing = self
-            .writing
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
+        let writing = self.writing.lock().take();
         if let Some(link) = writing {
             link.tell(Step::Wanted);
         }
@@ -220,6 +210,6 @@ impl Transactions {
     }
 
     fn lock(&self) -> MutexGuard<'_, Register> {
-        self.register.lock().unwrap_or_else(PoisonError::into_inner)
+        self.register.lock()
     }
 }

@@ -71,14 +71,11 @@ fn check_triggers(connection: &mut Connection, statement: &Stmt) -> Result<()> {
             (text, _) => text.is_some(),
         };
         if !is_safe {
-            return Err(Error::Sql {
-                code: "SQLITE_ERROR",
-                message: format!(
-                    "trigger {} is on a view or writes to one, and cannot follow this ALTER TABLE; nothing was \
+            return Err(Error::sql(format!(
+                "trigger {} is on a view or writes to one, and cannot follow this ALTER TABLE; nothing was \
                      changed. Drop the trigger, alter the table, and create the trigger again",
-                    trigger.name
-                ),
-            });
+                trigger.name
+            )));
         }
     }
     Ok(())

@@ -26,10 +26,11 @@
 use std::future::poll_fn;
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::activity::describe_write_lock_holder;
@@ -116,7 +117,7 @@ impl Writer {
         if !may_block || !job.statement.inspected.was_quick() || self.shared.writes.len() > 0 {
             return Some(job);
         }
-        let Ok(mut turn) = self.turn.try_lock() else {
+        let Some(mut turn) = self.turn.try_lock() else {
             return Some(job);
         };
         if turn.is_closed
@@ -162,7 +163,7 @@ impl Writer {
     /// Breaks when the writer has closed. Otherwise returns whether it is asleep.
     fn serve(&self, popped: Popped<WriterJob>) -> ControlFlow<(), bool> {
         let _span = self.shared.adopt_thread();
-        let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut turn = self.turn.lock();
         turn.is_asleep = false;
         match popped {
             Popped::Entry(job) => gathering::serve(&self.shared, job, |job| turn.take(job, true)),

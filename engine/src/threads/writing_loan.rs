@@ -7,7 +7,7 @@
 //! statement that has ended or suspended the transaction.
 
 use std::cell::Cell;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::runtime::{Handle, RuntimeFlavor};
@@ -59,19 +59,19 @@ pub(crate) enum Offered {
 impl Loan {
     /// For the thread.
     pub(super) fn put_writing(&self, lent: LentWriting) {
-        *self.writing.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(lent));
+        *self.writing.lock() = Some(Box::new(lent));
     }
 
     /// For the thread. Waits for a statement that is running.
     pub(super) fn take_writing(&self) -> LentWriting {
-        let mut slot = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut slot = self.writing.lock();
         let lent = slot.take().and_then(|it| it.downcast().ok());
         *lent.expect("a statement has panicked on loan")
     }
 
     /// Runs a statement, if the transaction is lent and the statement may run here.
     pub(crate) fn offer(&self, shared: &Arc<Shared>, step: RunStep) -> Offered {
-        let Ok(mut slot) = self.writing.try_lock() else {
+        let Some(mut slot) = self.writing.try_lock() else {
             return Offered::Declined(step);
         };
         let may_run = |it: &LentWriting| {

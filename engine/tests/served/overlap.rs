@@ -81,6 +81,7 @@ fn visible(engine: &Engine) -> Seq {
 #[tokio::test]
 async fn an_offer_holds_all_that_its_commit_leaves() {
     let (node, mut replica) = (Node::start(), Replica::open(tempfile::tempdir().unwrap()));
+    tidegate_engine::overlap::pause(false);
     let (mut session, mut offers) = (node.session(), node.engine.offers());
     for (is_offered, sql) in [
         (

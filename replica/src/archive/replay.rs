@@ -55,21 +55,14 @@ impl<'s> Replay<'s> {
     }
 
     /// Goes on without the indexes, which the caller builds after [`Self::end_with_deferred`].
-    #[doc(hidden)]
     pub fn defer_indexes(&mut self) -> Result<()> {
         self.applier.defer_indexes()
     }
 
     /// Does what [`Self::end`] does, and returns the indexes that were deferred.
-    #[doc(hidden)]
     pub fn end_with_deferred(mut self) -> Result<Option<Deferred>> {
         self.settle()?;
         Ok(self.applier.deferred().map(std::mem::take))
-    }
-
-    /// From here on others see what was applied.
-    pub fn end(mut self) -> Result<()> {
-        self.settle()
     }
 
     fn settle(&mut self) -> Result<()> {

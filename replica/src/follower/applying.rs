@@ -5,9 +5,10 @@
 //! The first batch that cannot be applied is the last: nothing behind it is looked at, and
 //! nothing is ever skipped.
 
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Instant;
 
+use parking_lot::Mutex;
 use tidegate_engine::batch::spool::Spool;
 use tidegate_engine::disk::DATABASE_FILE;
 use tidegate_engine::memory::duties::Duty;
@@ -67,8 +68,6 @@ pub struct Applied {
     pub rows: u64,
     /// Bytes.
     pub bytes: u64,
-    /// Time that applying took.
-    pub took: Duration,
 }
 
 /// The end of the batch that is only offered, and the way of its confirmation. There is one such batch at a time.
@@ -80,11 +79,11 @@ type Confirmation = oneshot::Receiver<()>;
 
 impl Offered {
     fn set(&self, offer: Option<(Seq, Confirmation)>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = offer;
+        *self.0.lock() = offer;
     }
 
     fn take(&self, to: Seq) -> Option<Confirmation> {
-        let mut offer = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut offer = self.0.lock();
         offer.take_if(|it| it.0 == to).map(|it| it.1)
     }
 }
@@ -101,11 +100,7 @@ pub struct Applying {
 
 impl Applying {
     /// Starts the thread.
-    pub fn start(engine: Arc<Engine>, applier: Applier, work_queued_max: usize) -> Result<Self> {
-        Self::start_with(engine, applier, work_queued_max, Replays::default())
-    }
-
-    pub(super) fn start_with(
+    pub(super) fn start(
         engine: Arc<Engine>,
         applier: Applier,
         work_queued_max: usize,
@@ -257,7 +252,6 @@ impl Worker {
         // A node that waits for this node's word would be told of rows that no restart finds.
         self.engine.check_files()?;
         let _memory = (run.first()).and_then(|first| Duty::for_rows(first.spool.len()));
-        let begun = Instant::now();
         let spools = Vec::from_iter(run.iter().map(|received| &received.spool));
         let all = match run.last().and_then(|last| self.offered.take(last.to)) {
             Some(confirmation) => {
@@ -289,7 +283,6 @@ impl Worker {
                 committed_ms: received.committed_ms,
                 rows: applied.rows,
                 bytes: received.spool.len(),
-                took: begun.elapsed(),
             }));
         }
         Ok(())

@@ -3,9 +3,10 @@
 //! All replicas replay such a statement at once, so its lag is no reason to prefer one of them to another. Only
 //! readiness uses this record. The lag that is reported stays true.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::batch::{BatchReader, Record};
 use tidegate_engine::change::LogItem;
 use tidegate_engine::ddl::DdlEffect;
@@ -30,25 +31,21 @@ struct State {
 impl Replays {
     /// Tells whether a replay accounts for this lag.
     pub fn explain(&self, lag: Duration, now: Instant) -> bool {
-        let state = self.lock();
+        let state = self.0.lock();
         lag <= state.lag_max
             && (state.running_since.is_some() || Some(now) < state.catches_up_until)
     }
 
     pub(super) fn begin(&self, database_bytes: u64, now: Instant) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         state.running_since = Some(now);
         state.lag_max = LAG_MIN + Duration::from_secs(database_bytes / BYTES_PER_SECOND_MIN);
     }
 
     pub(super) fn end(&self, now: Instant) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         let until = state.running_since.take().map(|since| now + (now - since));
         state.catches_up_until = state.catches_up_until.max(until);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

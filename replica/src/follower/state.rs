@@ -124,7 +124,6 @@ impl FollowerState {
     }
 
     /// True while it waits for another source, because this one may have sent wrong rows.
-    #[doc(hidden)]
     pub fn is_misled(&self) -> bool {
         self.detail == super::healing::MISLED
     }

@@ -2,14 +2,14 @@
 //!
 //! A connection has a window for all of its streams at once, so a follower that stops reading holds up no other.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::dial::{self, STREAM_WINDOW};
 use crate::error::Result;
-use crate::locks::lock;
 use crate::settings::Settings;
 use crate::source::service::STALLED_STREAMS_MAX;
 
@@ -37,12 +37,14 @@ pub struct Seat(Arc<()>);
 impl Trunk {
     /// Has later streams use new connections. After a partition, that is quicker than TCP's next attempt.
     pub fn clear(&self) {
-        lock(&self.0).clear();
+        self.0.lock().clear();
     }
 
     /// Does the same for the connection of a stream that got no answer.
     pub(super) fn forget(&self, seat: &Seat) {
-        lock(&self.0).retain(|line| !Arc::ptr_eq(&line.seat.0, &seat.0));
+        self.0
+            .lock()
+            .retain(|line| !Arc::ptr_eq(&line.seat.0, &seat.0));
     }
 
     /// Returns a client for one stream of the database at `url`. A new connection is made at its first call.
@@ -53,7 +55,7 @@ impl Trunk {
     ) -> Result<(ReplicationClient<Channel>, Seat)> {
         let endpoint = dial::endpoint(url, settings)?
             .initial_connection_window_size((STALLED_STREAMS_MAX + 1) * STREAM_WINDOW);
-        let (generation, mut lines) = (settings.generation(), lock(&self.0));
+        let (generation, mut lines) = (settings.generation(), self.0.lock());
         let mut has_spare = false;
         lines.retain(|line| {
             line.leads_to(&endpoint)

@@ -65,7 +65,6 @@ pub fn name_differences(ours: &[NamedDigest], theirs: &[NamedDigest]) -> String 
 }
 
 /// Returns whether a text of [`name_differences`], of any release, says that the follower lacks this table.
-#[doc(hidden)]
 pub fn names_missing_table(text: &str, table: &str) -> bool {
     let words = format!("table {table} is missing here").to_ascii_lowercase();
     text.to_ascii_lowercase().contains(&words)

@@ -10,7 +10,6 @@ use crate::proof::PassReport;
 use crate::proof::pass::DIFFERENCES_MAX;
 
 /// What repairs have overwritten is kept in this folder of a database's directory.
-#[doc(hidden)]
 pub const KEPT_DIR: &str = "quarantine/repairs";
 
 /// See the module's head.

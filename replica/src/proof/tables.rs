@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 /// One table in the check that runs, or in the last one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TableProgress {
     /// Rows of this node that were compared.
     pub rows: u64,

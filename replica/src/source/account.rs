@@ -3,9 +3,9 @@
 //! Writes wait for acknowledgements, so the task enters one itself, also while the thread reads a batch. It never
 //! overtakes a message that the thread has yet to enter: that may be the one which shows that the follower differs.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::{Head, Seq, clock};
 use tokio::sync::Notify;
 
@@ -55,12 +55,12 @@ impl Account {
     }
 
     pub fn lock(&self) -> MutexGuard<'_, Entries> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock()
     }
 
     /// Enters an acknowledgement that so many messages came `before`, without waiting. Gives back what is for the thread.
     pub fn offer(&self, heard: FromFollower, before: u64) -> Result<Option<FromFollower>> {
-        let entries = self.entries.try_lock().ok().filter(|it| it.heard == before);
+        let entries = self.entries.try_lock().filter(|it| it.heard == before);
         let (FromFollower::Progress { .. }, Some(mut entries)) = (&heard, entries) else {
             return Ok(Some(heard));
         };

@@ -12,8 +12,9 @@
 //! once, and no stream waits for those who wait for it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::MutexGuard;
 use tidegate_engine::{Engine, Seq};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -59,7 +60,7 @@ impl Followers {
     }
 
     fn lock_counted(&self) -> MutexGuard<'_, Option<BTreeSet<u64>>> {
-        self.counted.lock().unwrap_or_else(PoisonError::into_inner)
+        self.counted.lock()
     }
 }
 

@@ -4,8 +4,9 @@
 //! because a later one relies on the final values of those before it. It is kept only if the follower has reported a break.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
 use tidegate_engine::{Engine, Seq};
 use tokio::runtime::Handle;
 use tonic::metadata::MetadataMap;
@@ -16,7 +17,6 @@ use super::resumption::KEPT_MAX;
 use super::ring::Dated;
 use crate::error::Result;
 use crate::ids::NodeId;
-use crate::locks::lock;
 
 const METADATA: &str = "tidegate-batch";
 
@@ -66,12 +66,14 @@ pub(super) struct Keeping {
 
 impl Backlogs {
     pub fn is_empty(&self) -> bool {
-        lock(&self.0).is_empty()
+        self.0.lock().is_empty()
     }
 
     /// Does nothing if a later stream has taken the batch over.
     fn release(&self, kept: &Weak<Kept>) {
-        lock(&self.0).retain(|_, it| !std::ptr::eq(Arc::as_ptr(it), kept.as_ptr()));
+        self.0
+            .lock()
+            .retain(|_, it| !std::ptr::eq(Arc::as_ptr(it), kept.as_ptr()));
     }
 }
 
@@ -92,7 +94,7 @@ impl Source<'_> {
     pub(super) fn resume(&mut self) -> Result<()> {
         let all = self.attached.followers.backlogs.clone();
         let node = self.attached.node().clone();
-        let kept = lock(&all.0).remove(&node);
+        let kept = all.0.lock().remove(&node);
         let Some(bookmark) = self.bookmark else {
             return Ok(());
         };
@@ -125,7 +127,7 @@ impl Source<'_> {
                 dated: dated.clone(),
             });
             keeping.kept = Some(Arc::downgrade(&kept));
-            let mut all = lock(&keeping.all.0);
+            let mut all = keeping.all.0.lock();
             // A newer stream may have begun while this one read the batch.
             if !self.attached.cancel.is_cancelled() || !all.contains_key(&keeping.node) {
                 all.insert(keeping.node.clone(), kept);

@@ -92,7 +92,3 @@ impl Caller {
         )))
     }
 }
-
-// Released name.
-#[doc(hidden)]
-pub use PeerIdentity as Vouch;

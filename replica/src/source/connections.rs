@@ -5,13 +5,14 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::protocol::{Members, Protocol};
 use tidegate_proto::PROTOCOL_METADATA;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -179,7 +180,7 @@ impl Placed {
     }
 
     fn lock(&self) -> MutexGuard<'_, Placement> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -10,9 +10,9 @@
 //! different processes that live, the log says so each time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::Seq;
 use tidegate_engine::protocol::Protocol;
 use tokio::sync::{mpsc, watch};
@@ -20,7 +20,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::ids::{BootId, NodeId};
-use crate::locks::lock;
 use crate::proof::counts::Passes;
 use crate::proof::{PassProgress, PassReport};
 use crate::source::backlogs::Backlogs;
@@ -169,18 +168,11 @@ impl Default for Followers {
 impl Followers {
     /// The epoch of this primary, which promises are about. A database that has changed its shard has other numbers in its history.
     pub fn serve_in(&self, epoch: u64) {
-        *self
-            .granted
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner) =
-            Some(crate::ids::Epoch::new(epoch));
+        *self.granted.lock() = Some(crate::ids::Epoch::new(epoch));
     }
 
     pub(crate) fn granted(&self) -> Option<crate::ids::Epoch> {
-        *self
-            .granted
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner)
+        *self.granted.lock()
     }
 
     /// Nobody follows.
@@ -285,7 +277,7 @@ impl Followers {
         applied: Seq,
         stop: &CancellationToken,
     ) -> Result<Attached<'_>, NoSlot> {
-        lock(&self.stalls).remove(node);
+        self.stalls.lock().remove(node);
         self.take_slot(node, applied)?;
         let cancel = stop.child_token();
         let (sender, commands) = mpsc::channel(COMMANDS_MAX);
@@ -346,7 +338,6 @@ impl Followers {
     }
 
     /// Tells whether a snapshot is being sent, or a snapshot or a batch is kept for a receiver that may return.
-    #[doc(hidden)]
     pub fn has_transfers(&self) -> bool {
         !self.transfers.is_empty() || !self.backlogs.is_empty()
     }
@@ -381,7 +372,7 @@ impl Followers {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Stream>> {
-        self.streams.lock().unwrap_or_else(PoisonError::into_inner)
+        self.streams.lock()
     }
 }
 

@@ -83,12 +83,7 @@ pub struct Incoming {
 
 impl Incoming {
     /// Reads the first message, starts the source's thread, and passes on what follows.
-    pub async fn run(self) {
-        self.run_for(Wishes::default()).await;
-    }
-
-    /// Does the same for a follower with further wishes.
-    pub(super) async fn run_for(mut self, wishes: Wishes) {
+    pub(super) async fn run(mut self, wishes: Wishes) {
         let (hello, build) = match self.hello().await {
             Ok((hello, build)) => match self.caller.check(hello.node.as_str()) {
                 Ok(()) => (hello, build),

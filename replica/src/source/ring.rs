@@ -5,9 +5,10 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use tidegate_engine::{Batch, BatchLimits, Engine, FinalsKnown, ReadView, Seq, clock};
 
 /// More do not fit into a follower's window.

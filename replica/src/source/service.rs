@@ -67,7 +67,6 @@ pub async fn serve(
 }
 
 /// Accepts connections without TLS.
-#[doc(hidden)]
 pub fn plain_incoming(
     listener: TcpListener,
 ) -> impl Stream<Item = io::Result<MovableSocket>> + Send {
@@ -92,7 +91,6 @@ where
 }
 
 /// The same on several runtimes.
-#[doc(hidden)]
 pub async fn serve_placed<C>(
     incoming: impl Stream<Item = io::Result<C>>,
     peer: Peer,
@@ -230,7 +228,7 @@ impl Replication for PeerService {
         };
         tokio::spawn(async move {
             tokio::select! {
-                () = stream.run_for(wishes) => {}
+                () = stream.run(wishes) => {}
                 // The follower learns of it with its next stream.
                 Ok(()) = enabled.changed() => stop.cancel(),
             }

@@ -9,7 +9,7 @@
 //! the floor it is about to make ([`Followers::claim`]); a follower below it is turned away from
 //! that moment on, and one at or above it holds the log from the moment it was let in.
 
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use tidegate_engine::adapter::Connection;
@@ -46,7 +46,7 @@ pub enum Forgotten {
 impl Followers {
     /// Decides what becomes of the log. What is to be trimmed counts as gone from here on.
     pub fn claim(&self, log: Log, limits: &Limits, now: Instant) -> Decision {
-        let mut claimed = self.lock_claimed();
+        let mut claimed = self.claimed.lock();
         *claimed = log.floor.max(*claimed);
         let log = Log {
             claimed: *claimed,
@@ -66,19 +66,17 @@ impl Followers {
 
     /// Keeps everything after `archived` for an archive, from now on.
     pub fn keep_for_archive(&self, archived: Seq) {
-        *self.archived.lock().unwrap_or_else(PoisonError::into_inner) = archived;
+        *self.archived.lock() = archived;
     }
 
     /// Keeps everything after `position` for the change feed, as far as [`Limits::keep_rows`] allows.
     pub fn keep_for_feed(&self, position: Seq) {
-        let kept = self.kept_for_feed.lock();
-        *kept.unwrap_or_else(PoisonError::into_inner) = position;
+        *self.kept_for_feed.lock() = position;
     }
 
     /// The same for the mirror that embedded replicas download, if there is one.
     pub fn keep_for_mirror(&self, position: Option<Seq>) {
-        let kept = self.kept_for_mirror.lock();
-        *kept.unwrap_or_else(PoisonError::into_inner) = position;
+        *self.kept_for_mirror.lock() = position;
     }
 
     /// The change feed has a subscriber, here or on a peer.
@@ -95,9 +93,9 @@ impl Followers {
     /// nothing of the log, whereas subscribers can use what there is.
     fn kept_beside_slots(&self, log: Log, limits: &Limits) -> Seq {
         let oldest = Seq::new(log.head.get().saturating_sub(limits.keep_rows));
-        let archive = self.archived.lock().map_or(log.archived, |at| *at);
-        let feed = self.kept_for_feed.lock().map_or(log.head, |at| *at);
-        let mirror = self.kept_for_mirror.lock().ok().and_then(|at| *at);
+        let archive = *self.archived.lock();
+        let feed = *self.kept_for_feed.lock();
+        let mirror = *self.kept_for_mirror.lock();
         let readers = mirror.map_or(feed, |at| at.min(feed)).max(oldest);
         match archive >= oldest {
             true => archive.min(readers),
@@ -107,7 +105,7 @@ impl Followers {
 
     /// Lets a node in at `applied`: the log is held for it from there on.
     pub(crate) fn take_slot(&self, node: &NodeId, applied: Seq) -> Result<(), NoSlot> {
-        let claimed = self.lock_claimed();
+        let claimed = self.claimed.lock();
         if applied < *claimed {
             return Err(NoSlot::BelowFloor(*claimed));
         }
@@ -128,7 +126,7 @@ impl Followers {
     /// Holds the log for a node that is about to be given a copy taken at `head` or later, and
     /// for what it may already need.
     pub fn hold_for_snapshot(&self, node: &NodeId, head: Seq) -> Result<(), NoSlot> {
-        let claimed = self.lock_claimed();
+        let claimed = self.claimed.lock();
         let anew = Held {
             from: head.max(*claimed),
             state: SlotState::Active,
@@ -144,7 +142,7 @@ impl Followers {
     /// Holds the log for a node that led before this one, from the last position that it shares
     /// for certain.
     fn expect_back(&self, node: &NodeId, shared: Seq) {
-        let claimed = self.lock_claimed();
+        let claimed = self.claimed.lock();
         if shared < *claimed {
             return;
         }
@@ -206,7 +204,7 @@ impl Followers {
 
     /// A database was opened: what it knows counts where nothing newer is known.
     pub fn opened(&self, stored: &[Slot], floor: Seq) {
-        *self.lock_claimed() = floor;
+        *self.claimed.lock() = floor;
         self.status.send_modify(|all| {
             for held in all.values_mut().filter_map(|status| status.slot.as_mut()) {
                 held.durable = false;
@@ -269,7 +267,7 @@ impl Followers {
         store: impl FnOnce(&[Slot]) -> Result<(), E>,
     ) -> Result<bool, E> {
         // Nobody is let in while this is undecided.
-        let _claimed = self.lock_claimed();
+        let _claimed = self.claimed.lock();
         let is_past = |view: &SlotView| retention::past_limits(head, view, limits, now).is_some();
         let views = self.slot_views();
         if !views.iter().any(|view| view.node == *node && is_past(view)) {
@@ -321,10 +319,6 @@ impl Followers {
             })
         });
         with_slot.collect()
-    }
-
-    fn lock_claimed(&self) -> MutexGuard<'_, Seq> {
-        self.claimed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -8,7 +8,6 @@ use tonic::metadata::MetadataMap;
 
 use crate::dial;
 use crate::ids::NodeId;
-use crate::locks::lock;
 use crate::settings::Settings;
 use crate::source::followers::Followers;
 use crate::wire::Asking;
@@ -62,9 +61,8 @@ fn put(number: u64, metadata: &mut MetadataMap) {
 
 impl Followers {
     /// Returns the followers that have stalled, and whose repair has not been ordered.
-    #[doc(hidden)]
     pub fn stalled(&self) -> Vec<NodeId> {
-        let all = lock(&self.stalls);
+        let all = self.stalls.lock();
         let waiting = all
             .iter()
             .filter(|(_, it)| it.is_current() && !it.is_ordered);
@@ -74,12 +72,12 @@ impl Followers {
     /// Enters a report, and adds a pending order to its answer.
     pub(super) fn hear_stall(&self, node: NodeId, number: u64, answer: &mut MetadataMap) {
         // A static replica that has never followed this node may belong to another cluster.
-        let is_managed = lock(&self.counted).is_some();
+        let is_managed = self.counted.lock().is_some();
         let has_slot = (self.status.borrow().get(&node)).is_some_and(|it| it.slot.is_some());
         if !is_managed && !has_slot {
             return;
         }
-        let mut all = lock(&self.stalls);
+        let mut all = self.stalls.lock();
         all.retain(|_, it| it.is_current());
         let is_ordered = (all.get(&node)).is_some_and(|it| it.number == number && it.is_ordered);
         if is_ordered {
@@ -98,7 +96,7 @@ impl Followers {
     /// Orders the repair of all stalled followers, or of one. Returns their names.
     pub(super) fn order_stalled(&self, only: Option<&NodeId>) -> Vec<NodeId> {
         let mut ordered = Vec::new();
-        for (node, stall) in lock(&self.stalls).iter_mut() {
+        for (node, stall) in self.stalls.lock().iter_mut() {
             if stall.is_current() && only.is_none_or(|it| it == node) {
                 stall.is_ordered = true;
                 ordered.push(node.clone());

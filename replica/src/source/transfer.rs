@@ -23,7 +23,7 @@ use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::snapshot_chunk::Kind;
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
-use tonic::{Status, Streaming};
+use tonic::Status;
 
 use crate::error::{Error, Result};
 use crate::ids::NodeId;
@@ -66,11 +66,6 @@ pub struct Outgoing {
 }
 
 impl Outgoing {
-    /// Copies and sends.
-    pub async fn run(self) {
-        self.run_as(None).await;
-    }
-
     /// Begins a transfer, or passes this call to the one that its ticket names.
     pub(super) fn start(self, ticket: Option<Ticket>) -> Result<(), Status> {
         if let Some(ticket) = ticket.filter(|it| it.wish != Wish::Begin) {
@@ -218,18 +213,8 @@ fn take(
     Ok(snapshot.map_err(|e| internal(e.into()))?.content())
 }
 
-/// Receives a snapshot beside the open database and checks it. Nothing is replaced yet.
+/// Receives a snapshot beside the open database, over any number of connections, and checks it. Nothing is replaced yet.
 /// `progress` is called now and then.
-pub async fn receive(
-    chunks: Streaming<pb::SnapshotChunk>,
-    data_dir: PathBuf,
-    silence_max: Duration,
-    progress: impl Fn(TransferProgress),
-) -> Result<Checked> {
-    receive_all(Download::of_stream(chunks, silence_max), data_dir, progress).await
-}
-
-/// Does the same over any number of connections.
 pub(crate) async fn receive_all(
     download: Download,
     data_dir: PathBuf,

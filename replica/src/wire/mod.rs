@@ -21,8 +21,6 @@ mod session;
 mod statement_options;
 mod stream;
 
-#[doc(hidden)]
-pub use crate::proof::check::{Check, NamedDigest, PassBegin, PassEnd};
 pub use asking::Asking;
 pub use compare::{CheckReply, NAME_BYTES_MAX, check_result};
 pub use describe::{Description, FollowerDescription, ProofDescription};

@@ -64,7 +64,6 @@ pub struct Step {
 
 impl Step {
     /// Returns the steps as the engine takes them.
-    #[doc(hidden)]
     pub fn borrowed(steps: &[Self]) -> Vec<(&str, &StatementOptions, &Params, bool)> {
         steps
             .iter()

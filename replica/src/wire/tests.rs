@@ -8,6 +8,7 @@ use super::*;
 use crate::history::{OPENINGS_MAX, Standing};
 use crate::ids::{BootId, NodeId};
 use crate::intake::{BatchEnd, PartHead};
+use crate::proof::check::{Check, NamedDigest, PassBegin};
 use crate::proof::pass::LISTED_ROWS_MAX;
 
 fn longest_history() -> History {

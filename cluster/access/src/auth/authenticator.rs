@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
@@ -187,10 +188,7 @@ impl Signers {
         audience: Option<&str>,
     ) -> Result<(Who, Scope, Option<i64>), Unknown> {
         let now = now();
-        let mut remembered = self
-            .remembered
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut remembered = self.remembered.lock();
         if let Some((signed, issued)) = remembered.get(&hash) {
             return Ok((signed.if_good()?, signed.scope.clone(), *issued));
         }
@@ -201,10 +199,7 @@ impl Signers {
             name: Some(name.into()),
             role,
         };
-        remembered = self
-            .remembered
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        remembered = self.remembered.lock();
         if remembered.len() >= REMEMBERED_MAX {
             remembered.clear();
         }

@@ -3,9 +3,10 @@
 //! A check never waits, and renews the keyring in the background. A caller that may have been idle waits for one first.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -69,7 +70,7 @@ impl Keyrings {
     }
 
     fn slot(&self, database: &str) -> watch::Sender<Slot> {
-        let mut slots = self.slots.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut slots = self.slots.lock();
         if let Some(slot) = slots.get(database) {
             return slot.clone();
         }

@@ -13,7 +13,6 @@ const PREFIX: &str = "tgd_";
 
 /// A keyring is what the home of a database says about its credentials.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Keyring {
     /// The tokens that are neither revoked nor disabled.
     pub keys: Vec<Key>,
@@ -23,7 +22,6 @@ pub struct Keyring {
 
 /// A key describes a token, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Key {
     /// The label is unique in its database.
     pub label: String,

@@ -94,7 +94,6 @@ pub fn parse_scoped(text: &str) -> Result<Vec<(Entry, Scope)>, String> {
 }
 
 /// Fails if a node would refuse a file of this text for its size.
-#[doc(hidden)]
 pub fn check_size(text: &str) -> Result<(), String> {
     match text.len() as u64 {
         ..=FILE_BYTES_MAX => Ok(()),

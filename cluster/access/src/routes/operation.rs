@@ -4,7 +4,6 @@ use crate::auth::Role;
 
 /// What one method of a route takes and answers.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Operation {
     /// The HTTP method.
     pub method: &'static str,
@@ -32,7 +31,6 @@ pub struct Operation {
 
 /// What a body holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Content {
     /// There is no body.
     Empty,

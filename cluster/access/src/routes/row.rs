@@ -7,7 +7,6 @@ use crate::auth::Role;
 
 /// A path and its rules, which hold for every method.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Route {
     /// The path or pattern, in the router's syntax.
     pub path: &'static str,
@@ -38,7 +37,6 @@ pub enum Need {
 
 /// What a route concerns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Reach {
     /// The node that is asked, or its cluster. A request may select a database only if the route needs no token.
     Node,
@@ -66,7 +64,6 @@ pub enum Reach {
 
 /// The requests of Hrana over HTTP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Hrana {
     /// One statement.
     Execute,
@@ -82,7 +79,6 @@ pub enum Hrana {
 
 /// The part of a database that a route uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Part {
     /// Its status. The database is not opened.
     Status,
@@ -96,7 +92,6 @@ pub enum Part {
 
 /// Where a route is served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Listener {
     /// On the client listener.
     Client,

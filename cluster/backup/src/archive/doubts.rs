@@ -22,7 +22,6 @@ use crate::{Error, distrust, edits, renewal, soundness};
 
 impl Archive {
     /// Notes that a node's rows were found to differ from its primary's.
-    #[doc(hidden)]
     pub fn distrust(&mut self, node: &str) {
         self.distrusted.insert(node.to_owned());
         self.sweep.add(&self.folder, node);
@@ -32,7 +31,6 @@ impl Archive {
     }
 
     /// Returns true until the archive has a mark on each base backup that relies on such a node.
-    #[doc(hidden)]
     pub fn has_unrecorded_doubts(&self) -> bool {
         !self.sweep.is_done()
     }

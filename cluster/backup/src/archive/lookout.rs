@@ -47,7 +47,6 @@ pub(super) struct Lookout {
 
 impl Archive {
     /// Returns the alarm while the archive holds a rival history.
-    #[doc(hidden)]
     pub fn rivalry(&self) -> Option<&str> {
         self.lookout.alarm.as_deref()
     }

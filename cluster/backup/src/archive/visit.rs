@@ -77,14 +77,12 @@ impl Archive {
     }
 
     /// Has the next visits take a base backup to which the log segments lead, so that no second is lost.
-    #[doc(hidden)]
     pub fn renew(&mut self) {
         self.making.end_pause();
         self.is_renewing = true;
     }
 
     /// Returns true after [`Self::renew`] until a base backup is complete or has failed.
-    #[doc(hidden)]
     pub fn is_renewing(&self) -> bool {
         self.is_renewing
     }

@@ -1,8 +1,9 @@
 //! What was read of a node and is not written yet, and the state from which it leads on.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::{Error, Seq, Spool, Store};
 use tidegate_replica::archive::reading::{self, Also, Reader};
@@ -252,7 +253,7 @@ impl Beside {
     /// Reads the next state, if there is one and nobody else is at it. What fails is told by the caller that reads
     /// next.
     pub fn read(&self, store: &Store, head: Seq, stop: &dyn Fn() -> bool) {
-        let Ok(mut gathered) = self.0.try_lock() else {
+        let Some(mut gathered) = self.0.try_lock() else {
             return;
         };
         let is_full = gathered.read.bytes() > UNWRITTEN_BYTES_MAX;
@@ -275,5 +276,5 @@ impl Beside {
 
 /// After a panic it is as it was before the state that was being read.
 fn lock(gathered: &Mutex<Gathered>) -> MutexGuard<'_, Gathered> {
-    gathered.lock().unwrap_or_else(PoisonError::into_inner)
+    gathered.lock()
 }

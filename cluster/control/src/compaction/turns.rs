@@ -3,9 +3,9 @@
 //! A node renews its turn while it compacts. A new primary learns of running compactions in that way, and gives out no
 //! turn until it must have. No data depends on any of this: two compactions at once only slow the cluster down.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tidegate_node::status::{Role, StatusReceiver};
 
@@ -54,7 +54,7 @@ impl Turns {
         if role != Role::Primary {
             return false;
         }
-        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = self.latest.lock();
         let now = Instant::now();
         latest.take_if(|turn| turn.epoch != epoch);
         latest

@@ -39,7 +39,3 @@ pub enum Assignment {
         done: oneshot::Sender<Result<String, String>>,
     },
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Assignment as Charge;

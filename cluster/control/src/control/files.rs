@@ -34,9 +34,10 @@ use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{Error, ErrorKind, Result, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, RwLock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tidegate_engine::watchdog;
@@ -130,20 +131,17 @@ impl Files {
     /// Puts new content in a file's place. Durable when it returns.
     pub fn replace(&self, name: &str, content: &impl Serialize) -> Result<()> {
         let bytes = encode(content)?;
-        let is_closed = self
-            .is_closed
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
+        let is_closed = self.is_closed.read();
         if *is_closed {
             return Err(Error::other("this member has stopped"));
         }
         let begun = Instant::now();
-        let mut trouble = self.lock_trouble();
+        let mut trouble = self.trouble.lock();
         trouble.under_way.insert(name.to_owned(), begun);
         drop(trouble);
         let mut steps = STEPS.iter();
         let written = steps.try_for_each(|step| self.take(*step, name, &bytes));
-        let mut trouble = self.lock_trouble();
+        let mut trouble = self.trouble.lock();
         trouble.under_way.remove(name);
         trouble.took = begun.elapsed();
         trouble.failed = match &written {
@@ -156,10 +154,7 @@ impl Files {
     /// Replaces a file that no vote depends on. It affects neither [`Self::failing_for`] nor the measured pace.
     pub(super) fn replace_aside(&self, name: &str, content: &impl Serialize) -> Result<()> {
         let bytes = encode(content)?;
-        let is_closed = self
-            .is_closed
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
+        let is_closed = self.is_closed.read();
         if *is_closed {
             return Ok(());
         }
@@ -170,28 +165,25 @@ impl Files {
 
     /// Replaces a file that nobody reads, to measure the disk. It does not affect [`Self::failing_for`].
     pub(super) fn rehearse(&self) {
-        let is_closed = self
-            .is_closed
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
+        let is_closed = self.is_closed.read();
         if *is_closed {
             return;
         }
         let begun = Instant::now();
-        self.lock_trouble().rehearsal = Some(begun);
+        self.trouble.lock().rehearsal = Some(begun);
         let written = encode(&()).and_then(|bytes| {
             STEPS
                 .iter()
                 .try_for_each(|step| watchdog::watch(0, || self.take(*step, "pace", &bytes)))
         });
-        let mut trouble = self.lock_trouble();
+        let mut trouble = self.trouble.lock();
         (trouble.rehearsal, trouble.took) = (None, begun.elapsed());
         trouble.has_rehearsal_failed = written.is_err();
     }
 
     /// How long a replacement takes, by the last one and those under way. It is `None` while they fail.
     pub(super) fn store_time(&self) -> Option<Duration> {
-        let trouble = self.lock_trouble();
+        let trouble = self.trouble.lock();
         let under_way = trouble.under_way.values().chain(&trouble.rehearsal);
         let longest = under_way
             .map(Instant::elapsed)
@@ -209,21 +201,14 @@ impl Files {
 
     /// Waits for the writes under way. No clone writes afterwards, so another member may take the directory.
     pub(super) fn close(&self) {
-        *self
-            .is_closed
-            .write()
-            .unwrap_or_else(PoisonError::into_inner) = true;
+        *self.is_closed.write() = true;
     }
 
     /// For how long the disk has been hanging, full, or out of order; `None` if it is not known to be.
     pub fn failing_for(&self) -> Option<Duration> {
-        let trouble = self.lock_trouble();
+        let trouble = self.trouble.lock();
         let since = trouble.under_way.values().copied().chain(trouble.failed);
         since.min().map(|since| since.elapsed())
-    }
-
-    fn lock_trouble(&self) -> MutexGuard<'_, Trouble> {
-        self.trouble.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn take(&self, step: Step, name: &str, bytes: &[u8]) -> Result<()> {

@@ -15,7 +15,6 @@ use crate::named::{Extent, Written};
 
 /// Writes up to here were synced, and confirmed by replicas that had synced them too.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Floor {
     /// The epoch of the primary that has said so.
     pub epoch: u64,
@@ -29,7 +28,6 @@ pub struct Floor {
 
 /// What a data member has told an election.
 #[derive(Debug, Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct Report {
     /// The epoch and the position of its `default`.
     pub reach: (u64, u64),
@@ -43,7 +41,6 @@ pub struct Report {
 
 /// What an election knows beside its ballot.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Evidence {
     /// The floors of all that have answered, merged.
     pub floor: Floor,
@@ -55,7 +52,6 @@ pub struct Evidence {
 
 /// The result of an election.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Outcome {
     /// Who leads.
     pub choice: Choice,

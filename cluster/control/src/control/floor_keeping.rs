@@ -1,9 +1,10 @@
 //! The primary raises the voters' floor, and each member stores it in the background (ADR 440).
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::clock;
 use tokio_util::sync::CancellationToken;
 
@@ -127,5 +128,5 @@ impl Control {
 }
 
 fn lock(floor: &Mutex<Floor>) -> MutexGuard<'_, Floor> {
-    floor.lock().unwrap_or_else(PoisonError::into_inner)
+    floor.lock()
 }

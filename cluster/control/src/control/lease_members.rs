@@ -4,7 +4,9 @@
 //! last is used meanwhile, unless the store has since begun to write something that may change it. So a member never
 //! renews by an earlier list than it has stored or acknowledged.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::members::Members;
 
@@ -21,7 +23,7 @@ struct Known {
 impl KnownList {
     /// The store calls this before it writes something that may change the list.
     pub(super) fn forget(&self) {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         known.changes += 1;
         known.members = None;
     }
@@ -31,9 +33,9 @@ impl KnownList {
         &self,
         reading: impl Future<Output = Result<Members, String>>,
     ) -> Result<Arc<Members>, String> {
-        let changes = self.lock().changes;
+        let changes = self.0.lock().changes;
         let members = reading.await.map(Arc::new);
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         if known.changes == changes {
             known.members = members.clone().ok();
         }
@@ -41,11 +43,7 @@ impl KnownList {
     }
 
     pub(super) fn get(&self) -> Option<Arc<Members>> {
-        self.lock().members.clone()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().members.clone()
     }
 }
 

@@ -11,9 +11,10 @@
 //! Probes measure the round trip to each address, and no deadline is too short to connect to it again.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tidegate_node::seen::Sightings;
@@ -106,9 +107,7 @@ impl Links {
     }
 
     fn round_trips(&self) -> MutexGuard<'_, BTreeMap<String, Duration>> {
-        self.round_trips
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.round_trips.lock()
     }
 
     /// Asks the node at `url`, and waits so long, or longer if the node is far away.

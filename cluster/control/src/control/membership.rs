@@ -54,7 +54,6 @@ pub type Records = BTreeMap<MemberId, Record>;
 /// An operator's request, as the admin API takes it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
-#[non_exhaustive]
 pub enum Change {
     /// Adds a running node as a read replica, or gives a member a new address.
     Add {

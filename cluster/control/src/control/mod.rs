@@ -35,7 +35,6 @@ mod coordinator;
 mod data_path;
 mod data_report;
 pub mod files;
-#[doc(hidden)]
 pub mod floor;
 mod floor_keeping;
 mod forks;
@@ -72,19 +71,14 @@ mod tenure;
 mod voter;
 pub(crate) mod wire;
 
-#[doc(hidden)]
-pub use ack_quorum as company;
-
-#[doc(hidden)]
-pub use assignment as charge;
-
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::AtomicU16;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use openraft::{Raft, ServerState, SnapshotPolicy};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tidegate_engine::Lease;
 use tidegate_engine::store::{DATABASE_FILE, Synchronous};
@@ -235,12 +229,7 @@ struct Identity {
 }
 
 impl Control {
-    /// Reads what this member knows, and takes part from now on.
-    pub async fn start(config: &Config, parts: Parts) -> Result<Arc<Self>, Error> {
-        Self::start_from(config, parts, Outset::default()).await
-    }
-
-    /// The same for a node that may be the survivor of a lost quorum.
+    /// Reads what this member knows, and takes part from now on. It may be the survivor of a lost quorum.
     pub async fn start_from(
         config: &Config,
         parts: Parts,
@@ -360,7 +349,6 @@ impl Control {
     }
 
     /// Returns the latest epoch that this member was to begin after a rollback, and the loss for its epoch record.
-    #[doc(hidden)]
     pub fn rollback(&self) -> watch::Receiver<(u64, String)> {
         self.rollback.subscribe()
     }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -130,14 +130,14 @@ impl Control {
 
     pub(super) fn note_cut_off(&self, member: MemberId) {
         if self.records().contains_key(&member) {
-            let mut all = self.cut_off.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut all = self.cut_off.lock();
             all.insert(member, Instant::now());
         }
     }
 
     /// True while a member says that no majority can dial it.
     pub(super) fn is_cut_off(&self, member: MemberId) -> bool {
-        let all = self.cut_off.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.cut_off.lock();
         all.get(&member)
             .is_some_and(|said| said.elapsed() < CUT_OFF_FOR)
     }

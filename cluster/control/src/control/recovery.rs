@@ -223,7 +223,6 @@ pub fn is_lossless(reason: &str) -> bool {
 }
 
 /// Returns whether the reason in an epoch record is anything but an election, a restart or a switchover.
-#[doc(hidden)]
 pub fn is_forced(why: &str) -> bool {
     !(is_lossless(why)
         || matches!(why, "start" | "a switchover was refused")

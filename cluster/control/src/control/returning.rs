@@ -4,7 +4,6 @@
 //! vote is of no use yet, which a rolling restart must know before it stops the next member.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{MutexGuard, PoisonError};
 
 use super::Control;
 use super::quorum::MemberId;
@@ -74,14 +73,14 @@ impl Control {
 
     pub(super) fn note_caller(&self, name: String) {
         if self.records().values().any(|it| it.member.name == name) {
-            self.callers().names.insert(name);
+            self.callers.lock().names.insert(name);
         }
     }
 
     /// An error until every other voter that answers has dialled this process.
     pub fn require_reached(&self) -> Result<(), String> {
         let (answers, records, quorum) = (self.last_answers(), self.records(), self.quorum());
-        let mut callers = self.callers();
+        let mut callers = self.callers.lock();
         if callers.are_complete {
             return Ok(());
         }
@@ -97,9 +96,5 @@ impl Control {
         }
         callers.are_complete = true;
         Ok(())
-    }
-
-    fn callers(&self) -> MutexGuard<'_, Callers> {
-        self.callers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

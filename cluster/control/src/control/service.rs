@@ -46,12 +46,7 @@ pub struct Service {
 type Reply = Result<Response<pb::ControlMessage>, Status>;
 
 impl Service {
-    /// What is served on the peer address.
-    pub fn routes(self) -> Routes {
-        Routes::new(self.server())
-    }
-
-    /// The same on a node that gives out turns to compact.
+    /// Returns what is served on the peer address, including the turns to compact.
     pub fn routes_with(self, turns: Arc<Turns>) -> Routes {
         let add = move |mut request: Request<()>| {
             request.extensions_mut().insert(turns.clone());

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use tidegate_node::config::Extra;
+use tidegate_node::config::ClusterConfig;
 use tidegate_node::status::readiness::DISK_FREE_MIN;
 use tidegate_node::status::{NodeStatus, State, Verdict};
 use tokio_util::sync::CancellationToken;
@@ -50,11 +50,11 @@ struct Successor {
 
 impl Control {
     /// Applies `cluster.priorities` and `cluster.switch_back_after`. Call it before the node takes a role.
-    pub fn prefer(self: &Arc<Self>, extra: &Extra) {
-        let priority = extra.priorities.get(&self.name).copied();
+    pub fn prefer(self: &Arc<Self>, config: &ClusterConfig) {
+        let priority = config.priorities.get(&self.name).copied();
         self.priority
             .store(priority.unwrap_or(0), Ordering::Relaxed);
-        if let Some(after) = extra.switch_back_after {
+        if let Some(after) = config.switch_back_after {
             let (control, stop) = (self.clone(), self.parts.tasks.stopping());
             self.parts.tasks.spawn("switch back", async move {
                 stop.run_until_cancelled(control.keep_switching_back(after))

@@ -6,9 +6,10 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::{Head, Seq, clock, watchdog};
 use tidegate_node::deadlines;
 use tidegate_replica::lag::HeadTrail;
@@ -104,10 +105,7 @@ pub(super) async fn renew(
         if !is_for_reads {
             control.refresh_report().await;
             floor = control.reported(|it| it.floor.clone());
-            silent
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clear();
+            silent.lock().clear();
         }
         began = Instant::now();
         control.renew_once(&silent, floor).await;
@@ -264,11 +262,7 @@ impl Control {
         let voters = members.all.iter();
         let others = voters.filter(|(id, _)| **id != self.id && members.quorum.contains(**id));
         for (id, member) in others {
-            if !silent
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .insert(*id)
-            {
+            if !silent.lock().insert(*id) {
                 continue;
             }
             let word = Word {
@@ -284,10 +278,7 @@ impl Control {
             let (deadline, silent) = (self.terms.lease, silent.clone());
             tokio::spawn(async move {
                 if let Ok(Some(terms)) = links.ask(&url, &word, deadline).await {
-                    silent
-                        .lock()
-                        .unwrap_or_else(PoisonError::into_inner)
-                        .remove(&word.to);
+                    silent.lock().remove(&word.to);
                     local_voter.renewed(epoch, (word.to, terms), sent);
                 }
             });
@@ -312,7 +303,7 @@ impl Control {
     /// Acknowledgements of these members count in this epoch, and nobody else's.
     fn count_only(&self, epoch: u64, members: &BTreeSet<MemberId>) {
         let counted_in = self.counted_in.lock();
-        let mut counted_in = counted_in.unwrap_or_else(PoisonError::into_inner);
+        let mut counted_in = counted_in;
         // A thread that was held up must not bring back the set of an earlier epoch.
         if epoch >= *counted_in {
             *counted_in = epoch;

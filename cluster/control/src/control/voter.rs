@@ -4,10 +4,10 @@
 //! One lock covers all of it, so that a promise and a lease renewal cannot interleave. The runtime's threads take
 //! that lock, so it is never held during disk I/O.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use openraft::LogId;
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::Lease;
 use tidegate_replica::ids::Epoch;
 use tidegate_replica::promise::Promise;
@@ -98,7 +98,7 @@ impl LocalVoter {
     /// Promises to hold nothing for earlier epochs: durable when it returns. If this node leads in
     /// one it has spoken for the cluster for the last time. Blocks.
     pub fn promise(&self, epoch: u64, ours: Listed) -> std::io::Result<Promised> {
-        let _one = self.storing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _one = self.storing.lock();
         if epoch > self.promised() {
             self.files.replace("promise", &epoch)?;
         }
@@ -202,7 +202,7 @@ impl LocalVoter {
     }
 
     fn lock(&self) -> MutexGuard<'_, Word> {
-        self.word.lock().unwrap_or_else(PoisonError::into_inner)
+        self.word.lock()
     }
 }
 
@@ -292,7 +292,7 @@ mod tests {
         assert!(made.unwrap().success());
         std::thread::scope(|scope| {
             let storing = scope.spawn(|| local_voter.promise(7, None));
-            while local_voter.storing.try_lock().is_ok() {
+            while local_voter.storing.try_lock().is_some() {
                 std::thread::yield_now();
             }
             assert!(local_voter.renew(6, None, None).is_some() && local_voter.promised() == 0);

@@ -361,7 +361,3 @@ async fn is_imported(engine: Arc<Engine>) -> Result<bool, tidegate_engine::Error
     };
     blocking(look).await
 }
-
-// Released name.
-#[doc(hidden)]
-pub use Assignment as Charge;

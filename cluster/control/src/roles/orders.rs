@@ -28,9 +28,6 @@ use super::damage::resume_writes;
 use super::{Inside, RoleKeeper, Task};
 use crate::named::summary;
 pub use crate::orders::{AdminCommand, Asked, Outcome, Told, ask};
-// Released name.
-#[doc(hidden)]
-pub use crate::orders::AdminCommand as Order;
 use crate::roles::peer_conflicts::{self, Own, Verdict};
 use crate::roles::promotion::{self, Accept, Known, Loss};
 

@@ -157,19 +157,6 @@ impl Asker {
     }
 }
 
-/// Asks one peer until `stopping`, for a caller that has no database: unlike [`Asker::watch`] it tells the peer only
-/// the name `asking`. `sightings` must list `url`.
-pub async fn watch_peer(
-    url: String,
-    asking: String,
-    settings: Settings,
-    sightings: watch::Sender<Sightings>,
-    stopping: CancellationToken,
-) -> Result<(), std::convert::Infallible> {
-    let ask = || noted(&sightings, &url, dial::describe(&url, &asking, &settings));
-    keep_asking(&url, &settings, stopping, ask).await
-}
-
 /// Passes on what the peer listener learns from those who come.
 pub async fn watch_met(
     mut met: watch::Receiver<Option<Met>>,

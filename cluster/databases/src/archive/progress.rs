@@ -1,9 +1,9 @@
 //! What a node knows of the archives of its named databases.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_backup::archive::Archive;
 use tidegate_engine::Seq;
 use tidegate_node::archive_end::ArchiveEnd;
@@ -64,7 +64,7 @@ pub(crate) struct Book {
 
 impl ArchiveProgress {
     pub(super) fn book(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().unwrap_or_else(PoisonError::into_inner)
+        self.book.lock()
     }
 
     pub fn reach(&self, id: Id) -> Option<(u64, u64)> {

@@ -1,13 +1,13 @@
 //! Creations that wait for the catalog share one transaction (ADR 385).
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::Catalog;
 use crate::model::entry::Entry;
 use crate::model::error::{Result, in_doubt};
-use crate::model::locks::lock;
 use crate::model::name::random;
 use crate::model::term::Term;
 use crate::model::view::View;
@@ -33,7 +33,7 @@ impl Catalog {
         decide: impl FnOnce(&View, &[Entry]) -> Result<Vec<Entry>> + Send + 'static,
     ) -> Result<Vec<Entry>> {
         let ((answer, answered), number) = (oneshot::channel(), random());
-        lock(&self.queued).push(Queued {
+        self.queued.lock().push(Queued {
             number,
             term: term.number,
             decide: Box::new(decide),
@@ -54,10 +54,10 @@ impl Catalog {
         let (this, shared, term_number) = (self.clone(), decided.clone(), term.number);
         let outcome = self
             .enter(&term, move |view| {
-                Ok(this.decide_group(view, term_number, &mut lock(&shared)))
+                Ok(this.decide_group(view, term_number, &mut shared.lock()))
             })
             .await;
-        let decided = std::mem::take(&mut *lock(&decided));
+        let decided = std::mem::take(&mut *decided.lock());
         for (answer, entries) in decided {
             answer
                 .send(outcome.as_ref().map(|_| entries).map_err(Clone::clone))
@@ -91,7 +91,8 @@ impl Catalog {
     }
 
     fn take_queued(&self, is_wanted: impl Fn(&Queued) -> bool) -> Vec<Queued> {
-        lock(&self.queued)
+        self.queued
+            .lock()
             .extract_if(.., |it| is_wanted(it))
             .collect()
     }

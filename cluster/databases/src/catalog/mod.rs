@@ -20,7 +20,7 @@ use crate::local::LocalCopies;
 
 pub use crate::model::records::{Record, Row, State};
 pub use crate::model::view::View;
-pub use table::{found, read};
+pub use table::found;
 
 pub(crate) struct Catalog {
     host: Arc<Host>,
@@ -28,7 +28,7 @@ pub(crate) struct Catalog {
     view: watch::Sender<View>,
     /// Held for one change of the catalog, until that is acknowledged.
     changing: tokio::sync::Mutex<()>,
-    queued: std::sync::Mutex<Vec<groups::Queued>>,
+    queued: parking_lot::Mutex<Vec<groups::Queued>>,
 }
 
 impl Catalog {
@@ -41,7 +41,7 @@ impl Catalog {
             host: host.clone(),
             local: local.clone(),
             view,
-            queued: std::sync::Mutex::default(),
+            queued: parking_lot::Mutex::default(),
             changing: tokio::sync::Mutex::default(),
         })
     }

@@ -18,14 +18,6 @@ use crate::model::records::{ROWS_MAX, Record};
 /// A changed row gets the next revision, so a node reads only what is new.
 const TABLE: &str = "CREATE TABLE databases (revision INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, entry TEXT NOT NULL)";
 
-/// Returns the records after a revision, in their order.
-pub fn read(source: &mut impl Reads, after: i64) -> Result<Vec<(i64, Record)>> {
-    let entries = read_entries(source, after)?.into_iter();
-    Ok(entries
-        .filter_map(|(revision, entry)| Some((revision, entry.into_record()?)))
-        .collect())
-}
-
 /// Returns all entries after a revision, in their order.
 pub(crate) fn read_entries(source: &mut impl Reads, after: i64) -> Result<Vec<(i64, Entry)>> {
     let mut rows = Vec::new();

@@ -67,7 +67,6 @@ impl Databases {
     }
 
     /// The ids of the catalog and of the live databases.
-    #[doc(hidden)]
     pub fn live_ids(&self) -> Vec<Id> {
         // The catalog takes its identity from the cluster's, once and for all.
         let has_catalog = self.is_enabled() && !self.host.cluster_id().is_empty();
@@ -77,7 +76,6 @@ impl Databases {
     }
 
     /// This node's copy of one of them. It is not opened.
-    #[doc(hidden)]
     pub fn local_copy(&self, id: Id) -> Arc<Database> {
         self.local.get(id)
     }
@@ -159,13 +157,11 @@ impl Databases {
     }
 
     /// Returns the tables that a replica has found different in a check of one database, if it has named them.
-    #[doc(hidden)]
     pub fn differing_tables(&self, number: u64, node: &str) -> Option<Vec<String>> {
         self.replication.differing_tables(number, node)
     }
 
     /// Returns the copies that a repair would replace, with their nodes. A replica knows only its own.
-    #[doc(hidden)]
     pub fn differing_copies(&self) -> Vec<(Id, String)> {
         self.replication.differing_copies()
     }
@@ -198,13 +194,11 @@ impl Databases {
 
     /// Has the archive of a database or of the catalog go on from a new base backup. Returns its report, or `None` if it
     /// is still under way.
-    #[doc(hidden)]
     pub async fn take_base_backup(&self, id: Id) -> Result<Option<serde_json::Value>> {
         self.archives.take_base_backup(id).await.for_client()
     }
 
     /// Takes the archives back from a rival history. Returns `None` if none holds one.
-    #[doc(hidden)]
     pub async fn take_back_archives(
         &self,
         config: &tidegate_node::config::BackupConfig,
@@ -275,13 +269,7 @@ impl Databases {
         self.routing.list_everywhere(only).await
     }
 
-    /// Why this shard serves no named database.
-    pub fn shard_problem(&self) -> Option<String> {
-        self.membership.shard_problem()
-    }
-
     /// Describes how far the new database `name` is, or else a backup of this shard.
-    #[doc(hidden)]
     pub async fn progress(&self, name: Option<Name>) -> Option<String> {
         self.reports.progress(name).await
     }
@@ -297,13 +285,11 @@ impl Databases {
     }
 
     /// Returns this node's faulty copies of live databases, each with the word for its fault.
-    #[doc(hidden)]
     pub fn faulty(&self) -> Vec<(Id, &'static str)> {
         self.reports.faulty()
     }
 
     /// Says what ends the fault of a copy.
-    #[doc(hidden)]
     pub fn advice(&self, id: Id) -> String {
         self.reports.advice(id)
     }

@@ -12,26 +12,22 @@ use crate::peers::tenant_orders::TenantOrder;
 
 impl Databases {
     /// Returns the totals of one name or of all, and whether every node has contributed.
-    #[doc(hidden)]
     pub async fn usage(&self, only: Option<Name>) -> Result<(BTreeMap<Name, Value>, bool)> {
         self.reports.usage(only).await.for_client()
     }
 
     /// Returns the totals of a name of this shard, also while there is no primary.
-    #[doc(hidden)]
     pub async fn usage_here(&self, name: &Name) -> Option<Value> {
         let totals = self.reports.own_totals(Some(name.clone()), None).await;
         totals.ok()?.0.remove(name)
     }
 
     /// Returns the access of each suspended name of a shard, or else as this node knows it.
-    #[doc(hidden)]
     pub async fn suspensions(&self, shard: Option<&Name>) -> Result<BTreeMap<Name, Value>> {
         self.reports.suspensions(shard).await.for_client()
     }
 
     /// Overrides `sql.strict_quotes` for one name, or follows it again. Check the caller's rights first.
-    #[doc(hidden)]
     pub async fn set_strict_quotes(&self, name: Name, on: Option<bool>) -> Result<Value> {
         self.orders
             .order_tenant(name, TenantOrder::StrictQuotes(on))
@@ -40,7 +36,6 @@ impl Databases {
     }
 
     /// Sets the access to `full`, `read_only` or `none`. Check the caller's rights first.
-    #[doc(hidden)]
     pub async fn set_access(&self, name: Name, access: &str) -> Result<Value> {
         let access = serde_json::from_value(Value::from(access)).map_err(|_| {
             WireError::new(

@@ -12,7 +12,6 @@ use crate::peers::tenant_orders::TenantOrder;
 
 impl Databases {
     /// Lists the ids of a dropped database, and erases them if `confirm` names them. Check the caller's rights first.
-    #[doc(hidden)]
     pub async fn erase(
         &self,
         name: Name,

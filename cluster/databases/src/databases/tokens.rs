@@ -15,15 +15,13 @@ use crate::routing::keyrings::Homes;
 
 impl Databases {
     /// Returns the directory in which an authenticator finds tenants' tokens.
-    #[doc(hidden)]
     pub fn token_directory(&self) -> Box<dyn Directory> {
         Box::new(Homes(Arc::downgrade(&self.routing)))
     }
 
     /// Applies `databases.restrict_jwts` to a client that creates or drops a database.
-    #[doc(hidden)]
     pub fn check_jwt(&self, who: &Who) -> Result<()> {
-        if self.parts().extra.databases.restrict_jwts && who.is_like_jwt() {
+        if self.parts().config.databases.restrict_jwts && who.is_like_jwt() {
             let why = "a JWT may neither create nor drop databases (databases.restrict_jwts): use an admin's token";
             return Err(WireError::new("TIDEGATE_FORBIDDEN", why));
         }
@@ -31,7 +29,6 @@ impl Databases {
     }
 
     /// Creates a database with its first token. Check the caller's rights first.
-    #[doc(hidden)]
     pub async fn sign_up(
         &self,
         name: Name,
@@ -48,7 +45,6 @@ impl Databases {
     }
 
     /// Lists or changes the tokens of a database. Check the caller's rights first.
-    #[doc(hidden)]
     pub async fn order_tokens(&self, name: Name, order: TokenOrder) -> Result<Value> {
         self.orders
             .order_tenant(name, TenantOrder::Tokens(order))

@@ -1,17 +1,16 @@
 //! These methods read and change the ledger's entries of this node's copies.
 
 use std::collections::BTreeMap;
-use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use parking_lot::MutexGuard;
 use tidegate_engine::damage;
 use tidegate_engine::protocol::Protocol;
 
 use super::Host;
 use super::files::Found;
 use crate::model::ledger::{Entry, Equal, Fault, Ledger, Mark, Page, absent};
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::records::State;
 use crate::model::term::Term;
@@ -35,26 +34,26 @@ impl Host {
     }
 
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        lock(&self.ledger)
+        self.ledger.lock()
     }
 
     /// Returns the copies that this process has served after another program changed them, with the time of the finding.
     pub(crate) fn edited(&self) -> MutexGuard<'_, BTreeMap<Id, i64>> {
-        lock(&self.edited)
+        self.edited.lock()
     }
 
     /// Enters the protocol that a copy needs, if that is known.
     pub(crate) fn enter_need(&self, id: Id, needs: Option<Protocol>) {
         match needs {
-            Some(needs) if needs > Protocol::FLOOR => _ = lock(&self.needs).insert(id, needs),
-            Some(_) => _ = lock(&self.needs).remove(&id),
+            Some(needs) if needs > Protocol::FLOOR => _ = self.needs.lock().insert(id, needs),
+            Some(_) => _ = self.needs.lock().remove(&id),
             None => {}
         }
     }
 
     /// Returns the highest protocol above the floor that a copy needs, and one such copy.
     pub(crate) fn highest_need(&self) -> Option<(Protocol, Id)> {
-        let needs = lock(&self.needs);
+        let needs = self.needs.lock();
         needs.iter().map(|(id, needs)| (*needs, *id)).max()
     }
 

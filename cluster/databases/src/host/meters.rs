@@ -2,9 +2,10 @@
 //! order of locks is the file, the tenants, and then the view.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use tidegate_engine::tenant::Tenant;
 use tidegate_node::blocking::blocking;
 
@@ -12,7 +13,6 @@ use super::Host;
 use super::usage_file::UsageFile;
 use crate::model::account::Access;
 use crate::model::error::Result;
-use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
 use crate::model::usage::{Book, Counts, Cursor};
 use crate::model::view::View;
@@ -37,14 +37,14 @@ pub(crate) struct Gathering {
 impl Host {
     /// Keeps a tenant until its last counts have been taken.
     pub(crate) fn meter(&self, id: Id, tenant: &Arc<Tenant>) {
-        let mut tenants = lock(&self.meters.tenants);
+        let mut tenants = self.meters.tenants.lock();
         restrict(&self.view(), id, tenant);
         tenants.push((id, tenant.clone()));
     }
 
     /// Call it after each change of the view.
     pub(crate) fn apply_access(&self) {
-        let tenants = lock(&self.meters.tenants);
+        let tenants = self.meters.tenants.lock();
         let view = self.view();
         for (id, tenant) in tenants.iter() {
             restrict(&view, *id, tenant);
@@ -62,7 +62,7 @@ impl Host {
     ) -> Result<T> {
         let host = self.clone();
         let done = blocking(move || {
-            let mut slot = lock(&host.meters.file);
+            let mut slot = host.meters.file.lock();
             let file = match slot.take() {
                 Some(file) => file,
                 None => {
@@ -82,7 +82,7 @@ impl Host {
     }
 
     fn take_counts(&self) -> Vec<(Name, Id, Counts)> {
-        let mut tenants = lock(&self.meters.tenants);
+        let mut tenants = self.meters.tenants.lock();
         let (view, mut taken) = (self.view(), Vec::new());
         tenants.retain(|(id, tenant)| {
             let is_used = Arc::strong_count(tenant) > 1;

@@ -18,9 +18,10 @@ pub mod tally;
 mod usage_file;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 
+use parking_lot::Mutex;
 use tidegate_engine::protocol::Protocol;
 use tidegate_replica::follower::trunk::Trunk;
 use tokio::sync::{Notify, watch};

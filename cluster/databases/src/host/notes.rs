@@ -6,13 +6,12 @@ use std::time::Instant;
 use tidegate_engine::Result;
 
 use super::Host;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 
 impl Host {
     /// Writes or renews the notes of these copies. This blocks.
     pub(crate) fn abstain(&self, ids: &[Id]) -> Result<()> {
-        let _noting = lock(&self.noting);
+        let _noting = self.noting.lock();
         self.files.write_abstentions(ids)?;
         for &id in ids {
             self.ledger().abstain(id, Instant::now());
@@ -41,7 +40,7 @@ impl Host {
     }
 
     pub(super) fn erase_note(&self, id: Id) {
-        let _noting = lock(&self.noting);
+        let _noting = self.noting.lock();
         if !self.ledger().own.abstains(id) {
             std::fs::remove_file(self.files.abstention(id)).ok();
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tidegate_control::control::quorum::MemberId;
 use tidegate_front::Frontend;
-use tidegate_node::config::{Config, Extra};
+use tidegate_node::config::Config;
 use tidegate_node::seen::Sightings;
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::follower::SourceAddress;
@@ -19,8 +19,6 @@ use tokio::sync::watch;
 pub struct Parts {
     /// Its configuration.
     pub config: Config,
-    /// The rest of that.
-    pub extra: Extra,
     /// Its name.
     pub node: NodeId,
     /// This run of its process.

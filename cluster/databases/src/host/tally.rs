@@ -1,9 +1,10 @@
 //! Sums the counters of all named databases, so that they outlast the engines and streams that count them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::locking::TransactionStats;
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::stats::Histogram;
@@ -308,9 +309,7 @@ impl Tally {
         all
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Sources> {
-        self.0
-            .lock()
-            .unwrap_or_else(std::sync::PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Sources> {
+        self.0.lock()
     }
 }

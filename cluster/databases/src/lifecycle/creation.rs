@@ -165,7 +165,7 @@ impl Lifecycle {
         let changes_owner = replaces.is_some() && !keeps_owner;
         let (id, max) = (
             origin.map_or_else(Id::random, Id::descendant)?,
-            self.host.parts().extra.databases.max,
+            self.host.parts().config.databases.max,
         );
         let _building = Building::begin(&self.local, id)?;
         let sync = last_named(&self.host.view(), &name).and_then(|row| row.sync);

@@ -17,7 +17,7 @@ impl Lifecycle {
         self.catalog.check_named(&name)?;
         self.catalog.refresh().await?;
         let _name = self.reservations.reserve(term, &name).await?;
-        let max = self.host.parts().extra.databases.max;
+        let max = self.host.parts().config.databases.max;
         let find = move |view: &View| -> Result<Row> {
             check_room(view, &name, None, max)?;
             let row = view

@@ -46,7 +46,7 @@ impl Lifecycle {
         if view.check_trusted().is_err() {
             return Vec::new();
         }
-        let keep_ms = i64::try_from(self.host.parts().extra.databases.keep_dropped.as_millis())
+        let keep_ms = i64::try_from(self.host.parts().config.databases.keep_dropped.as_millis())
             .unwrap_or(i64::MAX);
         let (building, now_ms) = (self.local.building(), clock::now_ms());
         let abandoned = view.creating.iter().filter(|id| !building.contains(id));

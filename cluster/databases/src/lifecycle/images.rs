@@ -3,15 +3,15 @@
 
 use std::collections::VecDeque;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tidegate_engine::Result;
 use tidegate_engine::disk::{DATABASE_FILE, require_space};
 use tidegate_engine::snapshot::restored::JUMP;
 
 use crate::host::files::write_closed;
 use crate::model::ledger::Mark;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 
 const IMAGES_MAX: usize = 4;
@@ -30,7 +30,7 @@ pub(super) struct Image {
 
 impl Images {
     pub fn find(&self, original: Id, at: Mark) -> Option<Arc<Image>> {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         let place = all.iter().position(|it| it.original == original)?;
         let image = all.remove(place).filter(|it| it.at == at)?;
         all.push_front(image.clone());
@@ -44,7 +44,7 @@ impl Images {
             return Ok(());
         }
         let bytes = std::fs::read(path)?;
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         all.retain(|it| it.original != original);
         all.truncate(IMAGES_MAX - 1);
         all.push_front(Arc::new(Image {
@@ -57,7 +57,7 @@ impl Images {
 
     /// Frees the images of all other originals.
     pub fn retain(&self, is_live: impl Fn(Id) -> bool) {
-        lock(&self.0).retain(|it| is_live(it.original));
+        self.0.lock().retain(|it| is_live(it.original));
     }
 }
 

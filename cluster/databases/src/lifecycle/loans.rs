@@ -3,9 +3,10 @@
 
 use std::collections::HashMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::progress::{Progress, Step};
 use tidegate_node::blocking::blocking;
 
@@ -13,7 +14,6 @@ use super::Lifecycle;
 use super::creation::{Extras, Inherited, New};
 use crate::host::files::Staged;
 use crate::model::error::{Result, not_ready, too_many};
-use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
 use crate::model::term::Term;
 use crate::peers::messages::{Done, done};
@@ -32,7 +32,7 @@ impl Lifecycle {
         self.host.leading()?;
         self.catalog.refresh().await?;
         self.check_forkable(from)?;
-        if lock(&self.loans).len() >= LOANS_MAX {
+        if self.loans.lock().len() >= LOANS_MAX {
             return Err(too_many());
         }
         let (id, files) = (Id::random()?, self.host.files().clone());
@@ -43,7 +43,7 @@ impl Lifecycle {
             .build(staged.dir().to_owned(), Arc::default())
             .await?;
         let parcel = self.host.pack(staged.dir().to_owned()).await?;
-        lock(&self.loans).insert(id, (staged, Instant::now()));
+        self.loans.lock().insert(id, (staged, Instant::now()));
         Ok(Loan {
             id,
             parcel,
@@ -54,7 +54,7 @@ impl Lifecycle {
 
     /// Returns the directory of a loan, and prolongs the loan.
     pub(crate) fn lent_dir(&self, id: Id) -> Result<PathBuf> {
-        let mut loans = lock(&self.loans);
+        let mut loans = self.loans.lock();
         let (staged, used) = loans.get_mut(&id).ok_or_else(|| {
             not_ready("the original's shard no longer has the copy for this fork")
         })?;
@@ -64,7 +64,9 @@ impl Lifecycle {
 
     /// Deletes the loan that was `released`, and all idle ones.
     pub(crate) fn end_loans(&self, released: Option<Id>) {
-        let ended: Vec<_> = lock(&self.loans)
+        let ended: Vec<_> = self
+            .loans
+            .lock()
             .extract_if(|id, (_, used)| Some(*id) == released || used.elapsed() > IDLE_MAX)
             .collect();
         if !ended.is_empty() {

@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 use std::io::Write;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::disk::require_space;
 use tidegate_front::error::WireError;
 
@@ -37,7 +37,7 @@ impl Uploads {
     /// Blocks. After an error the upload is gone.
     pub fn append(&self, files: &Files, id: Id, offset: u64, bytes: &[u8]) -> Result<()> {
         let mut upload = match offset {
-            0 if self.lock().len() >= UPLOADS_MAX => {
+            0 if self.0.lock().len() >= UPLOADS_MAX => {
                 return Err(WireError::new(
                     "TIDEGATE_OVERLOADED",
                     format!("{UPLOADS_MAX} files are being uploaded; try again"),
@@ -59,13 +59,13 @@ impl Uploads {
             .open(upload.path());
         file.and_then(|mut file| file.write_all(bytes))
             .map_err(tidegate_engine::Error::from)?;
-        self.lock().insert(id, upload);
+        self.0.lock().insert(id, upload);
         Ok(())
     }
 
     /// The upload, if it has this length.
     pub fn take(&self, id: Id, bytes: u64) -> Result<Upload> {
-        let upload = self.lock().remove(&id);
+        let upload = self.0.lock().remove(&id);
         Ok(upload
             .filter(|it| it.bytes == bytes)
             .ok_or_else(|| not_ready("the upload was too slow, or the primary has changed"))?)
@@ -73,15 +73,12 @@ impl Uploads {
 
     pub fn expire(&self) {
         let idle: Vec<_> = self
+            .0
             .lock()
             .extract_if(|_, it| it.grown.elapsed() > IDLE_MAX)
             .collect();
         if !idle.is_empty() {
             tokio::task::spawn_blocking(move || drop(idle));
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<Id, Upload>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -2,7 +2,6 @@
 
 use super::LocalCopies;
 use crate::model::error::{Result, too_many};
-use crate::model::locks::lock;
 use crate::model::name::Id;
 
 /// Databases that are being created at once.
@@ -14,13 +13,13 @@ pub(crate) struct Building<'a>(&'a LocalCopies, Id);
 impl LocalCopies {
     /// Returns the databases that this process is creating, or taking over from another shard.
     pub(crate) fn building(&self) -> Vec<Id> {
-        lock(&self.building).clone()
+        self.building.lock().clone()
     }
 }
 
 impl<'a> Building<'a> {
     pub(crate) fn begin(local: &'a LocalCopies, id: Id) -> Result<Self> {
-        let mut building = lock(&local.building);
+        let mut building = local.building.lock();
         if building.len() >= BUILDING_MAX {
             return Err(too_many());
         }
@@ -31,6 +30,6 @@ impl<'a> Building<'a> {
 
 impl Drop for Building<'_> {
     fn drop(&mut self) {
-        lock(&self.0.building).retain(|id| *id != self.1);
+        self.0.building.lock().retain(|id| *id != self.1);
     }
 }

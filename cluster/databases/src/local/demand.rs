@@ -1,8 +1,9 @@
 //! Who wants a database open.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::Engine;
 use tidegate_engine::memory::claims::Claim;
 use tidegate_node::mounted::{EngineSlot, Unavailable};
@@ -94,7 +95,7 @@ impl Demand {
     }
 
     pub fn lock(&self) -> MutexGuard<'_, Wants> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub fn hold(self: &Arc<Self>, purpose: Purpose) -> Hold {

@@ -13,16 +13,16 @@ mod shedding;
 mod threads;
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use self::database::{ArchivedPosition, Database};
 use self::scheduler::Scheduler;
 use crate::host::Host;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 
 /// A database that joins so many others in memory checkpoints only after a longer time without writes.
@@ -45,9 +45,7 @@ impl LocalCopies {
     pub(crate) fn new(host: &Arc<Host>, archived: ArchivedPosition) -> Arc<Self> {
         Arc::new(Self {
             host: host.clone(),
-            scheduler: Arc::new(Scheduler::new(
-                host.parts().extra.databases.configured_open_max(),
-            )),
+            scheduler: Arc::new(Scheduler::new(host.parts().config.databases.open_max)),
             archived,
             resident: Mutex::default(),
             has_resident: Notify::new(),
@@ -58,12 +56,12 @@ impl LocalCopies {
 
     /// Those that are open, or that a connection refers to. The catalog is among them.
     pub(crate) fn resident(&self) -> Vec<Arc<Database>> {
-        lock(&self.resident).values().cloned().collect()
+        self.resident.lock().values().cloned().collect()
     }
 
     /// The database of this id, whether or not it exists.
     pub(crate) fn get(&self, id: Id) -> Arc<Database> {
-        let mut resident = lock(&self.resident);
+        let mut resident = self.resident.lock();
         let mut checkpoint_idle = self.host.parts().mount.options().checkpoint_idle;
         if id != Id::CATALOG && resident.len() >= CROWD {
             checkpoint_idle = checkpoint_idle.max(CROWDED_CHECKPOINT_IDLE);
@@ -85,14 +83,14 @@ impl LocalCopies {
 
     /// Something has changed for these.
     pub(crate) fn wake(&self, ids: &[Id]) {
-        let resident = lock(&self.resident);
+        let resident = self.resident.lock();
         for database in ids.iter().filter_map(|id| resident.get(id)) {
             database.demand.wake.notify_one();
         }
     }
 
     pub(crate) fn if_resident(&self, id: Id) -> Option<Arc<Database>> {
-        lock(&self.resident).get(&id).cloned()
+        self.resident.lock().get(&id).cloned()
     }
 
     /// Expires idle streams, and forgets the databases that nothing refers to.
@@ -100,7 +98,9 @@ impl LocalCopies {
         for database in self.resident() {
             database.frontend.streams.expire(Instant::now());
         }
-        let forgotten: Vec<_> = lock(&self.resident)
+        let forgotten: Vec<_> = self
+            .resident
+            .lock()
             .extract_if(|_, database| database.is_forgotten())
             .collect();
         drop(forgotten);

@@ -1,8 +1,9 @@
 //! The limit on databases that are open for clients.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::demand::Demand;
@@ -48,7 +49,7 @@ impl Places {
                     .expect("nobody closes the semaphore"),
             };
             {
-                let mut holders = self.holders.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut holders = self.holders.lock();
                 if demand.lock().place.is_some() {
                     return;
                 }

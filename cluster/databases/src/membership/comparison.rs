@@ -11,7 +11,6 @@ use tidegate_backup::copy::off_thread;
 use super::Membership;
 use crate::archive::offline::Archived;
 use crate::model::error::Result;
-use crate::model::locks::lock;
 use crate::model::map::Own;
 use crate::model::name::Name;
 use crate::model::records::{ROWS_MAX, Record, Row, State};
@@ -27,7 +26,7 @@ const PAGE_ITEMS: usize = 1_000;
 impl Membership {
     pub(crate) async fn regain_trust(&self, term: &Term, incarnation: u64) -> Result<()> {
         self.compare_names(term, None).await?;
-        *lock(&self.problem) = None;
+        *self.problem.lock() = None;
         tracing::info!("this shard has compared its names with all shards");
         let epoch = term.now().epoch;
         self.catalog
@@ -179,7 +178,8 @@ impl Membership {
         let error = self.host.view().check_trusted().err()?;
         let why = error.message.as_str();
         Some(
-            lock(&self.problem)
+            self.problem
+                .lock()
                 .as_ref()
                 .map_or_else(|| why.to_owned(), |cause| format!("{why}: {cause}")),
         )
@@ -187,7 +187,7 @@ impl Membership {
 
     /// Records why the comparison of names is not finished.
     pub(crate) fn note_comparison_problem(&self, why: String) {
-        *lock(&self.problem) = Some(why);
+        *self.problem.lock() = Some(why);
     }
 }
 

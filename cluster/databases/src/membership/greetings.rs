@@ -7,7 +7,6 @@ use tokio::time::{sleep, timeout};
 
 use super::Membership;
 use crate::model::error::{Result, refused};
-use crate::model::locks::lock;
 use crate::model::map::{FIRST, Shard, Standing};
 use crate::model::name::Name;
 use crate::model::records::{ROWS_MAX, Record, Row};
@@ -118,7 +117,7 @@ impl Membership {
     }
 
     pub(crate) fn greeting(&self, term: &Term, to: &Name) -> Result<Greeting> {
-        let heard = lock(&self.heard).get(to).copied();
+        let heard = self.heard.lock().get(to).copied();
         self.catalog.read_settled(term, |view| Greeting {
             sender: sender(view),
             shards: view.map.shards.values().cloned().collect(),
@@ -157,7 +156,7 @@ impl Membership {
     }
 
     pub(crate) fn note_heard(&self, sender: &Sender) {
-        let mut heard = lock(&self.heard);
+        let mut heard = self.heard.lock();
         let latest = heard.entry(sender.shard.clone()).or_default();
         *latest = (sender.incarnation, sender.revision).max(*latest);
     }

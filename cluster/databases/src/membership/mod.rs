@@ -12,7 +12,9 @@ mod removal;
 mod restrictions;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::archive::Archives;
 use crate::catalog::Catalog;

@@ -18,7 +18,6 @@ use crate::routing::primaries::COMMIT_MAX;
 /// The request of `POST shards/rebalance`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RebalanceShards {
     /// Begins the moves of the plan.
     #[serde(default)]
@@ -27,7 +26,6 @@ pub struct RebalanceShards {
 
 /// The answer to `POST shards/rebalance`.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Rebalancing {
     /// A summary for people.
     pub message: String,
@@ -37,7 +35,6 @@ pub struct Rebalancing {
 
 /// One move of a [`Rebalancing`].
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct PlannedMove {
     /// The database's id.
     pub id: Id,

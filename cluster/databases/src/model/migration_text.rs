@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 /// The tool whose rules a folder follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Format {
     Plain,
     Dbmate,

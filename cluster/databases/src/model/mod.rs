@@ -8,9 +8,7 @@ pub(crate) mod erasure;
 pub(crate) mod error;
 pub mod ledger;
 pub mod load;
-pub(crate) mod locks;
 pub mod map;
-#[doc(hidden)]
 pub mod migration_text;
 pub(crate) mod name;
 pub(crate) mod records;

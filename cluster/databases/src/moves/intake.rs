@@ -287,7 +287,12 @@ impl Moves {
                 let may_be_due = self.host.files().incoming(id).join(PROVEN_FILE).exists()
                     && self.host.view().state(id) != Some(State::Live);
                 let kept = if may_be_due {
-                    self.host.parts().extra.databases.keep_dropped.max(KEPT_MAX)
+                    self.host
+                        .parts()
+                        .config
+                        .databases
+                        .keep_dropped
+                        .max(KEPT_MAX)
                 } else {
                     KEPT_MAX
                 };

@@ -11,7 +11,6 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::Moves;
-use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
 use crate::model::term::Term;
 use crate::model::view::View;
@@ -55,7 +54,7 @@ impl Moves {
                 () = lead, if term.leading.is_some() => {}
                 () = self.host.ended(&term) => tokio::task::yield_now().await,
             }
-            lock(&self.progress).clear();
+            self.progress.lock().clear();
         }
     }
 
@@ -68,7 +67,7 @@ impl Moves {
             for (job, handle) in handles.extract_if(|job, _| !due.contains(job)) {
                 handle.abort();
                 if let Job::Leave(id, _) | Job::Arrive(id) | Job::Deliver(_, _, Some(id)) = job {
-                    lock(&self.progress).remove(&id);
+                    self.progress.lock().remove(&id);
                 }
             }
             for job in due {
@@ -109,7 +108,7 @@ impl Moves {
                 }
                 match (id, &job) {
                     (Some(id), _) => {
-                        lock(&self.progress).entry(id).or_default().problem = Some(why)
+                        self.progress.lock().entry(id).or_default().problem = Some(why)
                     }
                     (_, Job::Compare(_)) => self.membership.note_comparison_problem(why),
                     _ => {}

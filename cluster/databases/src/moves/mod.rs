@@ -10,9 +10,10 @@ mod source;
 mod target;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::follower::mount::Mount;
@@ -23,7 +24,6 @@ use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::local::LocalCopies;
 use crate::membership::Membership;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::shard_messages::Progress;
 use crate::replication::Replication;
@@ -77,17 +77,18 @@ impl Moves {
     }
 
     fn note_step(&self, id: Id, step: String) {
-        lock(&self.progress).entry(id).or_default().step = step;
+        self.progress.lock().entry(id).or_default().step = step;
     }
 
     /// Returns how far each move is that this primary works on.
     pub(crate) fn progress(&self) -> HashMap<Id, Progress> {
-        lock(&self.progress).clone()
+        self.progress.lock().clone()
     }
 
     /// Returns the number of moves whose last attempt has failed.
     pub(crate) fn held_up(&self) -> usize {
-        lock(&self.progress)
+        self.progress
+            .lock()
             .values()
             .filter(|it| it.problem.is_some())
             .count()

@@ -15,7 +15,6 @@ use super::Moves;
 use crate::host::files::names_below;
 use crate::host::parcels::describe;
 use crate::model::error::{Result, not_ready};
-use crate::model::locks::lock;
 use crate::model::name::{Id, Name};
 use crate::model::records::State;
 use crate::peers::messages::ORDER_MAX;
@@ -114,8 +113,8 @@ pub(super) fn inherit(earlier: &Path, incoming: &Path) -> tidegate_engine::Resul
 
 /// Adds files to the quarantine of a data directory. Different files of the same name are both kept.
 fn merge(from: &Path, data_dir: &Path) -> tidegate_engine::Result<()> {
-    static MERGING: std::sync::Mutex<()> = std::sync::Mutex::new(());
-    let _alone = lock(&MERGING);
+    static MERGING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());
+    let _alone = MERGING.lock();
     let to = data_dir.join(QUARANTINE_DIR);
     // The data directory itself is not created, because its database may have been deleted meanwhile.
     match std::fs::create_dir(&to) {

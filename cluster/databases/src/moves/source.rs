@@ -18,7 +18,6 @@ use crate::local::database::Database;
 use crate::model::account::Seal;
 use crate::model::error::{Result, not_ready, refused, unknown};
 use crate::model::ledger::Mark;
-use crate::model::locks::lock;
 use crate::model::map::FIRST;
 use crate::model::name::{Id, Name};
 use crate::model::records::State;
@@ -155,7 +154,7 @@ impl Moves {
                 step: "waiting to try again".to_owned(),
                 problem: Some(error.message.clone()),
             };
-            lock(&self.progress).insert(id, progress);
+            self.progress.lock().insert(id, progress);
             sleep(began.elapsed().min(WAIT_MAX) * REST).await;
         }
         outcome
@@ -173,7 +172,7 @@ impl Moves {
         loop {
             let (dir, retention) = (
                 self.host.files().dir(id),
-                self.host.parts().extra.changes_retention,
+                self.host.parts().config.changes.retention,
             );
             let has_feed = blocking(move || Ok(Retention::is_used(&dir, retention))).await?;
             let offer = Offer {
@@ -188,7 +187,7 @@ impl Moves {
                 .await?;
             // A hand-over that fails again and again stays a problem between its attempts.
             if !intake.is_proven {
-                lock(&self.progress).remove(&id);
+                self.progress.lock().remove(&id);
             }
             // Meanwhile each attempt at a hand-over would hold up the clients, and fail.
             let engine = self.local.get(id).slot().get();

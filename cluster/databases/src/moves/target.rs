@@ -22,7 +22,7 @@ const INSTALL_MAX: Duration = Duration::from_secs(2);
 impl Moves {
     /// An error unless this shard could serve one more database.
     pub(crate) fn check_welcome(&self) -> Result<()> {
-        let (view, max) = (self.host.view(), self.host.parts().extra.databases.max);
+        let (view, max) = (self.host.view(), self.host.parts().config.databases.max);
         view.check_trusted()?;
         match view.live.len() + view.arriving.len() < max {
             true => Ok(()),

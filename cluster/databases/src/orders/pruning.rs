@@ -20,7 +20,7 @@ const REST: Duration = Duration::from_millis(20);
 impl Orders {
     pub(crate) async fn keep_pruning(self: Arc<Self>) {
         loop {
-            let keep = self.host.parts().extra.databases.keep_dropped;
+            let keep = self.host.parts().config.databases.keep_dropped;
             sleep(keep.clamp(PAUSE_MIN, PAUSE_MAX)).await;
             let term = self.host.term();
             // An operator's first account or erasure ends the way back to release 0.3.0. A chore must not.

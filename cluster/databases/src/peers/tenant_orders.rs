@@ -34,7 +34,6 @@ pub(crate) struct Signup {
 
 /// An order about the tokens of one database. Each may be repeated.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum TokenOrder {
     /// Changes nothing.
     List,

@@ -6,7 +6,6 @@ use tidegate_node::blocking::blocking;
 
 use super::Replication;
 use crate::model::ledger::{Rules, Ruling};
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::term::Leading;
 
@@ -47,7 +46,7 @@ impl Replication {
             }
         }
         self.host.erase_notes(readmitted);
-        *lock(&self.replaceable) = ruling.replace;
+        *self.replaceable.lock() = ruling.replace;
         if ruling.abstain.is_empty() {
             return;
         }

@@ -15,7 +15,6 @@ use super::Replication;
 use crate::host::files::Staged;
 use crate::local::database::Database;
 use crate::model::ledger::{Equal, Fault, Ledger, Mark};
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{PARCEL_BYTES_MAX, Parcel, Question};
 
@@ -48,7 +47,7 @@ impl Replication {
             // Without an epoch record it is being created, and is about to be active.
             && theirs.mark.is_some_and(|it| it.epoch > 0)
             && theirs.bytes <= PARCEL_BYTES_MAX
-            && !lock(&self.unfetched).contains(&id)
+            && !self.unfetched.lock().contains(&id)
     }
 
     /// Fetches one batch. A database that does not arrive is left to a stream, which also reports what is wrong.
@@ -61,7 +60,7 @@ impl Replication {
             tracing::warn!(%error, "copied databases cannot be put in place");
         }
         ids.retain(|id| self.host.mark(*id).is_none());
-        lock(&self.unfetched).extend(ids);
+        self.unfetched.lock().extend(ids);
     }
 
     async fn fetch(&self, id: Id) -> Option<Fetched> {

@@ -1,13 +1,14 @@
 //! The change feeds that have subscribers on this node. All nodes hear of them, and retain those databases' logs.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::request;
 use axum::routing::get;
 use axum::{Extension, Router};
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use tidegate_feed::{Feed, Retention};
 use tidegate_front::routes::Mount;
 use tidegate_node::tasks::Tasks;
@@ -16,7 +17,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::Replication;
 use crate::local::database::Database;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{ANSWER_MAX, Question};
 
@@ -94,7 +94,8 @@ impl Feeds {
             self.added.notify_one();
             database.feed(tasks)
         };
-        lock(&self.used)
+        self.used
+            .lock()
             .entry(database.id)
             .or_insert_with(new)
             .clone()
@@ -102,7 +103,7 @@ impl Feeds {
 
     /// Those that have had a subscriber since the last call.
     fn take_used(&self) -> Vec<Id> {
-        let mut used = lock(&self.used);
+        let mut used = self.used.lock();
         let ids = used.keys().copied().collect();
         used.retain(|_, feed| Arc::strong_count(feed) > 1);
         ids

@@ -16,9 +16,10 @@ mod static_set;
 mod verifier;
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::catalog::Catalog;

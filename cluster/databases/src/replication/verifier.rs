@@ -1,9 +1,10 @@
 //! A replica's work on databases that nobody is writing: copying those that differ, then verifying, the oldest first.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::damage;
 use tidegate_node::status::replication_status::LagBounds;
 use tidegate_replica::follower::FollowerHandle;
@@ -14,7 +15,6 @@ use super::Replication;
 use super::bulk::BATCH_MAX;
 use crate::local::database::Database;
 use crate::model::ledger::{Equal, Fault, Ledger};
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{Print, Question};
 use crate::peers::retry::WAIT_MAX;
@@ -85,18 +85,18 @@ impl Replication {
             };
             if let Some(batch) = self.take_batch(&taken, id) {
                 self.fetch_all(batch.clone()).await;
-                lock(&taken).retain(|id, _| !batch.contains(id));
+                taken.lock().retain(|id, _| !batch.contains(id));
                 continue;
             }
-            lock(&self.unfetched).remove(&id);
+            self.unfetched.lock().remove(&id);
             let is_done = tokio::select! {
                 done = self.attend(id, chore) => done.is_some(),
                 () = self.host.until(|ledger| (!chore.is_possible(ledger, id)).then_some(())) => true,
             };
             if is_done {
-                lock(&taken).remove(&id)
+                taken.lock().remove(&id)
             } else {
-                lock(&taken).insert(id, Some(Instant::now() + RETRY))
+                taken.lock().insert(id, Some(Instant::now() + RETRY))
             };
             if chore == Chore::Renew {
                 rested = began
@@ -107,7 +107,7 @@ impl Replication {
     }
 
     fn take(&self, taken: &Taken, renews: bool) -> Option<(Id, Chore)> {
-        let (mut taken, ledger, now) = (lock(taken), self.host.ledger(), Instant::now());
+        let (mut taken, ledger, now) = (taken.lock(), self.host.ledger(), Instant::now());
         taken.retain(|_, until| until.is_none_or(|until| now < until));
         let (upstream, checks) = (&ledger.upstream, &ledger.checks);
         upstream
@@ -144,7 +144,7 @@ impl Replication {
 
     /// If a database that was just taken can be fetched as a file, takes more of that kind and returns them all.
     fn take_batch(&self, taken: &Taken, first: Id) -> Option<Vec<Id>> {
-        let (mut taken, ledger) = (lock(taken), self.host.ledger());
+        let (mut taken, ledger) = (taken.lock(), self.host.ledger());
         if !self.is_fetchable(&ledger, first) {
             return None;
         }
@@ -242,7 +242,7 @@ impl Replication {
     /// Has a stalled copy replaced, if the primary permits that. Rows that are known to differ, or were edited, wait for
     /// an operator.
     fn begin_replacing(&self, id: Id, follower: &FollowerHandle) -> bool {
-        let is_permitted = lock(&self.replaceable).contains(&id);
+        let is_permitted = self.replaceable.lock().contains(&id);
         let dir = self.host.files().dir(id);
         is_permitted
             && follower.state.borrow().proof.diverged.is_none()

@@ -11,7 +11,6 @@ use super::primaries::Route;
 use crate::local::database::Database;
 use crate::local::demand::Hold;
 use crate::model::error::{Result, not_ready, unknown};
-use crate::model::locks::lock;
 use crate::model::map::FIRST;
 use crate::model::name::Name;
 use crate::peers::messages::ANSWER_MAX;
@@ -133,7 +132,7 @@ impl Routing {
 
     /// The shard that [`Self::locate`] gave does not have this database.
     pub(crate) fn reroute(&self, name: &Name) {
-        if let Some((_, is_confirmed)) = lock(&self.routes).get_mut(name) {
+        if let Some((_, is_confirmed)) = self.routes.lock().get_mut(name) {
             *is_confirmed = false;
         }
     }
@@ -143,7 +142,7 @@ impl Routing {
         let Some(name) = name else {
             return self.route_to(&FIRST).await.map(Some);
         };
-        let cached = lock(&self.routes).get(name).cloned();
+        let cached = self.routes.lock().get(name).cloned();
         if let Some((shard, true)) = cached {
             match self.route_to(&shard).await {
                 Ok(route) => return Ok(Some(route)),
@@ -158,7 +157,7 @@ impl Routing {
             return Ok(None);
         }
         {
-            let (mut routes, mut keeps) = (lock(&self.routes), false);
+            let (mut routes, mut keeps) = (self.routes.lock(), false);
             if routes.len() >= ROUTES_MAX {
                 routes.retain(|_, _| {
                     keeps = !keeps;
@@ -172,7 +171,7 @@ impl Routing {
 
     /// Follows hints until a shard says that it is the home. The directory is asked when they end.
     pub(super) async fn search(&self, name: &Name) -> Result<Located> {
-        let cached = lock(&self.routes).get(name).map(|(shard, _)| shard.clone());
+        let cached = self.routes.lock().get(name).map(|(shard, _)| shard.clone());
         let mut hints = vec![FIRST.clone(), self.host.view().map.home(name).shard];
         hints.extend(cached);
         let (mut asked, mut failure) = (Vec::new(), None);

@@ -10,8 +10,10 @@ pub(crate) mod placement;
 pub(crate) mod primaries;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
+
+use parking_lot::Mutex;
 
 use crate::catalog::Catalog;
 use crate::host::Host;

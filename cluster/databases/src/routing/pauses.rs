@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::Routing;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 
 /// A pause ends by itself after this time, in case its primary is lost.
@@ -15,7 +14,8 @@ pub(crate) const REQUESTS_MAX: Duration = Duration::from_secs(1);
 
 impl Routing {
     pub(super) fn is_paused(&self, id: Id) -> bool {
-        lock(&self.paused)
+        self.paused
+            .lock()
             .get(&id)
             .is_some_and(|until| Instant::now() < *until)
     }
@@ -24,7 +24,7 @@ impl Routing {
     pub(crate) async fn pause_requests(&self, id: Id, pauses: bool) {
         let began = Instant::now();
         {
-            let mut paused = lock(&self.paused);
+            let mut paused = self.paused.lock();
             paused.retain(|other, until| *other != id && began < *until);
             paused.extend(pauses.then_some((id, began + PAUSE_MAX)));
         }
@@ -35,6 +35,6 @@ impl Routing {
     }
 
     pub(crate) fn resume_requests(&self, id: Id) {
-        lock(&self.paused).remove(&id);
+        self.paused.lock().remove(&id);
     }
 }

@@ -7,7 +7,6 @@ use serde::de::DeserializeOwned;
 
 use super::Routing;
 use crate::model::error::{NOT_LEADING, Result, in_doubt, not_ready};
-use crate::model::locks::lock;
 use crate::model::map::Shard;
 use crate::model::name::Name;
 use crate::model::rules;
@@ -39,7 +38,7 @@ impl Routing {
             view.check_included()?;
             rules::member(&view, shard)?.clone()
         };
-        let known = lock(&self.primaries).get(&record.cluster.value).cloned();
+        let known = self.primaries.lock().get(&record.cluster.value).cloned();
         match known {
             Some(url) => Ok(Route {
                 shard: record.name,
@@ -52,7 +51,7 @@ impl Routing {
 
     /// The node at the end of this way does not answer, or does not lead.
     pub(crate) fn distrust(&self, route: &Route) {
-        let mut primaries = lock(&self.primaries);
+        let mut primaries = self.primaries.lock();
         if primaries.get(&route.cluster) == Some(&route.url) {
             primaries.remove(&route.cluster);
         }
@@ -82,7 +81,9 @@ impl Routing {
         let (route, _) = found.ok_or_else(|| {
             not_ready(format!("shard {} has no primary that answers", shard.name))
         })?;
-        lock(&self.primaries).insert(route.cluster.clone(), route.url.clone());
+        self.primaries
+            .lock()
+            .insert(route.cluster.clone(), route.url.clone());
         Ok(route)
     }
 

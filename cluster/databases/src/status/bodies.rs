@@ -13,13 +13,11 @@ use crate::peers::listed::Listed;
 /// The request of `POST databases/enable`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct EnableDatabases {}
 
 /// The request of `POST databases/create`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CreateDatabase {
     /// The database.
     pub name: Name,
@@ -43,7 +41,6 @@ impl CreateDatabase {
 /// The request of `POST databases/drop`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DropDatabase {
     /// The database.
     pub name: Name,
@@ -59,7 +56,6 @@ impl DropDatabase {
 /// The request of `POST databases/set`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SetDatabase {
     /// The database.
     pub name: Name,
@@ -101,7 +97,6 @@ impl SetDatabase {
 /// The request of `POST databases/fork`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ForkDatabase {
     /// The new database.
     pub name: Name,
@@ -129,7 +124,6 @@ impl ForkDatabase {
 /// The request of `POST databases/restore`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RestoreDatabase {
     /// The database.
     pub name: Name,
@@ -147,7 +141,6 @@ impl RestoreDatabase {
 /// The request of `POST databases/move`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct MoveDatabase {
     /// The database.
     pub name: Name,
@@ -176,7 +169,6 @@ impl MoveDatabase {
 /// The request of `POST shards/add`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct AddShard {
     /// The shard.
     pub name: Name,
@@ -197,7 +189,6 @@ impl AddShard {
 /// The request of `POST shards/remove`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RemoveShard {
     /// The shard.
     pub name: Name,
@@ -216,7 +207,6 @@ impl RemoveShard {
 /// The request of `POST shards/drain`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DrainShard {
     /// The shard.
     pub name: Name,
@@ -234,7 +224,6 @@ impl DrainShard {
 
 /// The answer to `GET databases`.
 #[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DatabaseList {
     /// The cluster can have named databases.
     pub enabled: bool,
@@ -271,7 +260,6 @@ impl DatabaseList {
 
 /// The answer to `GET shards`.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ShardList {
     /// The shard of the node that answers.
     pub shard: Option<Name>,

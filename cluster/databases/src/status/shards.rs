@@ -127,7 +127,7 @@ impl Reports {
         Ok(Capacity {
             primary: self.host.parts().node.to_string(),
             databases: view.live.len() + view.creating.len() + view.arriving.len(),
-            databases_max: self.host.parts().extra.databases.max,
+            databases_max: self.host.parts().config.databases.max,
             leaving: view.leaving.len() + view.map.pending.len(),
             bytes,
             load,

@@ -15,7 +15,7 @@ use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::baton::{Holds, Ticket};
-use super::pipeline::write_stream_fields_at;
+use super::pipeline::write_stream_fields;
 use super::request::{Batch, CursorRequest, Step};
 use super::response::{write_columns, write_row};
 use super::stream::{Reply, Stream};
@@ -264,7 +264,7 @@ impl Producer {
         reserved.epoch = self.frontend.epoch();
         let baton = self.frontend.streams.baton(reserved, holds);
         let mut piece = Vec::with_capacity(written.len() + 256);
-        write_stream_fields_at(
+        write_stream_fields(
             &mut piece,
             &self.frontend,
             Some(&baton),

@@ -27,15 +27,13 @@ pub mod condition;
 mod cost;
 pub mod cursor;
 pub mod error;
-#[doc(hidden)]
 pub mod lost;
 pub mod pipeline;
 mod push;
-#[doc(hidden)]
 pub mod relay;
 pub mod request;
 pub mod response;
-pub mod stream;
+pub(crate) mod stream;
 pub mod streams;
 pub mod v1;
 pub mod value;

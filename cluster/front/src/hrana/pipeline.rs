@@ -273,7 +273,7 @@ fn finish(
 ) -> Response<Body> {
     let mut out = std::mem::take(&mut reply.out);
     out.push(b']');
-    write_stream_fields_at(&mut out, frontend, baton.as_deref(), base_url.as_deref());
+    write_stream_fields(&mut out, frontend, baton.as_deref(), base_url.as_deref());
     out.extend_from_slice(br#","replication_index":"#);
     write_quoted_number(&mut out, reply.position.map(Seq::get));
     out.push(b'}');
@@ -284,12 +284,7 @@ fn finish(
 }
 
 /// Writes `,"baton":…,"base_url":…` and, with a baton, `stream_ttl_ms`.
-pub fn write_stream_fields(out: &mut Vec<u8>, frontend: &Frontend, baton: Option<&str>) {
-    write_stream_fields_at(out, frontend, baton, frontend.config.base_url.as_deref());
-}
-
-/// The same with this `base_url`.
-pub(super) fn write_stream_fields_at(
+pub(super) fn write_stream_fields(
     out: &mut Vec<u8>,
     frontend: &Frontend,
     baton: Option<&str>,

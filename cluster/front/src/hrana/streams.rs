@@ -7,8 +7,12 @@
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use tidegate_engine::session::SessionState;
+use tidegate_engine::statement_gate::SessionValues;
 
 use super::baton::{
     Holder, Holds, IN_TRANSACTION, Issuer, NO_EPOCH, Reading, Ticket, with_settings,
@@ -18,8 +22,6 @@ use super::relay::Relay;
 use super::stream::Stream;
 use crate::error::WireError;
 use crate::session::Settings;
-use tidegate_engine::session::SessionState;
-use tidegate_engine::statement_gate::SessionValues;
 
 /// Tickets of expired streams that are remembered, to tell their clients what happened.
 const EXPIRED_MAX: usize = 16_384;
@@ -96,7 +98,6 @@ impl Streams {
     }
 
     /// Returns an empty table for another database of the same node.
-    #[doc(hidden)]
     pub fn beside(&self, node: &str) -> Self {
         Self {
             relay: self.relay.clone(),
@@ -105,7 +106,6 @@ impl Streams {
     }
 
     /// From now on, the batons of other nodes are relayed.
-    #[doc(hidden)]
     pub fn relay_through(&self, relay: Weak<dyn Relay>) {
         self.relay.set(relay).ok();
     }
@@ -126,17 +126,12 @@ impl Streams {
         self.idle
     }
 
-    /// Takes the stream that a baton names.
-    pub fn take(&self, baton: &str, epoch: u64) -> Result<Found, WireError> {
-        self.take_for(None, baton, epoch)
-    }
-
-    /// The same for a client of this name, who finds its own streams only.
+    /// Takes the stream that a baton names. A client with a name finds only its own streams.
     pub fn take_for(&self, who: Option<&str>, baton: &str, epoch: u64) -> Result<Found, WireError> {
         match self.issuer.read(baton, epoch) {
             Reading::Ours(ticket) => self.take_ticket(ticket, who).or_else(|error| {
                 match self.issuer.read(baton, NO_EPOCH) {
-                    Reading::Empty(values) if self.lock().may_have_forgotten(&ticket) => {
+                    Reading::Empty(values) if self.shelf.lock().may_have_forgotten(&ticket) => {
                         Ok(Found::Values(values))
                     }
                     _ => Err(error),
@@ -167,7 +162,7 @@ impl Streams {
     pub fn issue_expired(&self, epoch: u64) -> String {
         let ticket = Issuer::ticket();
         let baton = self.issuer.issue(ticket, epoch, Holds::State);
-        let nothing = self.lock().expire(ticket);
+        let nothing = self.shelf.lock().expire(ticket);
         debug_assert!(nothing.is_none(), "a ticket is used once");
         baton
     }
@@ -198,7 +193,7 @@ impl Streams {
         let ticket = Issuer::ticket();
         // What is evicted is dropped after the lock is given back: it rolls back.
         let mut evicted = None;
-        let mut shelf = self.lock();
+        let mut shelf = self.shelf.lock();
         if shelf.slots.len() >= self.max {
             evicted = shelf.evict();
             if evicted.is_none() {
@@ -227,25 +222,25 @@ impl Streams {
     fn shelve(&self, reserved: Reserved, stream: Stream, since: Option<Instant>) {
         let stream = Box::new(stream);
         let slot = Slot::Idle { stream, since };
-        self.lock().slots.insert(reserved.ticket, slot);
+        self.shelf.lock().slots.insert(reserved.ticket, slot);
     }
 
     /// The client has the whole answer, or has gone away. A large answer may take it longer than
     /// a stream may be idle.
     pub fn answer_was_read(&self, ticket: Ticket) {
-        if let Some(Slot::Idle { since, .. }) = self.lock().slots.get_mut(&ticket) {
+        if let Some(Slot::Idle { since, .. }) = self.shelf.lock().slots.get_mut(&ticket) {
             since.get_or_insert_with(Instant::now);
         }
     }
 
     /// The request died: its baton finds nothing.
     pub fn abandon(&self, reserved: Reserved) {
-        self.lock().slots.remove(&reserved.ticket);
+        self.shelf.lock().slots.remove(&reserved.ticket);
     }
 
     /// Closes streams that have been idle for too long. Call it once a second.
     pub fn expire(&self, now: Instant) -> usize {
-        let mut shelf = self.lock();
+        let mut shelf = self.shelf.lock();
         let late = |slot: &Slot| match slot {
             Slot::Idle { since, .. } => {
                 since.is_some_and(|since| now.saturating_duration_since(since) > self.idle)
@@ -265,7 +260,7 @@ impl Streams {
 
     /// Closes all of them.
     pub fn clear(&self) {
-        let mut shelf = self.lock();
+        let mut shelf = self.shelf.lock();
         let slots = std::mem::take(&mut shelf.slots);
         shelf.was_cleared |= !slots.is_empty();
         drop(shelf);
@@ -278,7 +273,7 @@ impl Streams {
             Slot::Idle { stream, .. } => !stream.let_go(),
             Slot::Busy => true,
         };
-        let mut shelf = self.lock();
+        let mut shelf = self.shelf.lock();
         let closed: Vec<_> = shelf.slots.extract_if(cannot).collect();
         for (ticket, slot) in &closed {
             if matches!(slot, Slot::Idle { .. }) {
@@ -291,7 +286,7 @@ impl Streams {
 
     /// Streams that are kept or reserved.
     pub fn len(&self) -> usize {
-        self.lock().slots.len()
+        self.shelf.lock().slots.len()
     }
 
     /// True when there are none.
@@ -305,7 +300,7 @@ impl Streams {
         let Reading::Ours(ticket) = self.issuer.read_in(baton, None) else {
             return Err(lost::unrecorded());
         };
-        let mut shelf = self.lock();
+        let mut shelf = self.shelf.lock();
         let is_lost = |slot: &Slot| match slot {
             Slot::Idle { stream, .. } => stream.owner() == who && stream.epoch() < Some(epoch),
             Slot::Busy => false,
@@ -328,7 +323,7 @@ impl Streams {
     }
 
     fn take_ticket(&self, ticket: Ticket, who: Option<&str>) -> Result<Found, WireError> {
-        let mut shelf = self.lock();
+        let mut shelf = self.shelf.lock();
         match shelf.slots.remove(&ticket) {
             Some(Slot::Idle { stream, since }) if stream.owner() != who => {
                 shelf.slots.insert(ticket, Slot::Idle { stream, since });
@@ -376,10 +371,6 @@ impl Streams {
             self.idle
         );
         WireError::new("STREAM_EXPIRED", message)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Shelf> {
-        self.shelf.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

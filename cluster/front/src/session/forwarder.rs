@@ -1,9 +1,10 @@
 //! A replica's connection to the primary, and its pool of idle forwarded sessions.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tidegate_engine::protocol::Members;
 use tidegate_engine::{Freshness, Params, Role, Seq};
 use tidegate_node::config::{ClusterConfig, Mode, Transactions};
@@ -137,7 +138,6 @@ impl Forwarder {
     }
 
     /// Returns whether a client of this node has a transaction at the primary, which a closing here would end.
-    #[doc(hidden)]
     pub fn has_transactions(&self) -> bool {
         Arc::strong_count(&self.open_transactions) > 1
     }
@@ -291,8 +291,8 @@ impl Forwarder {
         }
     }
 
-    fn idle(&self) -> std::sync::MutexGuard<'_, Vec<(String, RemoteSession)>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    fn idle(&self) -> parking_lot::MutexGuard<'_, Vec<(String, RemoteSession)>> {
+        self.idle.lock()
     }
 }
 

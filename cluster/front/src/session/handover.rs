@@ -4,18 +4,18 @@
 //! statement outside of a transaction waits here, and is tried again. Only after a refusal which says that nothing was
 //! done: what may have been carried out is never sent twice. When the moment turns out to be long, refusals are quick again.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::{Cause, Engine, StatementOptions};
+use tidegate_node::status::Role;
 
 use super::local::Local;
 use super::membership::is_removed;
 use super::{Forwarded, Forwarder, Session};
 use crate::error::WireError;
-use tidegate_node::status::Role;
 
 /// From the first refusal on, statements wait for so long.
 const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -74,7 +74,7 @@ impl Forwarder {
     async fn pause(&self, since: Instant) -> bool {
         let gap = {
             let epoch = self.status.borrow().epoch;
-            let mut gap = self.gap.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut gap = self.gap.lock();
             let noted = Gap::noting(*gap, epoch, Instant::now());
             *gap.insert(noted)
         };

@@ -72,7 +72,6 @@ impl Parked {
 
 impl Session {
     /// Takes its named locks out of it, if it holds nothing else and uses a named database.
-    #[doc(hidden)]
     pub fn park_locks(&mut self, slot: &EngineSlot) -> Option<Parked> {
         let held = if self.locks.remote.is_none() {
             let term = slot.serving_term()?;
@@ -92,7 +91,6 @@ impl Session {
     }
 
     /// Gives parked locks to a session that has run nothing. False if they have ended.
-    #[doc(hidden)]
     pub fn resume_locks(&mut self, parked: Parked) -> bool {
         let is_in_force = parked.is_in_force();
         let Parked { known, held, .. } = parked;

@@ -2,7 +2,7 @@
 //! one that was removed from frozen rows.
 
 use std::convert::Infallible;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use tidegate_engine::exits::Purpose;
 use tidegate_node::exits;
@@ -53,7 +53,7 @@ impl Forwarder {
     /// Cancelled when this node is removed, and from the start while it is. Connections then close, so that their clients
     /// go to another node.
     pub fn removal(&self) -> CancellationToken {
-        self.lock_removal().child_token()
+        self.removal.lock().child_token()
     }
 
     /// Keeps [`Self::removal`] until the node stops. Connections do not watch the status, which changes with each batch.
@@ -61,11 +61,11 @@ impl Forwarder {
         let mut status = self.status.clone();
         let watching = async {
             while status.wait_for(is_removed).await.is_ok() {
-                self.lock_removal().cancel();
+                self.removal.lock().cancel();
                 if status.wait_for(|status| !is_removed(status)).await.is_err() {
                     break;
                 }
-                *self.lock_removal() = CancellationToken::new();
+                *self.removal.lock() = CancellationToken::new();
             }
             std::future::pending::<()>().await;
         };
@@ -87,10 +87,6 @@ impl Forwarder {
 
     fn has_databases(&self) -> bool {
         (self.engine.get()).is_some_and(|engine| *engine.has_databases().borrow())
-    }
-
-    fn lock_removal(&self) -> MutexGuard<'_, CancellationToken> {
-        self.removal.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,7 +1,8 @@
 //! What a replica has heard of its primary's position, and when.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::position::Position;
 
@@ -38,7 +39,7 @@ impl Samples {
     }
 
     fn advance(&self, head: Position) -> MutexGuard<'_, Pair> {
-        let mut pair = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pair = self.0.lock();
         let passed = pair.1.take_if(|it| it.position <= head);
         let held = pair
             .0

@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::Kind;
@@ -75,7 +76,6 @@ impl Session {
     }
 
     /// Runs a write of a transaction with its own foreign key setting. The write may name TEMP tables.
-    #[doc(hidden)]
     pub async fn execute_with_foreign_keys(
         &mut self,
         write: &str,
@@ -290,7 +290,7 @@ fn prefix_of_node(way: Option<&Forwarder>) -> String {
 }
 
 fn claims() -> MutexGuard<'static, BTreeSet<String>> {
-    CLAIMS.lock().unwrap_or_else(PoisonError::into_inner)
+    CLAIMS.lock()
 }
 
 fn now_s() -> u64 {

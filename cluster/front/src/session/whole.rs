@@ -18,7 +18,6 @@ impl Session {
     ///
     /// No outcomes mean that nothing has happened, and that the statements have to be run one by one. Otherwise each has its
     /// outcome, of which only the COMMIT's can be an error, or there is one error for all.
-    #[doc(hidden)]
     pub async fn execute_whole(&mut self, steps: Vec<Step>, read_at: Option<u64>) -> Outcomes {
         match self.may_be_whole(&steps) {
             true => self.run_whole(steps, read_at).await,

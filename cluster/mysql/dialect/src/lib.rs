@@ -13,7 +13,6 @@
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 mod conditional;
-#[doc(hidden)]
 pub mod row_plan;
 mod schema_filter;
 mod stored_programs;
@@ -25,23 +24,18 @@ mod translation;
 use sqlparser::tokenizer::TokenWithSpan;
 
 use parsing::{parse, tokens};
-#[doc(hidden)]
 pub use surroundings::Surroundings;
-#[doc(hidden)]
 pub use survey::Survey;
-#[doc(hidden)]
 pub use tidegate_mysql_query::{Gathered, estimated_rows, scope::row_id};
 use tidegate_mysql_query::{Input, filtered, with_current_views};
 pub use tidegate_mysql_query::{Lookups, Variant};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
-#[doc(hidden)]
 pub use tidegate_mysql_schema::catalogue::query_plan;
 use tidegate_mysql_schema::catalogue::show::{self, Shown};
 pub use tidegate_mysql_schema::definition::Table;
 pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
 pub use tidegate_mysql_schema::definitions::Texts;
 pub use tidegate_mysql_schema::mark::{Mark, called};
-#[doc(hidden)]
 pub use tidegate_mysql_schema::role::Role;
 pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
@@ -50,7 +44,6 @@ pub use tidegate_mysql_schema::types::{
 use tidegate_mysql_schema::{ddl, limits, parsing, upkeep};
 pub use tidegate_mysql_schema::{introducer, quoting};
 pub use translate::{create_steps, drop_steps};
-#[doc(hidden)]
 pub use translation::{Action, Outline, Translation};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;
@@ -75,7 +68,6 @@ pub fn plan_variant(
 }
 
 /// The same with its warnings, and with the catalogue narrowed to the tables that the parameters name.
-#[doc(hidden)]
 pub fn translation(
     shape: &str,
     context: &Context<'_>,
@@ -87,7 +79,6 @@ pub fn translation(
 }
 
 /// The same on a server with several databases.
-#[doc(hidden)]
 pub fn translation_among(
     shape: &str,
     context: &Context<'_>,
@@ -189,10 +180,6 @@ fn plan_tokens(
     outline.titles = titles.cloned().unwrap_or_default();
     Ok(plan)
 }
-
-// Released name.
-#[doc(hidden)]
-pub use MysqlError as Refusal;
 
 #[cfg(test)]
 mod budget_tests;

@@ -11,7 +11,6 @@ use tidegate_mysql_schema::types::{Answers, Step};
 
 /// See the module's head.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct RowPlan {
     /// The table that is written.
     pub table: Table,
@@ -42,7 +41,6 @@ pub enum Work {
 
 /// How a row is added.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Adding {
     /// Fails for text with a NUL that a key would mistake for a duplicate.
     pub check: Option<Step>,
@@ -60,7 +58,6 @@ pub struct Adding {
 
 /// How a row is changed.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Changing {
     /// Returns the row, its `computed` values, and the x of `LAST_INSERT_ID(x)` if there is one.
     pub read: Step,
@@ -76,7 +73,6 @@ pub struct Changing {
 
 /// How a row is deleted.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Removing {
     /// Returns the row, if a BEFORE trigger needs it.
     pub read: Option<Step>,

@@ -22,7 +22,6 @@ const SOURCES_MAX: usize = 16;
 
 /// What such a query needs of other databases.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Survey {
     /// The tables of `information_schema` that it reads and whose rows depend on the database, in upper case.
     pub tables: BTreeSet<String>,

@@ -183,7 +183,6 @@ impl Body {
     }
 
     /// Returns what each of its [statements](Self::statements) uses.
-    #[doc(hidden)]
     pub fn uses(&self) -> &[Uses] {
         let read = || self.statements().map(Uses::of_scanned).collect();
         self.uses.get_or_init(read)

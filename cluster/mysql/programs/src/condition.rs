@@ -1,8 +1,8 @@
 //! Errors and warnings as handlers see them.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tidegate_mysql_functions::errors::{self, Code};
 use tidegate_mysql_functions::warnings::Level;
 use tidegate_mysql_schema::types::MysqlError;
@@ -65,7 +65,7 @@ impl Pattern {
 pub(crate) fn lasting(state: &str) -> &'static str {
     const STATES_MAX: usize = 100_000;
     static STATES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut all = STATES.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut all = STATES.lock();
     let state = match all.len() < STATES_MAX || all.contains(state) {
         true => state.to_owned(),
         false => format!("{state:.2}000"),

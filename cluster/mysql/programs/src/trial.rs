@@ -9,7 +9,6 @@ use crate::body::Body;
 
 /// One statement of a body. An expression is a SELECT.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Trial {
     /// The place in the body at which it begins.
     pub at: usize,

@@ -21,7 +21,6 @@ const WITH_FRACTION_BYTES: usize = 21;
 
 /// Which of a statement's plans to make.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Variant {
     /// It uses indexes, and fails at a value that they hold in the wrong order.
     Usual,

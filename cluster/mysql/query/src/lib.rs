@@ -11,7 +11,7 @@
 
 pub mod aggregates;
 mod arithmetic;
-pub mod budget;
+mod budget;
 mod call_table;
 mod calls;
 mod carried_sums;

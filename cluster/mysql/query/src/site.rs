@@ -13,7 +13,6 @@ use super::scope::{Naming, Scope};
 
 /// A part of a statement. It prints as MySQL's errors name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs)]
 pub enum Within {
     FieldList,
     Where,

@@ -3,8 +3,7 @@
 //! As in MySQL, they are estimates that cost little however large a table is. A small table is counted. A larger one is
 //! taken to fill its range of row ids as densely as its first rows do.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use tidegate_mysql_schema::catalogue::Listing;
 use tidegate_mysql_schema::catalogue::processes::ProcessList;
 use tidegate_mysql_schema::column_type::Class;
@@ -44,7 +43,7 @@ pub struct Measures(Mutex<Vec<String>>);
 impl Measures {
     /// The plan, beginning with the queries if it needs them.
     pub fn before(&self, mut plan: Plan) -> Plan {
-        let queries = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        let queries = std::mem::take(&mut *self.0.lock());
         let steps = match &mut plan {
             Plan::Run(steps) if !queries.is_empty() => steps,
             _ => return plan,
@@ -66,7 +65,7 @@ impl Measures {
 
     /// What stands for the result of a query.
     fn add(&self, sql: String) -> Parameter {
-        let mut queries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queries = self.0.lock();
         let known = queries.iter().position(|known| *known == sql);
         let at = known.unwrap_or(queries.len());
         queries.extend(known.is_none().then_some(sql));

@@ -466,7 +466,6 @@ impl Definitions {
     }
 
     /// The same for a statement that holds the write lock, and has found that a table has no rows and has given no ids.
-    #[doc(hidden)]
     pub fn with_unused(&self, table: &str) -> Self {
         Self {
             unused: Some(table.to_owned()),
@@ -475,7 +474,6 @@ impl Definitions {
     }
 
     /// True for that table.
-    #[doc(hidden)]
     pub fn is_unused(&self, table: &str) -> bool {
         self.unused.as_deref() == Some(table)
     }
@@ -562,7 +560,6 @@ impl Definitions {
     }
 
     /// Returns the database's default for a variable of its sessions.
-    #[doc(hidden)]
     pub fn variable(&self, name: &str) -> Option<&str> {
         self.variables.get(name).map(String::as_str)
     }
@@ -587,7 +584,6 @@ impl Definitions {
     }
 
     /// For tests: the tables of these CREATE TABLE statements of MySQL.
-    #[doc(hidden)]
     pub fn of(statements: &[&str]) -> Self {
         let tables = statements.iter().map(|sql| {
             let mut table = parse(sql).expect("a CREATE TABLE");

@@ -47,7 +47,6 @@ pub mod role;
 pub mod spelling;
 mod string_syntax;
 pub mod table_change;
-#[doc(hidden)]
 pub mod testing;
 pub mod time_contents;
 pub mod titles;
@@ -59,5 +58,4 @@ pub mod violation;
 mod with_writes;
 pub mod wording;
 
-#[doc(hidden)]
 pub use tidegate_sql::written::Write;

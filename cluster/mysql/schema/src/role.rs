@@ -26,16 +26,6 @@ impl Step {
         }
     }
 
-    /// Its last row ends with the values of the variables that it assigns. In a write, that whole row is kept.
-    pub fn assigns_variables(&self) -> bool {
-        self.role == Some(Role::Assigns)
-    }
-
-    /// The value in its row, if it has one, is `LAST_INSERT_ID()` from now on. It is not kept.
-    pub fn chooses_id(&self) -> bool {
-        self.role == Some(Role::ChoosesId)
-    }
-
     /// Its rows are the engine's query plan, which the client gets in MySQL's columns.
     pub fn explains(&self) -> bool {
         self.role == Some(Role::Explains)

@@ -4,8 +4,8 @@
 //! plain values. That plan names the parameters that it has asked about.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date::fraction_digits;
 use tidegate_mysql_functions::zones::instant_of;
@@ -39,26 +39,22 @@ pub struct Questions {
 impl Questions {
     /// Notes one.
     pub fn ask(&self, at: usize, asked: Asked) {
-        locked(&self.asked).insert(at, asked);
+        self.asked.lock().insert(at, asked);
     }
 
     /// Notes a parameter that is read as a date.
     pub fn note_date(&self, at: usize) {
-        locked(&self.dates).insert(at);
+        self.dates.lock().insert(at);
     }
 
     /// All of them.
     pub fn all(&self) -> Vec<(usize, Asked)> {
-        let dates = locked(&self.dates);
-        Vec::from_iter(locked(&self.asked).iter().map(|(at, asked)| match asked {
+        let dates = self.dates.lock();
+        Vec::from_iter(self.asked.lock().iter().map(|(at, asked)| match asked {
             Asked::Fraction if dates.contains(at) => (*at, Asked::FractionOfDate),
             _ => (*at, *asked),
         }))
     }
-}
-
-fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The answers that call for another plan than that for plain values.

@@ -152,7 +152,6 @@ pub enum Parameter {
 
 /// What a string holds, where that changes the plan: the engine stops at NUL in places, and reads blobs as UTF-8.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Content {
     /// UTF-8 without NUL, or no string.
     Plain,
@@ -178,7 +177,6 @@ pub enum Content {
     WithOffset(u8),
     /// A number of the statement's text, with at most so many digits in front of its point, and so many behind it. It
     /// is an integer, or with a fraction a text.
-    #[doc(hidden)]
     Number {
         /// The bound for its digits in front of the point.
         whole: u8,
@@ -186,10 +184,8 @@ pub enum Content {
         scale: u8,
     },
     /// The text of such a number of any scale, or NULL, as a whole cell behind VALUES.
-    #[doc(hidden)]
     Digits,
     /// An integer above zero, of at most 15 digits.
-    #[doc(hidden)]
     Positive,
 }
 
@@ -305,7 +301,6 @@ impl ColumnKind {
 }
 
 /// Numbers of the wire's types.
-#[allow(missing_docs)]
 pub mod wire {
     pub const TINY: u8 = 1;
     pub const SHORT: u8 = 2;
@@ -330,7 +325,6 @@ pub mod wire {
 }
 
 /// What the wire says of a column beside its type.
-#[allow(missing_docs)]
 pub mod flags {
     pub const NOT_NULL: u16 = 1;
     pub const PRIMARY_KEY: u16 = 2;

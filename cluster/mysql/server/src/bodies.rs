@@ -1,8 +1,9 @@
 //! The compiled bodies of stored programs, and what the views that they read use.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_mysql_dialect::{MysqlError, Table};
 use tidegate_mysql_programs::{Body, Field, compile};
 use tidegate_mysql_schema::declared::Declared;
@@ -32,7 +33,7 @@ impl Bodies {
         table: Option<&Table>,
     ) -> Result<Arc<Body>, MysqlError> {
         let key = Arc::as_ptr(program).addr();
-        let known = self.lock().bodies.get(&key).map(|it| it.1.clone());
+        let known = self.0.lock().bodies.get(&key).map(|it| it.1.clone());
         if let Some(body) = known.filter(|body| table.is_none_or(|table| is_current(body, table))) {
             return Ok(body);
         }
@@ -47,7 +48,7 @@ impl Bodies {
     }
 
     pub fn uses_of_view(&self, query: &str) -> Arc<Uses> {
-        let known = self.lock().views.get(query).cloned();
+        let known = self.0.lock().views.get(query).cloned();
         known.unwrap_or_else(|| {
             let uses = Arc::new(Uses::of_shape(query));
             let mut cache = self.with_room(size_of::<Uses>() + query.len());
@@ -57,16 +58,12 @@ impl Bodies {
     }
 
     fn with_room(&self, bytes: usize) -> MutexGuard<'_, Cache> {
-        let mut cache = self.lock();
+        let mut cache = self.0.lock();
         if cache.bytes > CACHED_BYTES_MAX {
             *cache = Cache::default();
         }
         cache.bytes += bytes;
         cache
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Cache> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

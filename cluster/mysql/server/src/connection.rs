@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use tidegate_engine::Value;
 use tidegate_engine::activity::{Activity, Scope};
 use tidegate_engine::memory::claims::Claim;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{SCAN_SPEEDUP, STEP_BYTES};
-use tidegate_engine::{Value, streaming};
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::MysqlError;
@@ -287,7 +287,7 @@ impl Connection {
             Ok(held) => held,
             Err(refusal) => return Box::pin(self.refuse(&packet, refusal)).await,
         };
-        tidegate_front::body::rounds::enter(packet.len()).await;
+        tidegate_replica::rounds::enter(packet.len()).await;
         self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
@@ -652,7 +652,7 @@ impl Connection {
             return Ok(written?);
         }
         let mut engine = self.session.server().front.engine.clone();
-        let patience = WRITE_MAX.max(streaming::limits().idle_max);
+        let patience = WRITE_MAX.max(self.session.server().config.streaming_idle);
         let mut writing = pin!(tokio::time::timeout(patience, writing));
         let may_pause = self.transaction.may_pause();
         let activity = self.session.activity().clone();

@@ -1,7 +1,7 @@
 //! One [`MysqlServer`] for each database, so that plans, temporary tables and snapshots belong to an id.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 
 use tidegate_databases::{DEFAULT, Database, Databases, Id};
 use tidegate_engine::log::meta::ClusterId;
@@ -12,7 +12,6 @@ use super::{MysqlServer, Serves, sweep};
 
 impl MysqlServer {
     /// It serves named databases too, once they are enabled.
-    #[doc(hidden)]
     pub fn with_databases(self, databases: Arc<Databases>, tunnels: Arc<Tunnels>) -> Self {
         Self {
             databases: Some(databases),
@@ -76,10 +75,7 @@ impl MysqlServer {
 
     /// That of a named database. It lasts while a connection refers to it, or the database is open.
     pub(super) fn of(&self, name: &str, database: Arc<Database>) -> Arc<Self> {
-        let (id, mut all) = (
-            database.id,
-            self.named.lock().unwrap_or_else(PoisonError::into_inner),
-        );
+        let (id, mut all) = (database.id, self.named.lock());
         if let Some(known) = all.get(&id).and_then(|it| it.upgrade()) {
             return known;
         }

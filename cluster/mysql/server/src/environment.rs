@@ -3,9 +3,10 @@
 //! Each of those derives a new environment for its statements. None changes its own, so none has anything to restore.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_mysql_dialect::{Gathered, MysqlError, Surroundings};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_programs::Body;
@@ -234,7 +235,7 @@ impl Environment {
 impl OutermostWrite {
     /// Returns true once in each [`BUSY_EVERY`].
     fn take_due_report(&self) -> bool {
-        let mut busy_at = self.busy_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut busy_at = self.busy_at.lock();
         let is_due = busy_at.elapsed() >= BUSY_EVERY;
         if is_due {
             *busy_at = Instant::now();

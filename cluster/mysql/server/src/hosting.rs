@@ -27,7 +27,6 @@ const COPIED_BYTES_MAX: usize = 64 << 10;
 
 impl MysqlServer {
     /// Serves the sessions that nodes of other shards hand over, as many as a listener would.
-    #[doc(hidden)]
     pub fn serve_tunnels(self: &Arc<Self>) {
         let Some(tunnels) = &self.tunnels else {
             return;

@@ -62,17 +62,16 @@ mod written;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Instant;
 
+use parking_lot::Mutex;
+
 pub use tidegate_mysql_dialect as sql;
-#[doc(hidden)]
 pub use tidegate_mysql_wire::fuzzing;
 
 pub use listener::serve;
-#[doc(hidden)]
 pub use script::Script;
-#[doc(hidden)]
 pub use session::defaults::NodeDefaults;
 pub use temporary::sweep;
 
@@ -144,7 +143,6 @@ impl MysqlServer {
     }
 
     /// Its sessions get these defaults in a database that has none.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_defaults(self, defaults: NodeDefaults) -> Self {
         Self { defaults, ..self }
@@ -245,7 +243,3 @@ fn long_query_time() -> String {
 mod answers;
 #[cfg(test)]
 mod on_engine;
-
-// Released name.
-#[doc(hidden)]
-pub use MysqlServer as MysqlDoor;

@@ -5,10 +5,11 @@
 //! client may have moved it.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
 use tidegate_engine::{Engine, Params, PlanShare, Value};
@@ -136,7 +137,7 @@ impl Plans {
     /// Frees the memory of a database that has closed.
     pub fn forget(&self) {
         *self.lock() = Current::default();
-        *self.lock_ahead() = Reading::default();
+        *self.ahead.lock() = Reading::default();
     }
 
     /// The tables as they are now.
@@ -198,7 +199,7 @@ impl Plans {
             });
         }
         let reading = self.made_of(Box::pin(read_texts(session, known, |_| true)).await?);
-        *self.lock_ahead() = reading.clone();
+        *self.ahead.lock() = reading.clone();
         Ok(reading.definitions)
     }
 
@@ -222,7 +223,7 @@ impl Plans {
         if texts.differences(&known.texts).is_empty() {
             return known;
         }
-        let ahead = self.lock_ahead().clone();
+        let ahead = self.ahead.lock().clone();
         if !Arc::ptr_eq(&ahead.texts, &known.texts) && texts.differences(&ahead.texts).is_empty() {
             return ahead;
         }
@@ -283,12 +284,8 @@ impl Plans {
         }
     }
 
-    fn lock_ahead(&self) -> MutexGuard<'_, Reading> {
-        self.ahead.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn lock(&self) -> MutexGuard<'_, Current> {
-        self.current.lock().unwrap_or_else(PoisonError::into_inner)
+        self.current.lock()
     }
 }
 

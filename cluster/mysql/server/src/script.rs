@@ -93,7 +93,6 @@ impl Script {
     }
 
     /// Returns the value of `LAST_INSERT_ID()`.
-    #[doc(hidden)]
     pub fn last_id(&self) -> i64 {
         self.session.history().last_id
     }

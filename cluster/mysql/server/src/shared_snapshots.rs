@@ -5,9 +5,10 @@
 //! take turns in it.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::Definitions;
 use tokio::sync::Semaphore;
@@ -49,7 +50,7 @@ pub(super) struct SharedSnapshots(Mutex<HashMap<Token, Weak<Offer>>>);
 
 impl SharedSnapshots {
     pub(super) fn find(&self, token: &Token) -> Option<Arc<Offer>> {
-        self.lock().get(token)?.upgrade()
+        self.0.lock().get(token)?.upgrade()
     }
 
     /// Offers a snapshot in the place of `ended`, unless another connection has been faster.
@@ -59,17 +60,13 @@ impl SharedSnapshots {
         snapshot: SharedSnapshot,
         ended: Option<&Arc<Offer>>,
     ) -> Arc<Offer> {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|_, offer| offer.strong_count() > 0);
         let other = all.get(token).and_then(Weak::upgrade);
         let other = other.filter(|other| ended.is_none_or(|ended| !Arc::ptr_eq(ended, other)));
         let offer = other.unwrap_or_else(|| Arc::new(Offer(Arc::new(snapshot))));
         all.insert(token.clone(), Arc::downgrade(&offer));
         offer
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<Token, Weak<Offer>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -11,9 +11,10 @@
 
 use std::collections::HashSet;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use parking_lot::{Mutex, MutexGuard};
 use tidegate_access::auth::Who;
 use tidegate_engine::activity::{Activity, Protocol};
 use tidegate_engine::{Params, activity};
@@ -152,7 +153,7 @@ impl TemporaryTables {
 
 impl Claims {
     fn lock(&self) -> MutexGuard<'_, HashSet<Mark>> {
-        self.marks.lock().unwrap_or_else(PoisonError::into_inner)
+        self.marks.lock()
     }
 }
 

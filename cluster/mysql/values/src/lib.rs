@@ -7,7 +7,7 @@
 pub mod conversions;
 pub mod derivation;
 pub mod json;
-pub mod keys;
+mod keys;
 pub mod moments;
 pub mod numbers;
 pub mod precision;

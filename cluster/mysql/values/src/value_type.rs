@@ -65,7 +65,6 @@ pub enum Collation {
 
 /// Types that convert alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs)]
 pub enum Family {
     Integer,
     Year,
@@ -236,14 +235,6 @@ impl Type {
     /// True for a date or a datetime.
     pub fn is_day(&self) -> bool {
         matches!(self.class, Class::Date | Class::Moment)
-    }
-
-    /// What it is where a number is asked for.
-    pub fn class_as_number(&self) -> Class {
-        match self.members.is_some() || self.is_hex {
-            true => Class::Integer,
-            false => self.class,
-        }
     }
 
     /// What CASE, IF, COALESCE and UNION make of several types.

@@ -103,7 +103,6 @@ pub fn pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
 }
 
 /// Returns true for an INSERT or a REPLACE that ends with its rows behind VALUES.
-#[doc(hidden)]
 pub fn is_plain_list(shape: &str) -> bool {
     List::of(shape).is_some_and(|list| list.end.is_empty())
 }

@@ -24,9 +24,7 @@ mod decimals;
 pub mod defaults;
 pub mod delimited;
 pub mod delimiters;
-#[doc(hidden)]
 pub mod fuzzing;
-#[doc(hidden)]
 pub mod general;
 mod known_variables;
 pub mod literals;
@@ -43,7 +41,6 @@ pub mod session_commands;
 pub mod sql_mode;
 mod time_limit;
 pub mod tokens;
-#[doc(hidden)]
 pub mod uses;
 pub mod value;
 pub mod variables;

@@ -30,7 +30,6 @@ pub const SAY_IT: [u8; 2] = [1, 4];
 
 /// What client and server agree on, as bits.
 pub mod can {
-    #![allow(missing_docs)]
     pub const LONG_PASSWORD: u32 = 1;
     pub const FOUND_ROWS: u32 = 1 << 1;
     pub const LONG_FLAG: u32 = 1 << 2;

@@ -14,7 +14,6 @@ use super::value::{BYTES, LATIN1, put_binary, put_text};
 
 /// Bits that each answer tells of the session.
 pub mod status {
-    #![allow(missing_docs)]
     pub const IN_TRANSACTION: u16 = 1;
     pub const AUTOCOMMIT: u16 = 1 << 1;
     pub const MORE_RESULTS: u16 = 1 << 3;

@@ -8,7 +8,7 @@ use tidegate_access::enforcement::Enforcement;
 
 use super::keys::{KEYS, Kind};
 use super::low::{Low, Origin};
-use super::{Config, Extra, Problems};
+use super::{Config, Problems};
 use crate::config::backup::{doubt, ignored_variables};
 
 /// Everything the command line says about the configuration.
@@ -24,19 +24,13 @@ impl ConfigFlags {
     /// Reads the file and the environment as well, and resolves everything. The second value
     /// holds warnings.
     pub fn resolve(self) -> Result<(Config, Vec<String>), Problems> {
-        let (config, _, warnings) = self.resolve_with_extra()?;
-        Ok((config, warnings))
-    }
-
-    /// The same, with the settings beside [`Config`].
-    pub fn resolve_with_extra(self) -> Result<(Config, Extra, Vec<String>), Problems> {
         let file = match &self.file {
             Some(path) => Low::from_file(path)?,
             None => Low::default(),
         };
         let (variables, unknown) = Low::from_variables(std::env::vars());
         let low = file.overridden_by(variables).overridden_by(self.low);
-        let (config, extra) = (Config::resolve(&low)?, Extra::resolve(&low)?);
+        let config = Config::resolve(&low)?;
         let mut warnings: Vec<String> = unknown
             .into_iter()
             .map(|name| format!("unknown variable {name}"))
@@ -53,7 +47,7 @@ impl ConfigFlags {
             warnings.extend(doubt(&backup.to, &backup.access));
             warnings.extend(ignored_variables(&backup.to, &backup.access));
         }
-        Ok((config, extra, warnings))
+        Ok((config, warnings))
     }
 }
 

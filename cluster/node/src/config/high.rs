@@ -1,9 +1,11 @@
 //! The resolved configuration: parsed, and checked as a whole.
 
 mod check;
-mod extra;
+mod databases;
 mod reader;
+mod sql;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,16 +15,18 @@ use tidegate_access::enforcement::Enforcement;
 use tidegate_access::tls::ClientTlsFiles;
 use tidegate_access::tls::material::Files;
 
-pub use extra::{
-    CompactionConfig, DatabasesConfig, Extra, SCRUB_RATE_MIN, ScrubConfig, Transactions,
+pub use databases::{
+    ChangesConfig, CompactionConfig, DatabasesConfig, SCRUB_RATE_MIN, ScrubConfig, SyncConfig,
 };
+pub use sql::{SqlConfig, Transactions};
 pub use tidegate_engine::store::Synchronous;
 
 use super::Problems;
 use super::low::Low;
 use crate::config::backup::{self, Access, Pace};
-use reader::{Reader, host_name, is_http_url};
+use reader::{Reader, host_name, is_http_url, valid_id};
 
+const PRIORITY_MAX: u16 = 1000;
 /// Keys of the files for TLS between nodes.
 const PEER_FILES: [&str; 3] = ["tls.peer_cert", "tls.peer_key", "tls.peer_ca"];
 
@@ -49,6 +53,18 @@ pub struct Config {
     pub auth: AuthConfig,
     /// `[backup]`, if the cluster archives itself.
     pub backup: Option<BackupConfig>,
+    /// An empty data directory is restored from the archive at startup.
+    pub restore_if_empty: bool,
+    /// `[databases]`
+    pub databases: DatabasesConfig,
+    /// `[changes]`
+    pub changes: ChangesConfig,
+    /// `[sync]`
+    pub sync: SyncConfig,
+    /// `[compaction]`, if it is automatic.
+    pub compaction: Option<CompactionConfig>,
+    /// `[scrub]`
+    pub scrub: ScrubConfig,
 }
 
 /// The archive.
@@ -126,6 +142,14 @@ pub struct ClusterConfig {
     pub log_keep_rows: u64,
     /// Time they are kept for a replica that is not heard.
     pub log_keep_age: Duration,
+    /// The role comes from the host name.
+    pub is_ordinal: bool,
+    /// Members have these priorities, by name.
+    pub priorities: BTreeMap<String, u16>,
+    /// A primary gives way to a member of a higher priority that has been in sync for so long.
+    pub switch_back_after: Option<Duration>,
+    /// Replicas sync a commit while the primary does.
+    pub overlap_syncs: bool,
 }
 
 /// Where to listen.
@@ -139,63 +163,6 @@ pub struct ListenConfig {
     pub health: SocketAddr,
     /// Outside loopback without TLS and tokens.
     pub insecure: bool,
-}
-
-/// Limits and habits of SQL.
-#[derive(Debug, Clone, PartialEq)]
-pub struct SqlConfig {
-    /// Foreign keys in new sessions.
-    pub foreign_keys: bool,
-    /// Durability.
-    pub synchronous: Synchronous,
-    /// Longest statement.
-    pub sql_bytes_max: usize,
-    /// Deepest statement.
-    pub nesting_max: usize,
-    /// Most parameters.
-    pub params_max: usize,
-    /// Most UNIONs and the like in a statement.
-    pub compound_terms_max: usize,
-    /// Most SELECTs in a statement.
-    pub selects_max: usize,
-    /// Most WITH tables of a statement.
-    pub with_tables_max: usize,
-    /// Most ON CONFLICT clauses of a statement.
-    pub upsert_clauses_max: usize,
-    /// Longest script.
-    pub script_bytes_max: usize,
-    /// Most statements of a script.
-    pub script_statements_max: usize,
-    /// Largest result.
-    pub result_bytes_max: Option<u64>,
-    /// Longest statement in time.
-    pub statement_timeout: Duration,
-    /// Longest write outside a transaction.
-    pub write_timeout: Duration,
-    /// Longest wait for the write lock.
-    pub permit_wait: Duration,
-    /// Idle limit of a transaction.
-    pub transaction_idle: Duration,
-    /// Idle limit of one that holds the write lock.
-    pub transaction_permit_idle: Duration,
-    /// Total limit of a transaction.
-    pub transaction_total: Duration,
-    /// Open interactive transactions.
-    pub transactions_max: Option<u64>,
-    /// Reader threads.
-    pub readers: Option<u64>,
-    /// Page cache of a connection.
-    pub cache: Option<u64>,
-    /// Waiting writes.
-    pub write_queue_max: usize,
-    /// Waiting reads.
-    pub read_queue_max: usize,
-    /// Writes in one commit.
-    pub group_max: usize,
-    /// Size of the write-ahead log that asks for a checkpoint.
-    pub checkpoint_bytes: u64,
-    /// Size of it that interrupts readers.
-    pub wal_bytes_max: u64,
 }
 
 /// Limits of the client listener.
@@ -225,6 +192,8 @@ pub struct HttpConfig {
     pub wait_position: Duration,
     /// Pages that browsers may use this node for.
     pub origins: Vec<String>,
+    /// The dashboard is served.
+    pub dashboard: bool,
 }
 
 /// The listener for clients of MySQL.
@@ -240,6 +209,14 @@ pub struct MysqlConfig {
     pub connections_max: usize,
     /// Largest packet.
     pub packet_max: usize,
+    /// The socket has these permissions, instead of those that the umask leaves.
+    pub socket_mode: Option<u32>,
+    /// Sessions begin in this time zone. The MySQL server checks it.
+    pub time_zone: String,
+    /// Sessions begin with this mode. The MySQL server checks it.
+    pub sql_mode: String,
+    /// A client may take no rows for so long, which is `sql.streaming_idle`.
+    pub streaming_idle: Duration,
 }
 
 /// How log lines look.
@@ -260,6 +237,8 @@ pub struct LogConfig {
     pub level: String,
     /// The form.
     pub format: LogFormat,
+    /// Statements that take so long are logged.
+    pub slow_statement: Duration,
 }
 
 /// Certificates.
@@ -305,16 +284,17 @@ impl Config {
             low,
             problems: Vec::new(),
         };
-        let node = node(&mut read);
+        let (node, sql) = (node(&mut read), sql::sql(&mut read));
         let config = Self {
             cluster: cluster(&mut read, &node.id),
             node,
             listen: listen(&mut read),
-            sql: sql(&mut read),
             http: http(&mut read),
-            mysql: mysql(&mut read),
+            mysql: mysql(&mut read, &sql),
+            sql,
             log: LogConfig {
                 level: read.text("log.level"),
+                slow_statement: read.duration("log.slow_statement"),
                 format: match read.text("log.format").as_str() {
                     "text" => LogFormat::Text,
                     "json" => LogFormat::Json,
@@ -324,12 +304,14 @@ impl Config {
             tls: tls(&mut read),
             auth: auth(&mut read),
             backup: backup(&mut read),
+            restore_if_empty: read.flag("backup.restore_if_empty"),
+            databases: databases::databases(&mut read),
+            changes: databases::changes(&mut read),
+            sync: databases::sync(&mut read),
+            compaction: databases::compaction(&mut read),
+            scrub: databases::scrub(&mut read),
         };
         config.check(&mut read);
-        // So that all problems are reported together.
-        if Extra::read(&mut read).restore_if_empty {
-            config.check_restore_if_empty(&mut read);
-        }
         if read.problems.is_empty() {
             Ok(config)
         } else {
@@ -357,14 +339,6 @@ impl Config {
     fn is_peer_listener_secured(&self) -> bool {
         let peers = self.tls.peers.as_ref();
         peers.is_some_and(|tls| tls.mode == Enforcement::Require)
-    }
-
-    /// True when a listener is reachable from other machines.
-    pub fn listens_outside_loopback(&self) -> bool {
-        [self.listen.client, self.listen.peer, self.listen.health]
-            .iter()
-            .chain(&self.mysql.address)
-            .any(|address| !address.ip().is_loopback())
     }
 }
 
@@ -409,7 +383,33 @@ fn cluster(read: &mut Reader<'_>, node: &str) -> ClusterConfig {
         proof_renewal: read.duration("cluster.proof_renewal"),
         log_keep_rows: read.size("cluster.log_keep_rows") as u64,
         log_keep_age: read.duration("cluster.log_keep_age"),
+        is_ordinal: typed_role == "ordinal",
+        priorities: priorities(read),
+        switch_back_after: Some(read.duration("cluster.switch_back_after"))
+            .filter(|it| !it.is_zero()),
+        overlap_syncs: read.flag("cluster.overlap_syncs"),
     }
+}
+
+fn priorities(read: &mut Reader<'_>) -> BTreeMap<String, u16> {
+    let (path, mut all) = ("cluster.priorities", BTreeMap::new());
+    for text in read.typed(path).texts {
+        match text
+            .split_once('=')
+            .map(|(id, number)| (id, number.parse::<u16>()))
+        {
+            Some((id, Ok(priority))) if valid_id(id) && priority <= PRIORITY_MAX => {
+                if all.insert(id.to_owned(), priority).is_some() {
+                    read.problem(path, format!("`{id}` is listed twice"));
+                }
+            }
+            _ => read.problem(
+                path,
+                format!("`{text}` does not have the form `n1=10`, with 0 to {PRIORITY_MAX}"),
+            ),
+        }
+    }
+    all
 }
 
 fn demand(read: &mut Reader<'_>, path: &'static str) -> Enforcement {
@@ -461,10 +461,7 @@ fn backup(read: &mut Reader<'_>) -> Option<BackupConfig> {
         keys: path(read, "backup.key_file"),
     };
     let uploader = optional(read.text("backup.uploader"));
-    if uploader
-        .as_ref()
-        .is_some_and(|node| !reader::valid_id(node))
-    {
+    if uploader.as_ref().is_some_and(|node| !valid_id(node)) {
         read.problem("backup.uploader", "must be the name of a node");
     }
     let to = optional(read.text("backup.to"))?;
@@ -534,41 +531,18 @@ fn listen(read: &mut Reader<'_>) -> ListenConfig {
     }
 }
 
-fn sql(read: &mut Reader<'_>) -> SqlConfig {
-    SqlConfig {
-        foreign_keys: read.flag("sql.foreign_keys"),
-        synchronous: match read.text("sql.synchronous").as_str() {
-            "normal" => Synchronous::Normal,
-            _ => Synchronous::Full,
-        },
-        sql_bytes_max: read.size("sql.sql_bytes_max"),
-        nesting_max: read.size("sql.nesting_max"),
-        params_max: read.size("sql.params_max"),
-        compound_terms_max: read.size("sql.compound_terms_max"),
-        selects_max: read.size("sql.selects_max"),
-        with_tables_max: read.size("sql.with_tables_max"),
-        upsert_clauses_max: read.size("sql.upsert_clauses_max"),
-        script_bytes_max: read.size("sql.script_bytes_max"),
-        script_statements_max: read.size("sql.script_statements_max"),
-        result_bytes_max: read.auto("sql.result_bytes_max"),
-        statement_timeout: read.duration("sql.statement_timeout"),
-        write_timeout: read.duration("sql.write_timeout"),
-        permit_wait: read.duration("sql.permit_wait"),
-        transaction_idle: read.duration("sql.transaction_idle"),
-        transaction_permit_idle: read.duration("sql.transaction_permit_idle"),
-        transaction_total: read.duration("sql.transaction_total"),
-        transactions_max: read.auto("sql.transactions_max"),
-        readers: read.auto("sql.readers"),
-        cache: read.auto("sql.cache"),
-        write_queue_max: read.size("sql.write_queue_max"),
-        read_queue_max: read.size("sql.read_queue_max"),
-        group_max: read.size("sql.group_max"),
-        checkpoint_bytes: read.count("sql.checkpoint_bytes"),
-        wal_bytes_max: read.count("sql.wal_bytes_max"),
+fn file_mode(read: &mut Reader<'_>, path: &'static str) -> Option<u32> {
+    let text = read.text(path);
+    let mode = u32::from_str_radix(&text, 8)
+        .ok()
+        .filter(|mode| *mode <= 0o777);
+    if mode.is_none() && !text.is_empty() {
+        read.problem(path, format!("`{text}` is not an octal mode such as 0660"));
     }
+    mode
 }
 
-fn mysql(read: &mut Reader<'_>) -> MysqlConfig {
+fn mysql(read: &mut Reader<'_>, sql: &SqlConfig) -> MysqlConfig {
     let database = read.text("mysql.database");
     let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
     if database.is_empty() || database.len() > 64 || !database.chars().all(is_name) {
@@ -586,6 +560,10 @@ fn mysql(read: &mut Reader<'_>) -> MysqlConfig {
         database,
         connections_max: read.size("mysql.connections_max"),
         packet_max: read.size("mysql.packet_max").max(1_024),
+        socket_mode: file_mode(read, "listen.mysql_socket_mode"),
+        time_zone: read.text("mysql.time_zone"),
+        sql_mode: read.text("mysql.sql_mode"),
+        streaming_idle: sql.streaming.idle_max,
     }
 }
 
@@ -610,6 +588,7 @@ fn http(read: &mut Reader<'_>) -> HttpConfig {
         base_url: Some(base_url).filter(|url| !url.is_empty()),
         wait_position: read.duration("http.wait_position"),
         origins: read.typed("http.origins").texts,
+        dashboard: read.flag("http.dashboard"),
     }
 }
 
@@ -638,7 +617,7 @@ mod tests {
         let config = resolve("").expect("defaults work");
         assert_eq!(config.cluster.role, RoleSetting::Primary);
         assert_eq!(config.listen.client.to_string(), "127.0.0.1:8080");
-        assert!(!config.listens_outside_loopback());
+        assert!(!config.is_open_to_others());
         assert_eq!(config.sql.readers, None);
     }
 
@@ -647,7 +626,7 @@ mod tests {
         let problems = resolve("[listen]\nclient = \"0.0.0.0:8080\"").expect_err("refused");
         assert!(problems.to_string().contains("--insecure-listen"));
         let allowed = resolve("[listen]\nclient = \"0.0.0.0:8080\"\ninsecure = true");
-        assert!(allowed.expect("allowed").listens_outside_loopback());
+        assert!(allowed.expect("allowed").is_open_to_others());
     }
 
     #[test]

@@ -213,25 +213,10 @@ fn nearest(word: &str, candidates: impl Iterator<Item = String>) -> String {
     let last = |path: &str| path.rsplit('.').next().unwrap_or(path).to_owned();
     candidates
         .min_by_key(|candidate| {
-            let whole = edit_distance(word, candidate);
-            whole.min(edit_distance(&last(word), &last(candidate)) + 1)
+            let whole = strsim::levenshtein(word, candidate);
+            whole.min(strsim::levenshtein(&last(word), &last(candidate)) + 1)
         })
         .unwrap_or_default()
-}
-
-fn edit_distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, ca) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, cb) in b.iter().enumerate() {
-            let substituted = diagonal + usize::from(ca != *cb);
-            diagonal = row[j + 1];
-            row[j + 1] = substituted.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]

@@ -16,16 +16,16 @@
 pub mod backup;
 mod flags;
 mod high;
-pub mod keys;
+pub(crate) mod keys;
 mod low;
 mod print;
 pub mod units;
 
 pub use flags::ConfigFlags;
 pub use high::{
-    BackupConfig, ClusterConfig, CompactionConfig, Config, DatabasesConfig, Extra, HttpConfig,
-    ListenConfig, LogConfig, LogFormat, Mode, MysqlConfig, NodeConfig, RoleSetting, SCRUB_RATE_MIN,
-    ScrubConfig, SqlConfig, Synchronous, Transactions,
+    BackupConfig, ChangesConfig, ClusterConfig, CompactionConfig, Config, DatabasesConfig,
+    HttpConfig, ListenConfig, LogConfig, LogFormat, Mode, MysqlConfig, NodeConfig, RoleSetting,
+    SCRUB_RATE_MIN, ScrubConfig, SqlConfig, SyncConfig, Synchronous, Transactions,
 };
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use low::{Low, Origin, Typed};

@@ -309,30 +309,8 @@ fn lag_of(follower: &FollowerStatus, head: Seq, bounds: &LagBounds, now: Instant
     }
 }
 
-/// Keeps a replica's status.
+/// Keeps a replica's status. A replica that is ready stays so while its replays explain its lag.
 pub async fn watch_follower(
-    state: watch::Receiver<FollowerState>,
-    source: SourceAddress,
-    slot: EngineSlot,
-    status: StatusSender,
-    bounds: LagBounds,
-    stopping: CancellationToken,
-) -> Result<(), std::convert::Infallible> {
-    watch_follower_with(
-        state,
-        Replays::default(),
-        source,
-        slot,
-        status,
-        bounds,
-        stopping,
-    )
-    .await
-}
-
-/// Does the same. A replica that is ready stays so while its replays explain its lag.
-#[doc(hidden)]
-pub async fn watch_follower_with(
     mut state: watch::Receiver<FollowerState>,
     replays: Replays,
     source: SourceAddress,
@@ -446,15 +424,6 @@ pub fn of_lost_files(status: &mut NodeStatus, why: &str) {
 
 /// Keeps what the peer listener says of this node.
 pub async fn tell_peers(
-    status: StatusReceiver,
-    facts: watch::Sender<NodeFacts>,
-    stopping: CancellationToken,
-) -> Result<(), std::convert::Infallible> {
-    tell_peers_with(|| true, status, facts, stopping).await
-}
-
-/// The same for a node that may have named databases.
-pub async fn tell_peers_with(
     are_databases_ready: impl Fn() -> bool,
     mut status: StatusReceiver,
     facts: watch::Sender<NodeFacts>,

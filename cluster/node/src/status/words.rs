@@ -19,10 +19,6 @@ pub enum Role {
 /// The one list of states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[expect(
-    missing_docs,
-    reason = "the words are their documentation; see docs/monitoring.md"
-)]
 pub enum State {
     Starting,
     Recovering,
@@ -44,10 +40,6 @@ pub enum State {
 /// Why a node is in its state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-#[expect(
-    missing_docs,
-    reason = "the words are their documentation; see docs/monitoring.md"
-)]
 pub enum Reason {
     None,
     Network,

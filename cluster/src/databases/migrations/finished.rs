@@ -2,8 +2,8 @@
 //! that order gets the same answer, and opens nothing.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use serde_json::Value;
 use tidegate_databases::ledger::Mark;
 use tidegate_databases::{Database, Id};
@@ -26,7 +26,7 @@ impl Finished {
     /// Returns the answer to this order, if it is still true.
     pub async fn answer(&self, database: &Database, order: u128) -> Option<Value> {
         let (at, answer) = {
-            let all = self.lock();
+            let all = self.0.lock();
             let entry = all.get(&database.id).filter(|it| it.order == order)?;
             (entry.at, serde_json::from_str(&entry.answer).ok()?)
         };
@@ -35,16 +35,12 @@ impl Finished {
 
     /// Keeps an answer that follows from a history which was read at this mark or later.
     pub fn keep(&self, database: Id, order: u128, at: Mark, answer: &Value) {
-        let (answer, mut all) = (answer.to_string().into_boxed_str(), self.lock());
+        let (answer, mut all) = (answer.to_string().into_boxed_str(), self.0.lock());
         if all.len() >= DATABASES_MAX {
             all.clear();
         }
         if answer.len() <= ANSWER_BYTES_MAX {
             all.insert(database, Entry { order, at, answer });
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<Id, Entry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -7,15 +7,16 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tidegate::config::{Config, Low};
-use tidegate::front::body::BodyBudget;
-use tidegate::front::hrana::streams::Streams;
-use tidegate::front::{self, Frontend, listener};
-use tidegate::mounted::EngineSlot;
-use tidegate::status::{NodeStatus, StatusSender};
-use tidegate::tasks::Tasks;
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, Options};
+use tidegate_front as front;
+use tidegate_front::body::BodyBudget;
+use tidegate_front::hrana::streams::Streams;
+use tidegate_front::{Frontend, listener};
+use tidegate_node::config::{Config, Low};
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::{NodeStatus, StatusSender};
+use tidegate_node::tasks::Tasks;
 use tidegate_testing::waiting::{DEADLINE, Wait};
 use tokio::sync::watch;
 
@@ -73,13 +74,17 @@ impl Node {
             connections_max: 64,
             keep_alive: Duration::from_secs(60),
         };
-        let routes = front::router(frontend.clone(), axum::Router::new());
+        let routes = front::router(frontend.clone(), None, axum::Router::new());
         let serve = listener::serve(socket, routes, limits, tasks.clone());
         tasks.spawn("listener", serve);
         Self {
             status,
             url,
-            http: reqwest::Client::new(),
+            http: reqwest::Client::builder()
+                .no_proxy()
+                .tls_certs_only([])
+                .build()
+                .unwrap(),
             engine: weak,
             tasks,
             shown,

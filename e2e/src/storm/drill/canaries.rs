@@ -120,7 +120,7 @@ impl Drill {
 
     /// Does the same as a new consumer of the change feed.
     pub(super) async fn follow_canary(&mut self, node: &str, database: Database) -> Result<()> {
-        let http = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
+        let http = crate::client::plain_http().timeout(PATIENCE);
         let url = self.client_of(node, database).url()
             + "/v1/changes?tables=canary&rows=true&since=start";
         let mut response = http.build()?.get(url).send().await?.error_for_status()?;

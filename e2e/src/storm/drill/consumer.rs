@@ -53,10 +53,7 @@ impl Consumer {
     /// `path` selects the database.
     pub async fn follow(self, path: String, table: &str, targets: Targets, seed: u64) {
         let mut rng = Rng::new(seed);
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .build()
-            .expect("a client");
+        let http = crate::client::plain_http().build().expect("a client");
         loop {
             let urls: Vec<String> = targets
                 .borrow()

@@ -33,7 +33,6 @@ pub struct Plan {
 
 /// How the faults and procedures are chosen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Course {
     /// The seed draws them.
     #[default]

@@ -137,7 +137,7 @@ impl Reader {
 
     async fn read_cursor(&mut self) -> Result<End> {
         let body = json!({"baton": null, "batch": {"steps": [{"stmt": {"sql": QUERY}}]}});
-        let http = reqwest::Client::builder().no_proxy().build()?;
+        let http = crate::client::plain_http().build()?;
         let request = http.post(format!("{}/v3/cursor", self.client.url()));
         let mut response = request.json(&body).send().await?.error_for_status()?;
         let mut text = String::new();

@@ -118,7 +118,7 @@ impl Tenants {
     pub async fn new(dir: &Path, has_shards: bool, began: Instant) -> Result<Arc<Self>> {
         let file = dir.join("import.db");
         rusqlite::Connection::open(&file)?.execute_batch(writes::TABLE)?;
-        let http = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
+        let http = crate::client::plain_http().timeout(PATIENCE);
         let notes = Mutex::new(Notes {
             lives: Lives::new(&NAMES),
             ..Notes::default()

@@ -27,10 +27,7 @@ async fn request(
     token: Option<&str>,
     body: Option<Value>,
 ) -> Result<reqwest::Response> {
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .timeout(LIMIT)
-        .build()?;
+    let http = tidegate_e2e::client::plain_http().timeout(LIMIT).build()?;
     let mut request = match body {
         Some(body) => http.post(url(client, path)).json(&body),
         None => http.get(url(client, path)),
@@ -316,7 +313,7 @@ async fn a_database_keeps_its_own_epochs_on_a_shard_that_has_had_more() -> Resul
     let (_, position) = shards.relocate("shop", 1).await?.execute_at(INSERT).await;
     let position = position.context("a position")?;
     assert_eq!(position.split(':').nth(1), Some("2"));
-    let http = reqwest::Client::builder().no_proxy().build()?;
+    let http = tidegate_e2e::client::plain_http().build()?;
     for client in everywhere(&shards) {
         run(&client, INSERT).await?;
         let asked = http.post(url(&client, "/v3/pipeline")).json(&hrana(COUNT));

@@ -1,7 +1,7 @@
 //! One copy at a time is damaged. A replica then acknowledges nothing until a primary with a lease has rebuilt it, and a
 //! primary asks for an election without sending its last commits.
 
-use tidegate::control::quorum::MemberId;
+use tidegate_control::control::quorum::MemberId;
 
 use super::World;
 

@@ -5,13 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use tidegate::control::ballot::Ballot;
-use tidegate::control::floor::{Evidence, Outcome};
-use tidegate::control::in_sync::{Replica, Wish};
-use tidegate::control::lease::Holder;
-use tidegate::control::membership;
-use tidegate::control::quorum::MemberId;
-use tidegate::control::state::{Command, InSync};
+use tidegate_control::control::ballot::Ballot;
+use tidegate_control::control::floor::{Evidence, Outcome};
+use tidegate_control::control::in_sync::{Replica, Wish};
+use tidegate_control::control::lease::Holder;
+use tidegate_control::control::membership;
+use tidegate_control::control::quorum::MemberId;
+use tidegate_control::control::state::{Command, InSync};
 use tidegate_engine::Seq;
 
 use super::{Answer, Entry, Flaw, Message, TERMS, World};

@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use tidegate::control::founding;
-use tidegate::control::membership::{
+use tidegate_control::control::founding;
+use tidegate_control::control::membership::{
     self, Change, Cluster, Newcomer, Record, Records, Running, Step,
 };
-use tidegate::control::quorum::{MemberId, Quorum};
+use tidegate_control::control::quorum::{MemberId, Quorum};
 
 use super::{Entry, World};
 use crate::member::Member;

@@ -1,9 +1,9 @@
 //! Disks go back to snapshots, with their high-water marks and their floors, so no member knows it of itself. Promises
 //! and the consensus are taken to stay.
 
-use tidegate::control::ballot::Ballot;
-use tidegate::control::floor::Outcome;
-use tidegate::control::quorum::MemberId;
+use tidegate_control::control::ballot::Ballot;
+use tidegate_control::control::floor::Outcome;
+use tidegate_control::control::quorum::MemberId;
 
 use super::{Flaw, Message, World};
 use crate::member::{Member, Row, Snapshot};

@@ -210,10 +210,7 @@ async fn feed(node: &Node) -> Result<String> {
         "{}/v1/changes?tables=shown&rows=true&since=start",
         node.client().url()
     );
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .timeout(LIMIT)
-        .build()?;
+    let http = tidegate_e2e::client::plain_http().timeout(LIMIT).build()?;
     let (mut response, mut events) = (http.get(url).send().await?, String::new());
     while !events.contains(MARK)
         && let Some(chunk) = response.chunk().await?

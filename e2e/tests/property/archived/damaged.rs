@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::folder::BASES;
-use tidegate::backup::plan::{Plan, Target};
-use tidegate::backup::survey::survey;
+use tidegate_backup::folder::BASES;
+use tidegate_backup::plan::{Plan, Target};
+use tidegate_backup::survey::inspect;
 use tidegate_engine::Seq;
 
 use super::{World, base_file};
@@ -27,13 +27,13 @@ impl World {
     fn damage_all(&self) -> Result<usize> {
         let folder = self.folder()?;
         let links: Vec<PathBuf> = folder
-            .links(Seq::ZERO)
+            .list_segments(Seq::ZERO)
             .map_err(anyhow::Error::msg)?
             .into_iter()
             .map(|mark| folder.link_place(mark).into())
             .collect();
         let mut bases = Vec::new();
-        for mark in folder.bases(BASES).map_err(anyhow::Error::msg)? {
+        for mark in folder.list_bases(BASES).map_err(anyhow::Error::msg)? {
             for file in std::fs::read_dir(base_file(&folder, mark).with_file_name(""))? {
                 bases.push(file?.path());
             }
@@ -98,16 +98,18 @@ impl World {
     /// What was written last, and nothing speaks of yet: the nodes watch that.
     fn unfollowed(&self) -> Result<Vec<PathBuf>> {
         let folder = self.folder()?;
-        let links = folder.links(Seq::ZERO).map_err(anyhow::Error::msg)?;
+        let links = folder
+            .list_segments(Seq::ZERO)
+            .map_err(anyhow::Error::msg)?;
         let last = *links.last().context("links")?;
-        let bases = folder.bases(BASES).map_err(anyhow::Error::msg)?;
+        let bases = folder.list_bases(BASES).map_err(anyhow::Error::msg)?;
         let later = bases.into_iter().filter(|base| base.at > last.at);
         let later = later.map(|base| base_file(&folder, base));
         Ok(later.chain([folder.link_place(last).into()]).collect())
     }
 
     fn must_be_named(&self, path: &Path, what: &str) -> Result<()> {
-        let found = survey(&self.folder()?, Some(&self.dir)).map_err(anyhow::Error::msg)?;
+        let found = inspect(&self.folder()?, Some(&self.dir)).map_err(anyhow::Error::msg)?;
         let name = path.display().to_string();
         let is_named = found.problems.iter().any(|problem| problem.contains(&name));
         ensure!(is_named, "{name} was {what}: {:?}", found.problems);
@@ -117,7 +119,7 @@ impl World {
     pub(super) fn must_give_out_nothing_wrong(&self, path: &Path, what: &str) -> Result<()> {
         let middle = &self.live[self.live.len() / 2];
         for target in [Target::End, Target::Second(middle.second)] {
-            let Ok(plan) = Plan::new(&self.folder()?, target) else {
+            let Ok(plan) = Plan::to(&self.folder()?, target) else {
                 continue;
             };
             let reached = plan.reached().position;

@@ -5,11 +5,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::base::Base;
-use tidegate::backup::folder::BASES;
-use tidegate::backup::plan::{Plan, Target};
-use tidegate::backup::segment::LogSegment;
-use tidegate::backup::survey::survey;
+use tidegate_backup::base::Base;
+use tidegate_backup::folder::BASES;
+use tidegate_backup::plan::{Plan, Target};
+use tidegate_backup::segment::LogSegment;
+use tidegate_backup::survey::inspect;
 use tidegate_e2e::rng::Rng;
 use tidegate_engine::Seq;
 use tidegate_replica::archive::reading::standing;
@@ -58,8 +58,10 @@ impl World {
     /// Links, and what says that a base is there.
     fn heads(&self) -> Result<(Vec<PathBuf>, Vec<PathBuf>)> {
         let folder = self.folder()?;
-        let links = folder.links(Seq::ZERO).map_err(anyhow::Error::msg)?;
-        let bases = folder.bases(BASES).map_err(anyhow::Error::msg)?;
+        let links = folder
+            .list_segments(Seq::ZERO)
+            .map_err(anyhow::Error::msg)?;
+        let bases = folder.list_bases(BASES).map_err(anyhow::Error::msg)?;
         let links = links.into_iter().map(|mark| folder.link_place(mark).into());
         let bases = bases.into_iter().map(|mark| base_file(&folder, mark));
         Ok((links.collect(), bases.collect()))
@@ -69,9 +71,9 @@ impl World {
     fn read_all(&mut self, what: &str) -> Result<bool> {
         let folder = self.folder()?;
         let mut told = Vec::new();
-        match survey(&folder, Some(&self.dir)) {
+        match inspect(&folder, Some(&self.dir)) {
             Ok(found) => told.extend(found.problems),
-            Err(why) => told.push(why),
+            Err(why) => told.push(why.to_string()),
         }
         let targets = [
             Target::End,
@@ -81,7 +83,8 @@ impl World {
         told.extend(
             targets
                 .into_iter()
-                .filter_map(|target| Plan::new(&folder, target).err()),
+                .filter_map(|target| Plan::to(&folder, target).err())
+                .map(String::from),
         );
         let (own, floor) = standing(&self.writer.store)?;
         told.extend(self.new_archive()?.look(&own, floor, self.now()).err());

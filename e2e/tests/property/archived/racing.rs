@@ -1,8 +1,8 @@
 //! Two nodes begin one archive at the same moment, and each continues its own base for a while.
 
 use anyhow::{Context, Result, ensure};
-use tidegate::backup::archive::Archive;
-use tidegate::backup::plan::{Plan, Target};
+use tidegate_backup::archive::Archive;
+use tidegate_backup::plan::{Plan, Target};
 
 use super::{World, dump, read_next};
 

@@ -1,6 +1,6 @@
 //! Single copies fail and abstain. Reports and rulings travel as in `replication/link.rs` and `bulletins.rs`.
 
-use tidegate::control::quorum::MemberId;
+use tidegate_control::control::quorum::MemberId;
 use tidegate_databases::ledger::{Fault, Report, Rules, Ruling};
 use tidegate_e2e::rng::Rng;
 

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use tidegate::control::ballot::Ballot;
-use tidegate::control::quorum::{MemberId, Quorum};
-use tidegate::control::state::{Command, State};
+use tidegate_control::control::ballot::Ballot;
+use tidegate_control::control::quorum::{MemberId, Quorum};
+use tidegate_control::control::state::{Command, State};
 use tidegate_databases::ledger::{Mark, Rules};
 use tidegate_e2e::rng::Rng;
 
@@ -261,12 +261,14 @@ impl Cluster {
         if self.members[&from].promised != epoch || self.rng.percent(50) {
             return;
         }
-        let mut rules = Rules::default();
-        rules.losses_max = self.state.ack as usize;
-        rules.others = Some(match self.mistake {
-            Some(Mistake::ComparesTooFewCopies) => vec![from.to_string()],
-            _ => self.members.keys().map(u64::to_string).collect(),
-        });
+        let rules = Rules {
+            losses_max: self.state.ack as usize,
+            others: Some(match self.mistake {
+                Some(Mistake::ComparesTooFewCopies) => vec![from.to_string()],
+                _ => self.members.keys().map(u64::to_string).collect(),
+            }),
+            ..Rules::default()
+        };
         let replica = self.members.get_mut(&from).expect("a member");
         self.events.extend(replica.obey(self.mistake));
         let ruling = own.hear(from, replica, &rules, self.turn);

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use tidegate::control::ballot::{Holding, Sealed};
-use tidegate::control::state::State;
+use tidegate_control::control::ballot::{Holding, Sealed};
+use tidegate_control::control::state::State;
 use tidegate_databases::Id;
 use tidegate_databases::ledger::{Fault, Ledger, Mark, Ruling};
 use tidegate_replica::ids::ClusterId;

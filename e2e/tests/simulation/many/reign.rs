@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-use tidegate::control::ack_quorum::Asked;
-use tidegate::control::full_set::FullSet;
-use tidegate::control::in_sync::{Counting, Replica, Wish};
-use tidegate::control::quorum::MemberId;
-use tidegate::control::state::InSync;
+use tidegate_control::control::ack_quorum::Asked;
+use tidegate_control::control::full_set::FullSet;
+use tidegate_control::control::in_sync::{Counting, Replica, Wish};
+use tidegate_control::control::quorum::MemberId;
+use tidegate_control::control::state::InSync;
 use tidegate_databases::ledger::Mark;
 use tidegate_engine::Seq;
 

@@ -1,6 +1,6 @@
 //! Lost records, reclaims and removals, and what each may lose.
 
-use tidegate::control::recovery::generation_after;
+use tidegate_control::control::recovery::generation_after;
 use tidegate_databases::Name;
 use tidegate_databases::catalog::Record;
 use tidegate_databases::shards::map::{Own, Standing};

@@ -2,9 +2,8 @@
 
 use turso_parser::ast::*;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
-use crate::syntax::sql_error;
 use crate::walk::{self, Node, Reach};
 use crate::workarounds::aggregates::calls_aggregate;
 
@@ -39,7 +38,7 @@ pub(super) fn check_value(value: &Expr, row: &str) -> Result<()> {
     let is_misused = walk::any(value, Reach::Own, |e| calls_aggregate(e) || is_window(e))
         || !is_hidden && walk::any(value, Reach::Subqueries, is_outer);
     match is_misused {
-        true => Err(sql_error(format!(
+        true => Err(Error::sql(format!(
             "misuse of aggregate or window function: {value}"
         ))),
         false => Ok(()),
@@ -51,7 +50,7 @@ pub(super) fn check_index(statement: &Stmt) -> Result<()> {
     if let Stmt::Update(Update { indexed, .. }) | Stmt::Delete { indexed, .. } = statement
         && let Some(Indexed::IndexedBy(index)) = indexed
     {
-        return Err(sql_error(format!("no such index: {}", index.as_str())));
+        return Err(Error::sql(format!("no such index: {}", index.as_str())));
     }
     Ok(())
 }

@@ -3,10 +3,9 @@
 use turso_parser::ast::Stmt;
 
 use super::{SET, View, column_for, rows_of, served, view_of_table};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::schema_facts::{Event, SchemaFacts, Trait, key};
-use crate::syntax::sql_error;
 use crate::types::Affinity;
 
 impl SchemaFacts {
@@ -94,7 +93,7 @@ impl SchemaFacts {
             .iter()
             .any(|column| wanted.iter().all(|(name, _)| name != column))
         {
-            return Err(sql_error(format!(
+            return Err(Error::sql(format!(
                 "view {} would lose a column and has INSTEAD OF triggers; nothing was changed. Drop the triggers, \
                  change the table, and create them again",
                 view.name

@@ -9,7 +9,6 @@ use super::sources::qualified;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::schema_facts::key;
-use crate::syntax::sql_error;
 use crate::walk::{self, Reach};
 use crate::weights::weight_of;
 use crate::workarounds::latest::{keep_name, name_stars};
@@ -32,10 +31,9 @@ pub(super) fn check_left(expr: &Expr, scope: &Scope<'_>) -> Result<()> {
 }
 
 fn unmatched() -> Error {
-    sql_error(
+    Error::sql(
         "unable to use function MATCH in the requested context: it needs a column of an FTS5 table. Move it into the \
-         SELECT that reads that table"
-            .into(),
+         SELECT that reads that table",
     )
 }
 

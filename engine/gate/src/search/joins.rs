@@ -5,7 +5,6 @@ use turso_parser::ast::*;
 use super::sources::qualified;
 use crate::error::{Error, Result};
 use crate::names;
-use crate::syntax::sql_error;
 use crate::workarounds::scope::Source;
 
 /// Lists the columns of each `*` that covers an FTS5 table or a merged column.
@@ -94,5 +93,5 @@ pub(super) fn is_merged(source: &Source, name: &str) -> bool {
 }
 
 fn needs_on() -> Error {
-    sql_error("USING or NATURAL is not supported in this join with an FTS5 table; use ON".into())
+    Error::sql("USING or NATURAL is not supported in this join with an FTS5 table; use ON")
 }

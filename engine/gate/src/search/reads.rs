@@ -8,10 +8,9 @@ use turso_parser::ast::*;
 use super::derived;
 use super::joins::{self, has_column, is_merged};
 use super::sources::{Field, Read, Stored, out_of_context, qualified};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::schema_facts::{SchemaFacts, key};
-use crate::syntax::sql_error;
 use crate::types::Collation;
 use crate::walk::{self, Reach, Visitor};
 use crate::workarounds::parsed::{expr_of, select_of};
@@ -126,7 +125,7 @@ impl<'f> Pass<'f> {
     /// A WITH table would be read in place of a content table of its name.
     fn check_contents(&self) -> Result<()> {
         match (self.contents.iter()).find(|content| self.with_tables.contains(content)) {
-            Some(name) => Err(sql_error(format!(
+            Some(name) => Err(Error::sql(format!(
                 "the WITH table {name} hides the content table of an FTS5 table that this statement reads; give it \
                  another name"
             ))),
@@ -261,7 +260,7 @@ impl<'f> Pass<'f> {
         super::check_content(table, self.scope.facts)?;
         if arguments.len() > 2 {
             let message = format!("too many arguments on {}() - max 2", table.name);
-            return Err(sql_error(message));
+            return Err(Error::sql(message));
         }
         let called = alias.as_ref().map_or(&name.name, As::name).as_str();
         let mut read = Read::new(table, called, Stored::Source);
@@ -331,7 +330,7 @@ impl<'f> Pass<'f> {
         let is_own =
             |expr| matches!(self.meaning(expr), Ok(Meaning::Field(of, _)) if of == (frame, at));
         if walk::any(&*argument, Reach::Own, is_own) {
-            return Err(sql_error(format!(
+            return Err(Error::sql(format!(
                 "a query or an argument of an FTS5 function cannot read a column of {} itself",
                 self.frames[frame].reads[at].table.name
             )));
@@ -364,7 +363,7 @@ impl<'f> Pass<'f> {
                 && content.is_some_and(|t| t.columns.iter().any(|c| names::same(c, name)))
         });
         match is_exposed {
-            true => Err(sql_error(format!("no such column: {expr}"))),
+            true => Err(Error::sql(format!("no such column: {expr}"))),
             false => Ok(Meaning::Unknown),
         }
     }
@@ -590,7 +589,7 @@ impl Frame<'_> {
         let is_row_id = names::is_rowid_alias(name) && sources().any(|s| s.table.is_some());
         let tables = sources().filter(|source| source.table.is_some()).count();
         if found.len() > 1 || (found.is_empty() && row_id.is_some() && tables > 1) {
-            return Err(sql_error(format!("ambiguous column name: {name}")));
+            return Err(Error::sql(format!("ambiguous column name: {name}")));
         }
         let row_id = row_id.map(|at| Meaning::Field((depth, at), Field::RowId));
         let may_be_here = is_row_id
@@ -609,7 +608,5 @@ fn row_id_name(read: &Read<'_>) -> &'static str {
 }
 
 fn in_parentheses() -> crate::error::Error {
-    sql_error(
-        "an FTS5 table cannot stand in or beside a join in parentheses; use a subquery".into(),
-    )
+    Error::sql("an FTS5 table cannot stand in or beside a join in parentheses; use a subquery")
 }

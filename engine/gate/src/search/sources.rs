@@ -4,9 +4,8 @@ use turso_parser::ast::*;
 
 use super::plan::{FUNCTION, Output, Plan, ROW_ID, SLOTS, Term, slot_name};
 use super::table::SearchTable;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
-use crate::syntax::sql_error;
 
 /// A column of an FTS5 table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,7 +80,7 @@ impl<'f> Read<'f> {
         let content = self.table.content().filter(|_| self.plan.terms.is_empty());
         let (table, column) = match (field, self.stored, content) {
             (Field::Table, ..) => {
-                return Err(sql_error(format!(
+                return Err(Error::sql(format!(
                     "{} is no value here: use it before MATCH, or as the first argument of bm25(), highlight() or \
                      snippet()",
                     self.table.name
@@ -121,7 +120,7 @@ impl<'f> Read<'f> {
             _ => Output::Snippet,
         };
         if arguments.len() != output.arguments() {
-            return Err(sql_error(format!(
+            return Err(Error::sql(format!(
                 "wrong number of arguments to function {function}()"
             )));
         }
@@ -139,7 +138,7 @@ impl<'f> Read<'f> {
             return Ok(SelectTable::Table(content, alias, None));
         }
         if self.plan.outputs.len() > SLOTS || self.plan.arguments() > SLOTS {
-            return Err(sql_error(format!(
+            return Err(Error::sql(format!(
                 "a search of {} may read {SLOTS} columns and functions, with {SLOTS} arguments in all",
                 self.table.name
             )));
@@ -174,7 +173,7 @@ pub(super) fn qualified(table: &str, column: &str) -> Expr {
 }
 
 pub(super) fn out_of_context(function: &str) -> crate::error::Error {
-    sql_error(format!(
+    Error::sql(format!(
         "unable to use function {function} in the requested context: it needs a MATCH on its table that WHERE or ON \
          joins to its other conditions with AND"
     ))

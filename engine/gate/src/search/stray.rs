@@ -2,11 +2,10 @@
 
 use turso_parser::ast::*;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::functions::is_table_function_allowed;
 use crate::names;
 use crate::schema_facts::SchemaFacts;
-use crate::syntax::sql_error;
 use crate::walk::{self, Node, Reach};
 
 /// The auxiliary functions of FTS5, which exist only beside a MATCH.
@@ -47,7 +46,7 @@ pub(crate) fn check(statement: &Stmt, facts: &SchemaFacts) -> Result<()> {
             && (is_table(name) || is_view || own.iter().any(|it| names::same(it, name)))
     };
     match function {
-        Some(function) if tables.into_iter().all(is_ordinary) => Err(sql_error(format!(
+        Some(function) if tables.into_iter().all(is_ordinary) => Err(Error::sql(format!(
             "unable to use function {function} in the requested context: it needs an FTS5 table, and the statement reads none"
         ))),
         _ => Ok(()),

@@ -14,7 +14,6 @@ use turso_parser::ast::*;
 use crate::error::{Error, Result};
 use crate::schema_facts::key;
 use crate::stored_text::{self, unquoted};
-use crate::syntax::sql_error;
 use crate::{names, refusals};
 
 /// The name of the stand-in's CHECK.
@@ -84,7 +83,7 @@ impl SearchTable {
     pub fn new(name: &str, using: &str) -> Result<Self> {
         let text = format!("CREATE VIRTUAL TABLE t {using}");
         let Stmt::CreateVirtualTable(mut create) = crate::parse(&text)? else {
-            return Err(sql_error("not a virtual table".into()));
+            return Err(Error::sql("not a virtual table"));
         };
         if !names::same(create.module_name.as_str(), "fts5") {
             create.tbl_name.name = Name::exact(name.to_owned());
@@ -95,7 +94,7 @@ impl SearchTable {
             .collect();
         let declaration = Declaration::parse(name, &arguments).map_err(from_library)?;
         if declaration.columns.len() > COLUMNS_MAX {
-            return Err(sql_error(format!(
+            return Err(Error::sql(format!(
                 "too many columns on {name}: an FTS5 table may have {COLUMNS_MAX}"
             )));
         }
@@ -116,7 +115,7 @@ impl SearchTable {
         let (Stmt::CreateVirtualTable(create), Some(name)) =
             (crate::parse(text)?, stored_text::own_name_place(text))
         else {
-            return Err(sql_error("not a virtual table".into()));
+            return Err(Error::sql("not a virtual table"));
         };
         let table = Self::new(create.tbl_name.name.as_str(), &text[name.end..])?;
         let columns = table.declaration.columns.iter();

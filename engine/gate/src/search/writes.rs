@@ -10,7 +10,6 @@ use super::sources::{Field, Read, Stored};
 use super::table::{Entry, QUEUE_PREFIX, SearchTable, Shadow};
 use crate::error::{Error, Result};
 use crate::names;
-use crate::syntax::sql_error;
 use crate::walk;
 use crate::workarounds::scope::Source;
 
@@ -78,7 +77,7 @@ fn rebuild(table: &SearchTable) -> Result<Vec<TriggerCmd>> {
 fn commands_of(body: &str) -> Result<Vec<TriggerCmd>> {
     match crate::parse(&format!("CREATE TRIGGER t INSERT ON t BEGIN {body}; END"))? {
         Stmt::CreateTrigger { commands, .. } => Ok(commands),
-        _ => Err(sql_error(format!("not the body of a trigger: {body}"))),
+        _ => Err(Error::sql(format!("not the body of a trigger: {body}"))),
     }
 }
 
@@ -91,10 +90,9 @@ fn check_row_ids(commands: &mut [TriggerCmd]) -> Result<()> {
                 Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
                     if names::same(name.as_str(), "last_insert_rowid") =>
                 {
-                    Err(sql_error(
+                    Err(Error::sql(
                         "a trigger cannot call last_insert_rowid() after a command on an FTS5 table, or after a write \
-                         to one with external or no content; give the row its rowid, and use that value"
-                            .into(),
+                         to one with external or no content; give the row its rowid, and use that value",
                     ))
                 }
                 _ => Ok(()),
@@ -149,7 +147,7 @@ fn insert(statement: &mut Stmt, pass: &mut Pass<'_>) -> Result<()> {
                 "UPSERT not implemented for virtual table \"{}\"",
                 table.name
             );
-            return Err(sql_error(message));
+            return Err(Error::sql(message));
         }
         stored = rename_columns(table, columns)?;
     }
@@ -174,7 +172,7 @@ fn rename_columns(table: &SearchTable, columns: &mut Vec<Name>) -> Result<Stored
             .map(|name| {
                 Field::of(table, name.as_str()).ok_or_else(|| {
                     let (table, name) = (&table.name, name.as_str());
-                    sql_error(format!("table {table} has no column named {name}"))
+                    Error::sql(format!("table {table} has no column named {name}"))
                 })
             })
             .collect::<Result<Vec<_>>>()?,
@@ -247,7 +245,7 @@ fn change(statement: &mut Stmt, pass: &mut Pass<'_>) -> Result<()> {
             if !returning.is_empty() {
                 let message =
                     "RETURNING is not available for an FTS5 table without its own content";
-                return Err(sql_error(message.into()));
+                return Err(Error::sql(message));
             }
             let mut queued = crate::parse(&as_insert(table, name, sets, from, filter)?)?;
             if let Stmt::Insert {
@@ -336,10 +334,10 @@ fn assigned(table: &SearchTable, column: &Name) -> Result<Option<usize>> {
     match Field::of(table, column.as_str()) {
         Some(Field::Column(at)) => Ok(Some(at)),
         Some(Field::RowId) => Ok(None),
-        _ => Err(sql_error(format!("no such column: {}", column.as_str()))),
+        _ => Err(Error::sql(format!("no such column: {}", column.as_str()))),
     }
 }
 
 fn one_by_one() -> Error {
-    sql_error("assign the columns of an FTS5 table without its own content one by one".into())
+    Error::sql("assign the columns of an FTS5 table without its own content one by one")
 }

@@ -7,8 +7,7 @@ use turso_parser::ast::*;
 use super::compound_values::put_in_from;
 use super::scope::Scope;
 use super::select_of;
-use crate::error::Result;
-use crate::syntax::sql_error;
+use crate::error::{Error, Result};
 use crate::walk::{self, Node, Reach};
 use crate::weights::count_copy;
 
@@ -63,7 +62,7 @@ pub(super) fn fix(select: &mut Select, scope: &mut Scope<'_>) -> Result<bool> {
     }
     if is_recursive {
         let message = "the LIMIT of a recursive WITH table cannot have a subquery; put it on the SELECT that reads the table";
-        return Err(sql_error(message.into()));
+        return Err(Error::sql(message));
     }
     let outside = (select.with.take(), select.limit.take());
     put_in_from(select, "*")?;

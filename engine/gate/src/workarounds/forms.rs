@@ -150,9 +150,7 @@ pub(super) fn arm_alone(compound: &Select, arm: &OneSelect) -> Select {
 /// The column, if this is one of `excluded`.
 pub(super) fn excluded(expr: &Expr) -> Option<&Name> {
     match expr {
-        Expr::Qualified(table, column) if crate::names::same(table.as_str(), "excluded") => {
-            Some(column)
-        }
+        Expr::Qualified(table, column) if names::same(table.as_str(), "excluded") => Some(column),
         _ => None,
     }
 }

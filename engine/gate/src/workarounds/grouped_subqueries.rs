@@ -26,9 +26,8 @@ use super::forms::{alias_of, bare, is_column};
 use super::latest::{is_window, keep_name, name_stars};
 use super::scope::{self, InScope, Scope};
 use super::select_of;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
-use crate::syntax::sql_error;
 use crate::walk::{self, Reach, Visitor};
 
 /// Rewrites a SELECT before its parts are looked at.
@@ -205,9 +204,7 @@ impl Visitor for Contents {
         if calls_aggregate(expr) {
             // It would move into the inner SELECT with its aggregate, which would then be split again without end.
             if walk::any(&*expr, Reach::Own, is_window) {
-                return Err(sql_error(
-                    "misuse of window function within an aggregate".into(),
-                ));
+                return Err(Error::sql("misuse of window function within an aggregate"));
             }
             self.aggregate = true;
         }

@@ -4,8 +4,7 @@ use turso_parser::ast::*;
 
 use super::list::GateWorkaround;
 use super::parsed::select_of;
-use crate::error::Result;
-use crate::syntax::sql_error;
+use crate::error::{Error, Result};
 use crate::walk::{self, Reach};
 
 /// Rewrites an expression, before its parts.
@@ -36,8 +35,8 @@ pub(super) fn check_definition(statement: &Stmt) -> Result<()> {
     match walk::any(statement, Reach::Own, |it| {
         matches!(it, Expr::InTable { .. })
     }) {
-        true => Err(sql_error(
-            "subqueries prohibited in the definition of a table or an index".into(),
+        true => Err(Error::sql(
+            "subqueries prohibited in the definition of a table or an index",
         )),
         false => Ok(()),
     }

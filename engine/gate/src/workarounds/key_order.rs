@@ -14,10 +14,9 @@ use super::parsed::{clause, select_of};
 use super::planner::{conjuncts, summarizes, values};
 use super::scope::{self, InScope, Scope, Source};
 use super::{keys, views};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::schema_facts::{SchemaFacts, TableFacts, key};
-use crate::syntax::sql_error;
 use crate::view_facts::VIEW_DEPTH_MAX;
 use crate::walk::{self, Reach, Visitor};
 
@@ -158,7 +157,7 @@ impl<'f> Pass<'f> {
                 .is_some_and(|table| table.is_row_id(column))
         };
         match sources.peek().is_some() && sources.all(has_none) {
-            true => Err(sql_error(format!("no such column: {column}"))),
+            true => Err(Error::sql(format!("no such column: {column}"))),
             false => Ok(()),
         }
     }

@@ -68,7 +68,6 @@ mod raising_conditions;
 pub(super) mod rare_forms;
 mod rare_values;
 mod read_twice;
-mod released;
 mod renaming;
 mod repeated_aggregates;
 mod returned_subqueries;
@@ -108,7 +107,6 @@ use read_twice::Reader;
 use scope::{InScope, Scope};
 
 pub use list::GateWorkaround;
-pub use released::Workaround;
 pub(super) use suspects::{Suspects, minds_indexes, of_select};
 
 /// Rewrites nest a statement's SELECTs a few times as deep. Beyond this depth one of them is repeating itself.

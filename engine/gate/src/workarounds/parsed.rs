@@ -2,9 +2,8 @@
 
 use turso_parser::ast::*;
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::parsing::parse;
-use crate::syntax;
 
 /// An expression by its text.
 pub(crate) fn expr_of(text: &str) -> Result<Expr> {
@@ -45,5 +44,5 @@ pub(super) fn clause(word: &str, part: Option<&impl std::fmt::Display>) -> Strin
 
 /// The text was made of parsed parts, so only the parser's own limits can speak against it.
 fn too_long() -> crate::error::Error {
-    syntax::sql_error("the statement is too large to be rewritten".into())
+    Error::sql("the statement is too large to be rewritten")
 }

@@ -5,9 +5,8 @@ use turso_parser::ast::*;
 use super::forms::{bare, is_volatile, pair};
 use super::parsed::expr_of;
 use super::scope::Scope;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::refusals::EVALUATED_TWICE;
-use crate::syntax::sql_error;
 use crate::weights::count_copy;
 
 pub(super) fn is_suspect(expr: &Expr) -> bool {
@@ -70,7 +69,7 @@ pub(crate) fn single_sets(sets: &[Set]) -> Result<Vec<Set>> {
                 }
                 other => {
                     let given = pair(other).map_or(1, <[_]>::len);
-                    return Err(sql_error(format!(
+                    return Err(Error::sql(format!(
                         "{count} columns assigned {given} values"
                     )));
                 }

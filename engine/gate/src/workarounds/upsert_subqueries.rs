@@ -24,7 +24,6 @@ use crate::names::{self, quote};
 use crate::refusals::UPSERT_SUBQUERY;
 use crate::schema_facts::{Command, SchemaFacts, key};
 use crate::stored_text::{unquoted, words};
-use crate::syntax::sql_error;
 use crate::types::Affinity;
 use crate::walk::{self, Node, Reach, Tree, Visitor};
 use crate::weights::{count_copy, weight_of};
@@ -168,8 +167,8 @@ impl<'f> Calls<'f> {
         if walk::any(&*value, Reach::Own, |it| {
             calls_aggregate(it) || is_window(it)
         }) {
-            return Err(sql_error(
-                "misuse of aggregate or window function in DO UPDATE".into(),
+            return Err(Error::sql(
+                "misuse of aggregate or window function in DO UPDATE",
             ));
         }
         let is_repeated =

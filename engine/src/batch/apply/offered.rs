@@ -9,7 +9,6 @@ use crate::error::{Error, Result};
 impl Applier {
     /// Works like [`Self::apply_run`] on batches of which the last is an [offer](crate::overlap). `is_confirmed` is called when they are durable
     /// and not yet visible. If it returns false, they are undone, and none is applied.
-    #[doc(hidden)]
     pub fn apply_offered(
         &mut self,
         engine: &Engine,

@@ -3,8 +3,10 @@
 //! Each thread has a view of its own, and all of them are open before the caller may write again. One thread stands for the
 //! caller's processor: it begins when it waits for the result. No checkpoint succeeds until the last row is read.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::Fingerprint;
 use crate::STACK_BYTES;
@@ -66,7 +68,6 @@ impl Proof {
     }
 
     /// Counts these indexes as a part of the copy's schema. Nobody may have committed since the beginning.
-    #[doc(hidden)]
     pub fn count_in(&mut self, store: &Store, indexes: &Deferred) -> Result<()> {
         let mut reader = store.reader()?;
         let mut view = ReadView::begin(&mut reader, store.gate())?;
@@ -131,7 +132,7 @@ impl Drop for Proof {
 
 impl Parts {
     fn lock(&self) -> MutexGuard<'_, Vec<(usize, String, KeyRange)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

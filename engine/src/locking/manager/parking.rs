@@ -3,7 +3,9 @@
 //! They stay in the lock table, so they exclude as before. An engine that closes for being idle leaves that table to the
 //! next engine of its database. Any other closing ends them.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
+
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{Locks, State};
 use crate::locking::table::Owner;
@@ -28,7 +30,7 @@ impl Bequest {
 
     pub(super) fn inherit(&self) -> Option<Arc<Mutex<State>>> {
         let inherited = std::mem::take(&mut *self.lock()).upgrade()?;
-        let mut state = inherited.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = inherited.lock();
         // Each engine counts from zero.
         state.events.clear();
         state.pinned.clear();
@@ -37,7 +39,7 @@ impl Bequest {
     }
 
     fn lock(&self) -> MutexGuard<'_, Weak<Mutex<State>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -40,7 +40,6 @@ impl Restoring {
     }
 
     /// Builds deferred indexes from the proven rows. Returns a warning for each one that is left out.
-    #[doc(hidden)]
     pub fn build_indexes(self, indexes: &Deferred) -> Result<(Self, Vec<String>)> {
         let (mut warnings, mut built) = (Vec::new(), Vec::new());
         let mut leave_out = |index: &Object, shown: &str, why: &str| {

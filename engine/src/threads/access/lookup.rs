@@ -1,6 +1,6 @@
 //! Reads from the engine's programs and schema what a statement can reach. Answers last as long as the schema.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use tidegate_fts::Content;
 use tidegate_sql::builtins;
@@ -158,7 +158,7 @@ impl Table {
         name: &str,
     ) -> Result<Option<Arc<Self>>> {
         let name = fold(name);
-        let tables = || (facts.catalog.tables.lock()).unwrap_or_else(PoisonError::into_inner);
+        let tables = || facts.catalog.tables.lock();
         if let Some(table) = tables().get(&name) {
             return Ok(Some(table.clone()));
         }

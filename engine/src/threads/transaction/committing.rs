@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::{Transaction, sql_error};
+use super::Transaction;
 use crate::change::Seq;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::log::logged;
 use crate::names;
 use crate::result::{Params, ResultSet};
@@ -19,7 +19,7 @@ impl Transaction<'_> {
     pub(super) fn commit(&mut self, step: &Request, time_left: Duration) -> Result<ResultSet> {
         if self.state.is_doomed {
             self.roll_back();
-            return Err(sql_error("cannot commit - a schema statement has failed"));
+            return Err(Error::sql("cannot commit - a schema statement has failed"));
         }
         if !self.state.changed_schema || !self.is_writing() {
             return self.check_and_commit();

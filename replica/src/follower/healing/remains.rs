@@ -5,8 +5,8 @@ use std::path::Path;
 
 use tidegate_engine::damage::{self, Kind};
 use tidegate_engine::exits::Purpose;
-use tidegate_engine::high_water::HighWater;
 use tidegate_engine::snapshot::quarantine::QUARANTINE_DIR;
+use tidegate_engine::store::high_water::HighWater;
 use tidegate_engine::{Engine, Result, Seq, disk};
 
 use crate::history::{Admission, SnapshotReason, SourceFacts, Standing, admit};

@@ -31,7 +31,6 @@ pub(crate) struct Survivor {
 
 /// What the backup destination holds of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Archived {
     /// No destination is set.
     Nothing,

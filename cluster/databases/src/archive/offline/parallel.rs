@@ -1,11 +1,8 @@
 //! Work on many archives runs on several threads, because most of it is waiting for the destination.
 
-use std::sync::Mutex;
-
+use parking_lot::Mutex;
 use tidegate_backup::Error;
 use tidegate_engine::STACK_BYTES;
-
-use crate::model::locks::lock;
 
 /// So many items are worked on at once, and the others wait.
 const THREADS_MAX: usize = 16;
@@ -17,12 +14,12 @@ pub(super) fn map<I: Sync, T: Send>(
 ) -> Result<Vec<T>, Error> {
     let (queue, done) = (Mutex::new(0..items.len()), Mutex::new(Vec::new()));
     let run = || {
-        for index in std::iter::from_fn(|| lock(&queue).next()) {
+        for index in std::iter::from_fn(|| queue.lock().next()) {
             let outcome = work(&items[index]);
             if outcome.is_err() {
-                *lock(&queue) = 0..0;
+                *queue.lock() = 0..0;
             }
-            lock(&done).push((index, outcome));
+            done.lock().push((index, outcome));
         }
     };
     std::thread::scope(|scope| {
@@ -31,7 +28,7 @@ pub(super) fn map<I: Sync, T: Send>(
             builder.spawn_scoped(scope, run).map(drop)
         })
     })?;
-    let mut all = std::mem::take(&mut *lock(&done));
+    let mut all = std::mem::take(&mut *done.lock());
     all.sort_by_key(|(index, _)| *index);
     all.into_iter().map(|(_, outcome)| outcome).collect()
 }

@@ -15,7 +15,6 @@ use crate::peers::retry::WAIT_MAX;
 impl Database {
     /// Takes a copy as it is, on an operator's word, if the primary refuses to open it or has an alarm about its edit.
     /// Returns false for any other copy.
-    #[doc(hidden)]
     pub async fn accept(self: &Arc<Self>) -> Result<bool> {
         if !self.is_withheld() {
             return self.accept_served_edit().await;

@@ -30,7 +30,7 @@ impl Database {
     pub(super) fn retain_for_feed(&self, tasks: &Tasks) {
         Retention::start_named(
             self.feed_parts(tasks),
-            self.host.parts().extra.changes_retention,
+            self.host.parts().config.changes.retention,
             &self.host.files().dir(self.id),
         );
     }
@@ -44,7 +44,7 @@ impl Database {
             followers: self.followers.clone(),
             settings: parts.settings,
             ack: to_usize(parts.config.cluster.ack),
-            subscribers_max: parts.extra.subscribers_max,
+            subscribers_max: parts.config.changes.subscribers_max,
             tasks: tasks.clone(),
         }
     }

@@ -8,7 +8,6 @@ use tidegate_replica::sessions::parking::{Kept, Opening, Reopen};
 
 use super::Database;
 use crate::local::demand::Hold;
-use crate::model::locks::lock;
 
 struct Reopener {
     database: Arc<Database>,
@@ -45,7 +44,7 @@ impl Reopen for Reopener {
     fn open(&self) -> Opening<'_> {
         Box::pin(async {
             let hold: Kept = Box::new(self.database.acquire_forwarded().await.ok()?);
-            let stop = lock(&self.database.server).as_ref()?.1.child_token();
+            let stop = self.database.server.lock().as_ref()?.1.child_token();
             Some((hold, stop))
         })
     }

@@ -15,9 +15,10 @@ mod task;
 mod usage;
 
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Options, Seq};
 use tidegate_front::Frontend;
@@ -41,7 +42,6 @@ use super::scheduler::Scheduler;
 use crate::host::Host;
 use crate::model::error::{ForClient, Result, not_ready};
 use crate::model::ledger::Mark;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::peers::messages::{Print, Question};
 use crate::peers::retry::WAIT_MAX;
@@ -189,7 +189,10 @@ impl Database {
         let view = self.host.view();
         let own = view.rows.get(&self.id).and_then(|row| row.sync);
         view.refusal(self.id)
-            .map_or(Ok(own.unwrap_or(self.host.parts().extra.sync_enabled)), Err)
+            .map_or(
+                Ok(own.unwrap_or(self.host.parts().config.sync.enabled)),
+                Err,
+            )
             .for_client()
     }
 
@@ -266,7 +269,8 @@ impl Database {
     }
 
     pub(crate) fn server(&self) -> Option<ReplicationServer<PeerService>> {
-        lock(&self.server)
+        self.server
+            .lock()
             .as_ref()
             .map(|(server, _)| server.clone())
     }
@@ -320,10 +324,14 @@ impl Database {
     }
 
     fn no_place(&self) -> Unavailable {
-        let config = &self.host.parts().extra.databases;
+        let config = &self.host.parts().config.databases;
         let is_primary = self.host.term().leading.is_some();
-        let max = tidegate_node::capacity::databases_max(config.configured_open_max(), is_primary);
-        let limit = if max < config.open_max {
+        let max = tidegate_node::capacity::databases_max(config.open_max, is_primary);
+        let limit = if max
+            < config
+                .open_max
+                .unwrap_or(tidegate_node::capacity::DATABASES_MIN)
+        {
             "its limit of open files or threads allows no more; see its log"
         } else {
             "databases.open_max"

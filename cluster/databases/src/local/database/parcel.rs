@@ -18,7 +18,6 @@ use super::Database;
 use super::fingerprint::read;
 use crate::host::files::Staged;
 use crate::model::ledger::Equal;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::records::State;
 use crate::peers::messages::{ANSWER_MAX, PARCEL_BYTES_MAX, Parcel, Print, Question};
@@ -55,7 +54,7 @@ impl Database {
             let (engine, slot) = (this.slot().get()?, this.slot());
             let (store, stop) = (engine.store(), &|| slot.get().is_none());
             // The second replica gets the fingerprint that was taken for the first.
-            let mut printed = lock(&this.printed);
+            let mut printed = this.printed.lock();
             let mark = this.host.sound_mark(this.id)?;
             let print = match printed.take().filter(|it| it.mark == Some(mark)) {
                 Some(print) => print,

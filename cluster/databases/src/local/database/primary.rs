@@ -24,7 +24,6 @@ use crate::local::clock::TICK;
 use crate::local::demand::Purpose;
 use crate::model::error::{Result, not_ready};
 use crate::model::ledger::{Fault, Mark, member_of};
-use crate::model::locks::lock;
 use crate::model::name::Id;
 use crate::model::records::{Row, State};
 use crate::model::term::{Leading, Term};
@@ -77,7 +76,7 @@ impl Database {
             met,
             settings: parts.settings,
         };
-        *lock(&self.server) = Some((service::server(peer, tasks.stopping()), tasks.stopping()));
+        *self.server.lock() = Some((service::server(peer, tasks.stopping()), tasks.stopping()));
         self.show_replicas(&open.engine);
         self.admit(&mut open, term);
         self.acknowledge(&mut open, term, leading);
@@ -192,7 +191,6 @@ impl Database {
     }
 
     /// Returns the same if a client could read the database here now, and no other node can have written to it.
-    #[doc(hidden)]
     pub async fn readable_mark(&self) -> Option<Mark> {
         let mark = self.present_mark().await?;
         let is_served = self.host.view().refusal(self.id).is_none();
@@ -410,7 +408,7 @@ impl Database {
                 (wants.written, wants.used) = (Some(now), now);
             }
             let is_recent = |at: Instant| {
-                wants.place.is_some() && now - at < self.host.parts().extra.databases.idle
+                wants.place.is_some() && now - at < self.host.parts().config.databases.idle
             };
             wants.has(Purpose::Stream)
                 || wants
@@ -494,7 +492,7 @@ impl Database {
         engine.wind_down(&format!("the database is closing; {IN_A_MOMENT}"), FOR_GOOD);
         engine.stop_waiting();
         self.demand.lock().open_in = None;
-        *lock(&self.server) = None;
+        *self.server.lock() = None;
         tasks.stop();
         // A session that outlasts the closing keeps the file from being read for this.
         self.host

@@ -9,7 +9,6 @@ use tidegate_replica::follower::state::FollowerState;
 use tidegate_replica::ids::NodeId;
 
 use super::Database;
-use crate::model::locks::lock;
 use crate::model::name::Id;
 
 /// A request begins with a status that is no older.
@@ -18,12 +17,12 @@ const AGE_MAX: Duration = Duration::from_millis(250);
 impl Database {
     /// Computes the status of an open database, unless that is recent.
     pub(crate) fn renew_status(&self) {
-        let mut shown = lock(&self.shown);
+        let mut shown = self.shown.lock();
         if shown.is_some_and(|at| at.elapsed() < AGE_MAX) {
             return;
         }
         let follower = self.follower.borrow().as_ref().map(|it| it.state.clone());
-        let is_served = lock(&self.server).is_some();
+        let is_served = self.server.lock().is_some();
         if let Some(state) = follower {
             let state = state.borrow().clone();
             self.show_following(state);
@@ -37,7 +36,7 @@ impl Database {
 
     /// Has the next renewal compute it, however recent it is.
     pub(super) fn outdate_status(&self) {
-        *lock(&self.shown) = None;
+        *self.shown.lock() = None;
     }
 
     /// Computes it now.

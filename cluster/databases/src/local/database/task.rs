@@ -120,7 +120,7 @@ impl Database {
 
     /// True when nobody wants it any more. Nobody is let in afterwards.
     pub(super) fn may_close(&self) -> bool {
-        if self.demand.lock().used.elapsed() > self.host.parts().extra.databases.idle {
+        if self.demand.lock().used.elapsed() > self.host.parts().config.databases.idle {
             self.demand.evict();
         }
         self.demand.end_old_claim();
@@ -145,7 +145,7 @@ impl Database {
     /// Returns whether the clock must wake its task in this round. Only one that is plainly idle sleeps on.
     pub(crate) fn is_due(&self, round: &Range<Instant>) -> bool {
         let (idle, engine) = (
-            self.host.parts().extra.databases.idle,
+            self.host.parts().config.databases.idle,
             self.frontend.engine.get(),
         );
         let wants = self.demand.lock();

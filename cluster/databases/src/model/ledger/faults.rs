@@ -24,7 +24,6 @@ impl Fault {
     }
 
     /// The copy cannot go on, and no checksum tells why.
-    #[doc(hidden)]
     pub fn is_stall(&self) -> bool {
         matches!(self, Self::Stalled(_)) && !self.is_damage()
     }
@@ -37,7 +36,6 @@ impl Fault {
 
 impl Entry {
     /// Returns its mark, if a primary may serve this copy.
-    #[doc(hidden)]
     pub fn head(&self) -> Option<Mark> {
         self.mark
             .filter(|_| self.fault.as_ref().is_none_or(Fault::is_partial))

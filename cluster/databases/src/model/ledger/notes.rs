@@ -40,7 +40,6 @@ impl Notes {
 
 impl Inventory {
     /// Returns whether this copy has a note.
-    #[doc(hidden)]
     pub fn abstains(&self, id: Id) -> bool {
         self.notes.numbers.contains_key(&id)
     }
@@ -50,7 +49,6 @@ impl Inventory {
     }
 
     /// Returns the numbers of the notes of a page that was just taken.
-    #[doc(hidden)]
     pub fn notes_of(&self, page: &Page) -> BTreeMap<Id, u64> {
         let note = |(id, _): &(Id, Entry)| Some((*id, *self.notes.numbers.get(id)?));
         page.entries.iter().filter_map(note).collect()
@@ -59,7 +57,6 @@ impl Inventory {
 
 impl Ledger {
     /// Enters a note, which must be on the disk already.
-    #[doc(hidden)]
     pub fn abstain(&mut self, id: Id, now: Instant) {
         let number = self.own.version() + 1;
         self.own.notes.numbers.insert(id, number);
@@ -67,7 +64,6 @@ impl Ledger {
     }
 
     /// Removes the note that the primary has named, unless it was renewed since. Returns whether it did.
-    #[doc(hidden)]
     pub fn readmit(&mut self, id: Id, number: u64, now: Instant) -> bool {
         let is_current = self.own.notes.numbers.get(&id) == Some(&number);
         if is_current {
@@ -83,7 +79,6 @@ impl Ledger {
     }
 
     /// Tells whether this node is the primary from now on.
-    #[doc(hidden)]
     pub fn set_leading(&mut self, leads: bool, now: Instant) {
         self.own.notes.leads = leads;
         for id in Vec::from_iter(self.own.abstaining()) {

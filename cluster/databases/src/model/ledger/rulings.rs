@@ -15,9 +15,7 @@ use crate::model::name::Id;
 const LISTED_MAX: usize = 1000;
 
 /// What the primary knows of its cluster.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Rules {
     /// A write needs no replica if all abstain (`cluster.ack_when_alone`).
     pub goes_on: bool,
@@ -28,9 +26,7 @@ pub struct Rules {
 }
 
 /// The primary's answer to a report.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Ruling {
     /// The replica is to write or renew the notes of these.
     pub abstain: Vec<Id>,
@@ -121,7 +117,6 @@ impl Replica {
 
 impl Replicas {
     /// These held every acknowledged write when the epoch began, or had a note.
-    #[doc(hidden)]
     pub fn vouch_for(&mut self, epoch: u64, members: &BTreeSet<MemberId>) {
         for (member, replica) in self.all.iter_mut().filter(|_| epoch == self.epoch) {
             replica.abstentions.has_belonged |= members.contains(member);
@@ -146,7 +141,6 @@ impl Replicas {
 
 impl Ledger {
     /// Answers the report that was just heard.
-    #[doc(hidden)]
     pub fn rule(&mut self, member: MemberId, rules: &Rules, now: Instant) -> Ruling {
         let spared = self.spared(member, rules, now);
         let Some(replica) = self.replicas.all.get_mut(&member) else {
@@ -208,7 +202,6 @@ impl Ledger {
     }
 
     /// Removes the primary's own notes where no copy has more, and returns their databases.
-    #[doc(hidden)]
     pub fn readmit_own(&mut self, rules: &Rules, now: Instant) -> Vec<Id> {
         let has_all = |id: &Id| {
             let head = self.own.uncovered(*id).head();
@@ -286,7 +279,6 @@ impl Ledger {
 
     /// Returns the members that could serve all that the primary can, and one of these faulty databases too. So each
     /// handover leaves fewer databases without service.
-    #[doc(hidden)]
     pub fn heirs(&self, faulty: &[Id], now: Instant) -> Vec<MemberId> {
         let members = self.replicas.known_members(now);
         members

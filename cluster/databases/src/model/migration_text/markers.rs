@@ -19,7 +19,6 @@ pub(super) enum Direction {
 
 /// The markers of one tool that a file has, in any case and spacing.
 #[derive(Clone, Copy, Default)]
-#[non_exhaustive]
 pub struct Markers {
     pub has_up: bool,
     pub has_down: bool,
@@ -30,7 +29,6 @@ pub struct Markers {
 }
 
 /// The part of a file that runs.
-#[non_exhaustive]
 pub struct UpPart {
     pub sql: String,
     pub wants_transaction: bool,

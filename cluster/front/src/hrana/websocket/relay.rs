@@ -4,13 +4,14 @@
 //! messages; a binary one tells the owner that the caller has changed.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::body::Bytes;
 use futures_util::SinkExt;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{SplitSink, SplitStream};
+use parking_lot::Mutex;
 use serde::Deserialize;
 use tidegate_access::auth::Principal;
 use tidegate_engine::memory::Reservation;
@@ -173,7 +174,7 @@ impl Relay {
                     break Own::Stop(NO_ROOM);
                 }
                 (Some(id), Ok(_held)) => {
-                    self.unanswered().push_back(id);
+                    self.unanswered.lock().push_back(id);
                     if send(&mut owner, text).await.is_err() {
                         break Own::Stop(STOPPING);
                     }
@@ -193,7 +194,7 @@ impl Relay {
     ) -> Option<Close> {
         let mut ending = None::<Ending>;
         let closed = loop {
-            if let Some((code, why)) = ending.filter(|_| self.unanswered().is_empty()) {
+            if let Some((code, why)) = ending.filter(|_| self.unanswered.lock().is_empty()) {
                 return Some((code, why.into()));
             }
             tokio::select! {
@@ -224,7 +225,7 @@ impl Relay {
                 format!("{lost}. The request may have run: check before you send it again"),
             ),
         };
-        let unanswered = std::mem::take(&mut *self.unanswered());
+        let unanswered = std::mem::take(&mut *self.unanswered.lock());
         for id in unanswered {
             send(client, failed(id, &error).into()).await.ok()?;
         }
@@ -236,15 +237,9 @@ impl Relay {
         let id = response
             .split_once(r#""request_id":"#)
             .and_then(|(_, rest)| rest.split_once(',')?.0.parse().ok());
-        let mut unanswered = self.unanswered();
+        let mut unanswered = self.unanswered.lock();
         if let Some(at) = unanswered.iter().position(|it| Some(*it) == id) {
             unanswered.remove(at);
         }
-    }
-
-    fn unanswered(&self) -> MutexGuard<'_, VecDeque<i32>> {
-        self.unanswered
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }

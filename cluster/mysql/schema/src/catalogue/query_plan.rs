@@ -16,16 +16,10 @@ const JSON_LENGTH: u32 = (1 << 24) - 1;
 
 /// What follows `FORMAT=`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(missing_docs)]
 pub enum Format {
     Table,
     Tree,
     Json,
-}
-
-/// [`explained_as`] a table or a tree.
-pub fn explained(plan: Plan, as_tree: bool) -> Result<Plan, MysqlError> {
-    explained_as(plan, if as_tree { Format::Tree } else { Format::Table })
 }
 
 /// The plan that explains the main step of another one, and runs none.

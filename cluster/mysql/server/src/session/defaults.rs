@@ -8,7 +8,7 @@ use tidegate_mysql_wire::defaults::{self, NAMES};
 use tidegate_mysql_wire::literals::{Slot, Statement};
 use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand};
 use tidegate_mysql_wire::variables::{Variables, system_name};
-use tidegate_node::config::Extra;
+use tidegate_node::config::MysqlConfig;
 
 use super::Session;
 use crate::user_variables::is_user_variable;
@@ -17,20 +17,19 @@ use crate::user_variables::is_user_variable;
 const MODE: usize = 0;
 
 /// The node's default for each of [`NAMES`]. `None` stands for the built-in one.
-#[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct NodeDefaults(Arc<[Option<String>; 2]>);
 
 impl NodeDefaults {
     /// Checks the keys `mysql.sql_mode` and `mysql.time_zone`. An error has the key and the reason.
-    pub fn of(extra: &Extra) -> Result<Self, (String, String)> {
+    pub fn of(config: &MysqlConfig) -> Result<Self, (String, String)> {
         let read = |name: &str, value: &str| match value.eq_ignore_ascii_case("DEFAULT") {
             true => Ok(None),
             false => defaults::checked(name, value)
                 .map(Some)
                 .map_err(|error| (format!("mysql.{name}"), error.message)),
         };
-        let (mode, zone) = (&extra.mysql_sql_mode, &extra.mysql_time_zone);
+        let (mode, zone) = (&config.sql_mode, &config.time_zone);
         Ok(Self(Arc::new([
             read(NAMES[0], mode)?,
             read(NAMES[1], zone)?,

@@ -6,7 +6,7 @@ use tidegate_access::tls::names;
 use tidegate_replica::dial::{WITHOUT_TLS, asks_for_tls};
 
 use super::reader::{Reader, valid_id};
-use super::{Config, Mode, RoleSetting};
+use super::{Config, Mode, RoleSetting, Synchronous};
 
 impl Config {
     /// Reports every rule that is broken.
@@ -27,6 +27,11 @@ impl Config {
             );
         }
         self.check_peers(read);
+        self.check_priorities(read);
+        self.check_overlap(read);
+        if self.restore_if_empty {
+            self.check_restore_if_empty(read);
+        }
         if self.sql.transaction_total < self.sql.transaction_idle {
             read.problem(
                 "sql.transaction_total",
@@ -35,8 +40,35 @@ impl Config {
         }
     }
 
+    fn check_priorities(&self, read: &mut Reader<'_>) {
+        let cluster = &self.cluster;
+        if cluster.mode != Mode::Managed && !cluster.priorities.is_empty() {
+            read.problem("cluster.priorities", "needs cluster.mode = \"managed\"");
+        }
+        let is_wrong = |after| after < Duration::from_secs(1) || cluster.priorities.is_empty();
+        if cluster.switch_back_after.is_some_and(is_wrong) {
+            read.problem(
+                "cluster.switch_back_after",
+                "needs cluster.priorities, and must be at least 1s",
+            );
+        }
+    }
+
+    fn check_overlap(&self, read: &mut Reader<'_>) {
+        let cluster = &self.cluster;
+        let may_overlap = cluster.mode == Mode::Managed
+            && cluster.ack > 0
+            && self.sql.synchronous == Synchronous::Full;
+        if cluster.overlap_syncs && !may_overlap {
+            read.problem(
+                "cluster.overlap_syncs",
+                "needs cluster.mode = \"managed\", cluster.ack of 1 or more, and sql.synchronous = \"full\"",
+            );
+        }
+    }
+
     /// A restored database is a new cluster, which the surviving nodes of the old one would refuse.
-    pub(super) fn check_restore_if_empty(&self, read: &mut Reader<'_>) {
+    fn check_restore_if_empty(&self, read: &mut Reader<'_>) {
         let (path, cluster) = ("backup.restore_if_empty", &self.cluster);
         if self.backup.is_none() {
             read.problem(path, "needs backup.to");

@@ -21,10 +21,9 @@ use super::latest::is_window;
 use super::list::GateWorkaround::Spellings;
 use super::scope::{Scope, Source};
 use super::spellings;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::functions::{FunctionRule, function_rule};
 use crate::schema_facts::{SchemaFacts, key};
-use crate::syntax::sql_error;
 use crate::types::Collation;
 use crate::walk::{self, Node, Reach, Tree, Visitor};
 
@@ -39,7 +38,7 @@ impl Mistake {
     pub fn check(&self, is_translated: bool) -> Result<()> {
         match is_translated && self.is_valid_in_mysql {
             true => Ok(()),
-            false => Err(sql_error(self.message.clone())),
+            false => Err(Error::sql(self.message.clone())),
         }
     }
 }

@@ -62,9 +62,7 @@ const PROBE_ROWS: u64 = 500;
 const PAGE_DEPTH_MAX: usize = 5;
 
 /// How a statement runs while its tables stay as they were sampled.
-#[doc(hidden)]
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Plan {
     /// The text to run, unless it is that of the statement.
     pub sql: Option<Arc<str>>,
@@ -76,7 +74,6 @@ pub struct Plan {
 }
 
 /// Returns the value of a parameter by its number.
-#[doc(hidden)]
 pub type ValueOf<'a> = dyn Fn(usize) -> Option<&'a Value> + 'a;
 
 fn is_small(count: Option<&Value>) -> bool {
