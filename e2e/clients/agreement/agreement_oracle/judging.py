@@ -57,6 +57,9 @@ class Judge:
             [reference] = self.ask(SQLITE, tables, case)
             if reference.error == "interrupted":
                 return Verdict("skipped", "too slow in SQLite")
+            # SQLite can move a condition into a subquery as HAVING, and then refuse its own clause.
+            if reference.error.startswith("HAVING clause") and "HAVING" not in case.text():
+                return Verdict("skipped", "SQLite refuses its own rewrite")
             if case.fault:
                 return self.judge_invalid(tables, case, checks, reference) if reference.error else Verdict("valid")
             return self.judge_valid(tables, case, checks, reference)

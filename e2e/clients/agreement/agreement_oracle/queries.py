@@ -243,6 +243,8 @@ class Queries(Expressions):
         rows = rows.at("results", query.has_windows)
         # No source has a column of these names, which would take precedence in GROUP BY.
         prefix = "xyzpq"[scope.level]
+        while any(f".{prefix}" in it.sql for source in rows.sources if not source.table for it in source.columns):
+            prefix += prefix[0]
         if kinds:
             query.results = {f"{prefix}{at}": Expression(self.value(rows, it), it) for at, it in enumerate(kinds)}
         else:
