@@ -329,6 +329,11 @@ CREATE INDEX folded ON t (lower(code)) WHERE lower(code) IS NOT NULL;
 INSERT INTO t VALUES ('IT'), (NULL);
 SELECT code FROM t WHERE lower(code) IS NOT NULL;
 
+-- ## ConstantRanges
+CREATE TABLE shop (id INT, is_open INT);
+INSERT INTO shop VALUES (1, 1), (2, 0);
+SELECT a.id, b.id FROM shop a LEFT JOIN shop b ON b.is_open = (9 BETWEEN 8 AND 17);
+
 -- ## GroupedOrder
 CREATE TABLE person (id INTEGER PRIMARY KEY, name);
 INSERT INTO person VALUES (1, 'a'), (2, 'b'), (3, 'c');

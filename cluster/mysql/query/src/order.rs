@@ -45,7 +45,7 @@ impl Translator<'_> {
     }
 
     /// Returns the result column whose position a term of ORDER BY or GROUP BY is. Other terms give `None`.
-    pub(super) fn output_named_by(
+    pub fn output_named_by(
         &mut self,
         term: &Expr,
         outputs: &[Output],

@@ -34,3 +34,8 @@ SELECT id FROM t WHERE (1, id) IN (SELECT 1 AS one, id FROM t GROUP BY one, 2) O
 => '1'
 => '2'
 => '3'
+-- A write has no results that a position could name.
+DELETE FROM t ORDER BY 2 LIMIT 1
+=> error 1054
+UPDATE t SET s = 'x' ORDER BY 1 DESC, id LIMIT 1
+=> error 1054

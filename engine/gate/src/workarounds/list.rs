@@ -11,7 +11,6 @@ macro_rules! workarounds {
     ($($(#[$doc:meta])+ $name:ident,)+) => {
         /// A rewrite or refusal of statements that the engine gets wrong.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum GateWorkaround {
             $($(#[$doc])+ $name,)+
         }
@@ -157,6 +156,8 @@ workarounds! {
     MovedIndexes,
     /// An index with one expression inside another is taken to cover a query. The query reads the columns again.
     NestedTerms,
+    /// A BETWEEN of constants in ON makes the engine panic. It becomes the argument of a function.
+    ConstantRanges,
     /// Groups are sorted by a subquery of another row. Groups are made, then sorted.
     GroupedOrder,
     /// A WITH table is not found in LIMIT, or in the argument of a table function. The subquery gets the WITH clause.

@@ -28,6 +28,7 @@ mod comparisons;
 mod compound_collations;
 mod compound_limits;
 mod compound_values;
+mod constant_ranges;
 mod enclosed_terms;
 pub(super) mod exact_indexes;
 pub(super) mod exact_like;
@@ -479,6 +480,9 @@ impl Visitor for Pass<'_> {
         self.changed |= self.mends_values && Arguments.apply(|| arguments::fix_series(clause))?;
         self.changed |= TableFunctions.apply(|| table_functions::fix(clause))?;
         self.changed |= TriggerRows.apply(|| Ok(trigger_rows::fix_sources(clause, &self.scope)))?;
+        if self.place == Place::Statement {
+            self.changed |= ConstantRanges.apply(|| constant_ranges::fix(clause))?;
+        }
         Ok(())
     }
 

@@ -140,6 +140,7 @@ impl Suspects {
             || super::arguments::has_series(clause)
             || table_functions::is_suspect(clause)
             || clause.joins.iter().any(|join| keeps_right(join.operator))
+            || super::constant_ranges::is_suspect(clause)
             || left_joins::is_suspect(clause);
     }
 

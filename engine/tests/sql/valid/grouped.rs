@@ -213,3 +213,14 @@ fn a_subquery_of_a_group_sees_the_nulls_of_a_right_join_or_is_refused() {
         "SELECT b.id, EXISTS (SELECT 1 FROM a AS o WHERE o.id <> b.id) FROM b FULL JOIN a ON a.id = b.id GROUP BY 1",
     );
 }
+
+#[test]
+fn a_window_function_takes_a_long_list() {
+    let list = Vec::from_iter((0..40).map(|it| (it * 3).to_string())).join(", ");
+    Twins::with(TABLES).same(&format!(
+        "SELECT id, max(CASE WHEN n IN ({list}) THEN a END) OVER () FROM t
+         SELECT id, sum(n NOT IN ({list})) OVER (ORDER BY id) FROM t
+         SELECT id, count(*) FILTER (WHERE n IN ({list})) OVER (PARTITION BY n IN ({list})) FROM t
+         SELECT id, n IN ({list}), rank() OVER (ORDER BY id) FROM t"
+    ));
+}

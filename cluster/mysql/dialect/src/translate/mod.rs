@@ -57,6 +57,15 @@ pub fn translate(
         return declared::plan_query(input, query, context, outline.is_strict);
     }
     let mut writer = Writer::new(context, input, site_of_write(statement, context.modes));
+    let order = match statement {
+        Statement::Update(update) => &update.order_by[..],
+        Statement::Delete(delete) => &delete.order_by[..],
+        _ => &[],
+    };
+    // A number in ORDER BY is the position of a result, and a write has none.
+    for term in order {
+        writer.output_named_by(&term.expr, &[], Within::OrderBy)?;
+    }
     writer.written.takes_rows = writer.needs_rows(statement);
     // A statement that has no such plan runs at once, and fails where a row would have to be skipped.
     if writer.written.takes_rows

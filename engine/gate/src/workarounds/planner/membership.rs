@@ -13,6 +13,7 @@ use super::terms::{
 use crate::error::Result;
 use crate::walk::{self, Visitor};
 use crate::workarounds::forms::{is_column, pair};
+use crate::workarounds::latest::is_window;
 use crate::workarounds::no_hash_join::reads_outside;
 use crate::workarounds::scope::Scope;
 use crate::workarounds::{expr_of, select_of};
@@ -218,6 +219,8 @@ fn each_test(expr: &mut Expr, is_condition: bool, rule: &mut Rule<'_>) -> Result
     let mut changed = false;
     match expr {
         Expr::InList { .. } | Expr::InSelect { .. } => return rule(expr, is_condition),
+        // The engine refuses `IN (SELECT …)` in the arguments of a window function.
+        _ if is_window(expr) => {}
         Expr::Binary(left, Operator::And | Operator::Or, right) => {
             changed = each_test(left, is_condition, rule)? | each_test(right, is_condition, rule)?;
         }
