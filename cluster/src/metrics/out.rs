@@ -98,12 +98,44 @@ struct Snapshot<'a>(&'a Histogram);
 impl EncodeMetric for Snapshot<'_> {
     fn encode(&self, mut encoder: MetricEncoder<'_>) -> Result<(), std::fmt::Error> {
         let histogram = self.0;
-        let bounds = histogram.bounds.iter().copied().chain([f64::MAX]);
+        let bounds = histogram.bounds.iter().copied().chain([f64::INFINITY]);
         let buckets: Vec<(f64, u64)> = bounds.zip(histogram.counts.iter().copied()).collect();
         encoder.encode_histogram::<NoLabelSet>(histogram.sum, histogram.count(), &buckets, None)
     }
 
     fn metric_type(&self) -> MetricType {
         MetricType::Histogram
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prometheus_client::collector::Collector;
+    use prometheus_client::encoding::text::encode;
+    use prometheus_client::registry::Registry;
+
+    use super::*;
+
+    #[derive(Debug)]
+    struct Waits;
+
+    impl Collector for Waits {
+        fn encode(&self, encoder: DescriptorEncoder) -> Result<(), std::fmt::Error> {
+            let waits = Histogram {
+                bounds: &[0.5],
+                counts: vec![2, 1],
+                sum: 9.0,
+            };
+            Out(encoder).histograms("waits", "Waits.", [(vec![], &waits)])
+        }
+    }
+
+    /// Prometheus computes no quantile without that bucket.
+    #[test]
+    fn the_last_bucket_of_a_histogram_is_infinite() {
+        let (mut registry, mut text) = (Registry::default(), String::new());
+        registry.register_collector(Box::new(Waits));
+        encode(&mut text, &registry).unwrap();
+        assert!(text.contains("waits_bucket{le=\"+Inf\"} 3\n"), "{text}");
     }
 }
