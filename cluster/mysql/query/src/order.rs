@@ -51,9 +51,9 @@ impl Translator<'_> {
         outputs: &[Output],
         clause: Within,
     ) -> Result<Option<Typed>, MysqlError> {
-        let is_truth =
-            matches!(operand(term), Expr::Value(it) if matches!(it.value, Value::Boolean(_)));
-        let position = Self::constant_number(term).filter(|_| !is_truth);
+        let is_number =
+            matches!(operand(term), Expr::Value(it) if matches!(it.value, Value::Number(..)));
+        let position = Self::constant_number(term).filter(|_| is_number);
         let Some(position) = position.and_then(|at| usize::try_from(at).ok()) else {
             return Ok(None);
         };

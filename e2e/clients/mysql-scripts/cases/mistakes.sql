@@ -39,3 +39,8 @@ DELETE FROM t ORDER BY 2 LIMIT 1
 => error 1054
 UPDATE t SET s = 'x' ORDER BY 1 DESC, id LIMIT 1
 => error 1054
+-- A string is no position.
+SELECT id FROM t ORDER BY '2', '1' DESC, id
+=> '1'
+=> '2'
+=> '3'

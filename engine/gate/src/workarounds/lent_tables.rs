@@ -1,4 +1,4 @@
-//! A WITH table in a subquery of ON, of LIMIT, or among the arguments of a table function.
+//! A WITH table in a subquery of ON, of LIMIT, before `IN (SELECT …)`, or among the arguments of a table function.
 //!
 //! The engine does not find it there: "no such table". Everywhere else it does. So the subquery gets
 //! the WITH clause, too. The tables get other names there: what the condition says of the table outside
@@ -84,6 +84,13 @@ pub(super) fn fix_limits(mut reader: Reader<'_>, copied: &mut usize) -> Result<b
 struct Limits<'a, 'c>(&'a mut Lending<'c>);
 
 impl Visitor for Limits<'_, '_> {
+    fn leave_expr(&mut self, expr: &mut Expr) -> Result<()> {
+        match expr {
+            Expr::InSelect { lhs, .. } => walk::expr(lhs, self.0),
+            _ => Ok(()),
+        }
+    }
+
     fn select(&mut self, select: &mut Select) -> Result<()> {
         walk::parts_of_select(select, self)?;
         let Some(limit) = &mut select.limit else {

@@ -160,7 +160,7 @@ workarounds! {
     ConstantRanges,
     /// Groups are sorted by a subquery of another row. Groups are made, then sorted.
     GroupedOrder,
-    /// A WITH table is not found in LIMIT, or in the argument of a table function. The subquery gets the WITH clause.
+    /// A WITH table is not found in LIMIT, before IN, or in an argument of a table function. The subquery gets the clause.
     LentToLimits,
     /// MATERIALIZED is ignored for a WITH table with a correlated subquery. Each reader gets a table of its own.
     ReadTwiceCorrelated,
