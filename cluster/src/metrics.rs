@@ -71,13 +71,13 @@ impl Metrics {
 
     /// Adds the metrics of named databases.
     pub(crate) fn with(mut self, databases: Arc<OnceLock<Arc<Databases>>>) -> Self {
-        self.databases.0.0 = databases;
+        self.databases.0 = databases;
         self
     }
 
-    /// The same for a node that may belong to a managed cluster.
+    /// Adds the metrics of a managed cluster.
     pub(crate) fn with_control(mut self, control: Arc<OnceLock<Arc<Control>>>) -> Self {
-        self.control.0.0 = control;
+        self.control.0 = control;
         self
     }
 

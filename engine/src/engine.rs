@@ -255,7 +255,6 @@ impl Engine {
     /// For how long a COMMIT or a checkpoint has been running.
     pub fn committing_for(&self) -> Option<Duration> {
         let since = self.shared.committing.lock();
-        let since = since;
         since.map(|since| since.elapsed())
     }
 

@@ -59,8 +59,6 @@ pub enum Verdict {
     Inconclusive,
 }
 
-impl Verdict {}
-
 /// What a finished pass found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PassReport {

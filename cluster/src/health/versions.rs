@@ -1,7 +1,4 @@
 //! Adds the version of each peer to `/status`.
-//!
-//! Peers have always reported it. It is not a field of `PeerStatus`, because a new field would break programs that
-//! construct that struct.
 
 use serde_json::{Value, json};
 use tidegate_control::roles::peers::Sightings;

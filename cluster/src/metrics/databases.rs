@@ -1,7 +1,6 @@
 //! Metrics of the named databases.
 
 use std::fmt;
-use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 
 use tidegate_databases::Databases;
@@ -10,12 +9,12 @@ use tidegate_node::status::{NodeStatus, State, Verdict};
 
 use super::out::Out;
 
-/// Empty while the node starts. It leaves `Metrics` the traits with which that was released.
-pub(super) struct Slot<T = Databases>(pub(super) AssertUnwindSafe<Arc<OnceLock<Arc<T>>>>);
+/// This is empty while the node starts.
+pub(super) struct Slot<T = Databases>(pub(super) Arc<OnceLock<Arc<T>>>);
 
 impl<T> Default for Slot<T> {
     fn default() -> Self {
-        Self(AssertUnwindSafe::default())
+        Self(Arc::default())
     }
 }
 

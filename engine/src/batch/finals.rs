@@ -71,8 +71,6 @@ pub struct Changed {
     pub triggers: bool,
 }
 
-impl Finals {}
-
 impl FinalsKnown {
     /// What of `finals` the receiver does not have yet.
     pub fn changed(&self, finals: &Finals) -> Changed {

@@ -212,8 +212,7 @@ impl Control {
         }
     }
 
-    /// Adds to `control` of `/status` what `ControlStatus` has no fields for: new ones would break programs that
-    /// construct it.
+    /// Adds to `control` of `/status` what `ControlStatus` has no fields for.
     pub fn add_to_status(&self, control: &mut Value) {
         if !control.is_object() {
             return;

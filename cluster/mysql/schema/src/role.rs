@@ -5,9 +5,9 @@ use super::types::Step;
 /// See the module's head.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// See [`Step::assigns_variables`].
+    /// Its last row ends with the values of the variables that it assigns. In a write, that whole row is kept.
     Assigns,
-    /// See [`Step::chooses_id`].
+    /// The value in its row, if it has one, is `LAST_INSERT_ID()` from now on. It is not kept.
     ChoosesId,
     /// See [`Step::explains`].
     Explains,
