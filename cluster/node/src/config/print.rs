@@ -13,6 +13,10 @@ pub fn default_toml() -> String {
             for line in wrap(key.meaning, 96) {
                 writeln!(out, "# {line}").expect("a String takes everything");
             }
+            // Setting this key, even to its default, also limits streamed results.
+            if key.path == "sql.wal_bytes_max" {
+                out.push_str("# ");
+            }
             writeln!(out, "{} = {}", name(key), key.default).expect("a String takes everything");
         }
     }
