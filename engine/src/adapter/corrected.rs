@@ -24,6 +24,23 @@ pub(super) const ALL: &[Replacement] = &[
     ("zeroblob", 1, 1, ZEROBLOB),
 ];
 
+/// These give what the engine gave in release 0.2.0, for the indexes that hold its results. The engine calls Rust's
+/// functions, whose last digits have changed since.
+pub(super) const FORMER: &[Replacement] = &[
+    (
+        "acosh",
+        1,
+        1,
+        small(|_, args| Ok(of_number(args, former_acosh))),
+    ),
+    (
+        "asinh",
+        1,
+        1,
+        small(|_, args| Ok(of_number(args, former_asinh))),
+    ),
+];
+
 /// The engine drops the high bits of a code.
 const CHAR: Checked = small(|_, args| {
     let codes = args
@@ -101,7 +118,18 @@ fn of_number(args: Args<'_>, function: fn(f64) -> f64) -> Value {
     })
 }
 
-// Rust's inverse hyperbolic functions, which the engine calls, overflow for large numbers and lose digits near 1.
+fn former_acosh(x: f64) -> f64 {
+    (x + (x - 1.0).sqrt() * (x + 1.0).sqrt()).ln()
+}
+
+fn former_asinh(x: f64) -> f64 {
+    let (size, inverse) = (x.abs(), 1.0 / x.abs());
+    let sum = size + size / (inverse.hypot(1.0) + inverse);
+    sum.ln_1p().copysign(x)
+}
+
+// Rust's `atanh`, which the engine calls, loses digits near -1. Its `acosh` and `asinh` change between versions of Rust,
+// which the results in an index must not.
 
 fn acosh(x: f64) -> f64 {
     let excess = x - 1.0;
@@ -132,4 +160,17 @@ fn atanh(x: f64) -> f64 {
         _ => (twice / (1.0 - size)).ln_1p() / 2.0,
     };
     result.copysign(x)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn held_functions_give_the_results_of_release_0_2_0() {
+        assert_eq!(former_acosh(1.000_000_1), 0.000_447_213_591_903_650_57);
+        assert_eq!(former_asinh(3.0), 1.818_446_459_232_066_8);
+        assert_eq!(former_asinh(1e308), f64::INFINITY);
+        assert!(former_acosh(0.3).is_nan() && former_acosh(-2.0).is_nan());
+    }
 }

@@ -64,7 +64,7 @@ impl OwnDialect {
     pub(super) fn new() -> tc::Result<Self> {
         Ok(Self {
             corrected: Functions::new(&[corrected::ALL])?,
-            sized: Functions::new(&[sized::ALL])?,
+            sized: Functions::new(&[sized::ALL, corrected::FORMER])?,
         })
     }
 }

@@ -16,10 +16,8 @@
 -- # Functions
 
 -- ## InverseHyperbolics
--- The engine overflows for large numbers, and loses digits near 1.
--- in: adapter/corrected.rs#acosh
-SELECT round(acosh(1e308)); -- engine: inf -- right: 710.0
-SELECT round(asinh(1e308)); -- engine: inf -- right: 710.0
+-- The engine loses digits near -1.
+-- in: adapter/corrected.rs#atanh
 SELECT round(atanh(-0.9999999999999999), 3); -- engine: -18.368 -- right: -18.715
 
 -- ## CharacterCodes
