@@ -130,7 +130,7 @@ pub async fn stalled<T: PartialEq, F: Future<Output = Option<T>>>(look: impl Fn(
     }
 }
 
-/// Does what [`force`] does, without a time limit.
+/// Has the archive get a whole base backup at `position` or later, and waits for it without a time limit.
 pub async fn obtain(
     (to, access): (String, Access),
     cluster: String,

@@ -54,13 +54,13 @@ impl<'s> Replay<'s> {
         }
     }
 
-    /// Goes on without the indexes, which the caller builds after [`Self::end_with_deferred`].
+    /// Goes on without the indexes, which the caller builds after [`Self::end`].
     pub fn defer_indexes(&mut self) -> Result<()> {
         self.applier.defer_indexes()
     }
 
-    /// Does what [`Self::end`] does, and returns the indexes that were deferred.
-    pub fn end_with_deferred(mut self) -> Result<Option<Deferred>> {
+    /// Lets others see what was applied, and returns the indexes that were deferred.
+    pub fn end(mut self) -> Result<Option<Deferred>> {
         self.settle()?;
         Ok(self.applier.deferred().map(std::mem::take))
     }

@@ -200,7 +200,7 @@ impl<'a> Attempt<'a> {
             apply,
         )?;
         self.progress.begin(Step::Checking, 0);
-        Ok((proven, self.judge(copy.end_with_deferred())?))
+        Ok((proven, self.judge(copy.end())?))
     }
 
     /// Tells a fault of the backup from one of this machine.
