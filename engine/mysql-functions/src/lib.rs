@@ -39,6 +39,7 @@ pub mod json;
 mod json_functions;
 pub mod keys;
 pub mod latin1;
+mod letter_case;
 mod lists;
 mod locales;
 mod matching;

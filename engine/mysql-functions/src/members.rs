@@ -7,6 +7,7 @@ use super::convert::{integer, text};
 use super::fit::{Fit, Misfit, misfit};
 use super::matching::{counted_from_one, equal_to};
 use super::{Function, MANY, errors, function, unless_null};
+use crate::letter_case::lowercase;
 use crate::value::Value;
 
 /// Separates the members of a printed list, so no member holds it.
@@ -101,8 +102,8 @@ fn place_among(members: &[impl AsRef<str>], mark: Option<&str>, name: &str) -> O
         .or_else(|| match mark {
             Some(mark) => all().position(equal_to(Collation::of_mark(mark)?, name)),
             None => {
-                let name = name.to_lowercase();
-                all().position(|member| member.to_lowercase() == name)
+                let name = lowercase(&name);
+                all().position(|member| lowercase(member) == name)
             }
         })
 }

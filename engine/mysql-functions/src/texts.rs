@@ -4,6 +4,7 @@ use super::binary::{bytewise, has_blob, on_strings};
 use super::convert::{bytes, from_bytes, integer, number, text};
 use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null};
 use super::{errors, warnings};
+use crate::letter_case::{capital, lowercase, small};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -103,9 +104,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(Value::Text(text.chars().rev().collect()))
         })
     }),
-    function("mysql_lower", (1, 1), |a| {
-        Ok(in_case(&a[0], |c| c.to_lowercase().next().unwrap_or(c)))
-    }),
+    function("mysql_lower", (1, 1), |a| Ok(in_case(&a[0], small))),
     function("mysql_upper", (1, 1), |a| Ok(in_case(&a[0], capital))),
     function("mysql_trim", (3, 3), trim),
     function("mysql_insert", (4, 4), insert),
@@ -175,17 +174,6 @@ fn in_case(value: &Value, change: impl Fn(char) -> char) -> Value {
     }
 }
 
-/// Always one character, so `ß` stays.
-fn capital(letter: char) -> char {
-    let mut all = letter.to_uppercase();
-    match (all.next(), all.next(), letter) {
-        (Some(only), None, _) => only,
-        (.., 'ᾀ'..='ᾯ') => char::from_u32(u32::from(letter) | 8).unwrap_or(letter),
-        (.., 'ᾳ' | 'ῃ' | 'ῳ') => char::from_u32(u32::from(letter) + 9).unwrap_or(letter),
-        _ => letter,
-    }
-}
-
 /// NULL, for a string that is too long to be made.
 fn overflowed() -> Value {
     warnings::warn(errors::WARN_ALLOWED_PACKET_OVERFLOWED, || {
@@ -206,7 +194,7 @@ fn quote(args: &[Value]) -> Outcome {
 }
 
 fn lower(value: &Value) -> String {
-    text(value).unwrap_or_default().to_lowercase()
+    lowercase(&text(value).unwrap_or_default())
 }
 
 /// As a search sees it.

@@ -41,9 +41,6 @@ pub(super) fn fix(select: &mut Select, copied: &mut usize) -> Result<bool> {
 /// Moves the conditions of inner joins to WHERE if they read one of these tables, which must not be copied.
 fn move_conditions(from: &mut FromClause, filter: &mut Option<Box<Expr>>, tables: &[Name]) -> bool {
     let is = |join: &JoinedSelectTable, side| matches!(join.operator, JoinOperator::TypedJoin(Some(kind)) if kind.contains(side));
-    let reads_one = |expr: &Expr| {
-        query_of(expr).is_some_and(|query| tables.iter().any(|name| reads(query, name) > 0))
-    };
     let mut has_moved = false;
     // A later RIGHT JOIN adds rows that the condition must not see.
     let joins = from
@@ -52,7 +49,8 @@ fn move_conditions(from: &mut FromClause, filter: &mut Option<Box<Expr>>, tables
         .rev()
         .take_while(|it| !is(it, JoinType::RIGHT));
     for join in joins.filter(|it| !is(it, JoinType::LEFT)) {
-        let moves = |it: &mut JoinConstraint| matches!(it, JoinConstraint::On(on) if walk::any(on, Reach::Own, reads_one));
+        let moves =
+            |it: &mut JoinConstraint| matches!(it, JoinConstraint::On(on) if reads_any(on, tables));
         if let Some(JoinConstraint::On(on)) = join.constraint.take_if(moves) {
             prepend(filter, *on);
             has_moved = true;
@@ -86,7 +84,10 @@ struct Limits<'a, 'c>(&'a mut Lending<'c>);
 impl Visitor for Limits<'_, '_> {
     fn leave_expr(&mut self, expr: &mut Expr) -> Result<()> {
         match expr {
-            Expr::InSelect { lhs, .. } => walk::expr(lhs, self.0),
+            // The engine finds a table that has another reader, and a volatile one must not be copied.
+            Expr::InSelect { lhs, .. } if !reads_any(lhs, &self.0.volatile) => {
+                walk::expr(lhs, self.0)
+            }
             _ => Ok(()),
         }
     }
@@ -166,6 +167,13 @@ impl<'c> Lending<'c> {
 fn reads(query: &Select, table: &Name) -> u64 {
     let all = weight_of(query).reads;
     all.get(&key(table.as_str())).map_or(0, |read| read.count)
+}
+
+/// Returns true if a subquery of the expression reads one of these tables.
+fn reads_any(expr: &Expr, tables: &[Name]) -> bool {
+    walk::any(expr, Reach::Own, |part| {
+        query_of(part).is_some_and(|query| tables.iter().any(|name| reads(query, name) > 0))
+    })
 }
 
 impl Visitor for Lending<'_> {

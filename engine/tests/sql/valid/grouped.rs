@@ -232,6 +232,8 @@ fn a_subquery_before_in_reads_a_with_table() {
          WITH w AS (SELECT id FROM t) SELECT a, 1 + (SELECT max(id) FROM w WHERE id < u.x) NOT IN (SELECT n FROM t) FROM u
          WITH w AS (SELECT id FROM t), v AS (SELECT (SELECT min(id) FROM w) IN (SELECT n FROM t) AS f) SELECT f FROM v
          WITH w AS (SELECT id FROM t) SELECT a FROM w JOIN u ON u.id = (SELECT 2 WHERE (SELECT min(id) FROM w) IN (SELECT n FROM t))
+         WITH w AS (SELECT random() AS r) SELECT (SELECT r FROM w) IN (SELECT r FROM w)
+         WITH w AS MATERIALIZED (SELECT id FROM t ORDER BY random() LIMIT 1) SELECT count(*) FROM w WHERE (SELECT id FROM w) IN (SELECT id FROM t)
          WITH w AS (SELECT id FROM t) DELETE FROM u WHERE (SELECT max(id) FROM w WHERE id < u.x) IN (SELECT id FROM t) RETURNING id",
     );
 }
