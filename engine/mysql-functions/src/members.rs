@@ -102,7 +102,7 @@ fn place_among(members: &[impl AsRef<str>], mark: Option<&str>, name: &str) -> O
         .or_else(|| match mark {
             Some(mark) => all().position(equal_to(Collation::of_mark(mark)?, name)),
             None => {
-                let name = lowercase(&name);
+                let name = lowercase(name);
                 all().position(|member| lowercase(member) == name)
             }
         })
