@@ -13,21 +13,20 @@
  */
 export async function runAll(send, calls) {
   const steps = calls.map((stmt, at) => ({ stmt, condition: at === 0 ? null : { type: "ok", step: at - 1 } }));
-  const requests = [{ type: "batch", batch: { steps } }, { type: "get_autocommit" }, { type: "close" }];
-  const [batch, autocommit] = (await send({ requests })).results;
+  // A node refuses a request that would leave its transaction to the close.
+  const rollback = { stmt: { sql: "ROLLBACK" }, condition: { type: "not", cond: { type: "is_autocommit" } } };
+  const requests = [{ type: "batch", batch: { steps: [...steps, rollback] } }, { type: "close" }];
+  const [batch] = (await send({ requests })).results;
   if (batch.type === "error") return { results: [], error: batch.error, wasLeftOpen: false };
   const { step_results, step_errors } = batch.response.result;
+  const wasLeftOpen = step_results.pop() !== null;
   const results = step_results.filter(Boolean).map((/** @type {any} */ result) => ({
     columns: result.cols.map((/** @type {{name: string | null}} */ column) => column.name ?? ""),
     rows: result.rows,
     changes: result.affected_row_count,
     ms: result.query_duration_ms,
   }));
-  return {
-    results,
-    error: step_errors.find(Boolean) ?? null,
-    wasLeftOpen: autocommit.response?.is_autocommit === false,
-  };
+  return { results, error: step_errors.find(Boolean) ?? null, wasLeftOpen };
 }
 
 /**
