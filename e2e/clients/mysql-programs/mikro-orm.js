@@ -51,8 +51,8 @@ test("update the schema", async (t) => {
   const { orm: later, Ship: Later } = await open({ name: { type: "string", length: 300 }, crew: { type: "number", default: 3, check: "crew > 0" } });
   t.after(() => later.close());
   await later.schema.update();
-  assert.equal(await later.schema.getUpdateSchemaSQL({ wrap: false }), "");
   assert.equal(await later.em.count(Later, { crew: 3, version: 2 }), 2);
+  assert.equal(await later.schema.getUpdateSchemaSQL({ wrap: false }), "");
 });
 test("clear and drop", async () => {
   await orm.schema.clear();
