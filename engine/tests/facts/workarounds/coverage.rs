@@ -15,6 +15,9 @@ const REPLACING: [&str; 3] = [
     "adapter/percentiles.rs",
 ];
 
+/// The engine has no fault in these. They are replaced so that indexes keep their results with any compiler.
+const KEPT: [&str; 2] = ["acosh", "asinh"];
+
 /// The texts of the files in `engine/src`, by their paths.
 type Sources = BTreeMap<String, String>;
 
@@ -103,7 +106,7 @@ fn functions_without_case(sources: &Sources, cases: &[Case<'_>]) -> Vec<String> 
         );
         for found in entry.captures_iter(&sources[path]) {
             let call = format!("{}(", &found[1]);
-            if !wrong.iter().any(|step| step.sql.contains(&call)) {
+            if !KEPT.contains(&&found[1]) && !wrong.iter().any(|step| step.sql.contains(&call)) {
                 problems.push(format!("{call}) has no case in cases.sql"));
             }
         }
