@@ -1,6 +1,6 @@
 """Measures how `tidegate compare` finds three differences between MariaDB and a node.
 
-TIDEGATE_BIN=target/release/tidegate e2e/harness/python bench/move/compare.py [MEGABYTES]
+TIDEGATE_BIN=target/dist/tidegate e2e/harness/python bench/move/compare.py [MEGABYTES]
 """
 
 import json

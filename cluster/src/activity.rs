@@ -1,6 +1,7 @@
 //! The routes for running statements, kills and statement statistics. `docs/activity.md` has their JSON.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::State;
@@ -11,7 +12,7 @@ use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_engine::activity::statistics::{self, SHAPES_MAX, Totals};
-use tidegate_engine::activity::{self, Listed, Scope, Viewer, millis, slow_log};
+use tidegate_engine::activity::{self, Listed, Scope, Viewer, millis};
 use tidegate_engine::log::meta::ClusterId;
 use tidegate_front::authentication::sender;
 use tidegate_front::kill::{KillError, Killed, viewer};
@@ -247,7 +248,7 @@ async fn statements(State(frontend): State<Arc<Frontend>>, uri: Uri) -> Response
         "calls": shapes.iter().map(|totals| totals.calls).sum::<u64>(),
         "total_ms": millis(shapes.iter().map(|totals| totals.total).sum()),
         "evicted": snapshot.evicted,
-        "slow_ms": slow_log::threshold().map(millis),
+        "slow_ms": (frontend.slow_statement != Duration::MAX).then(|| millis(frontend.slow_statement)),
         "statements": shapes.iter().take(limit).map(totals).collect::<Vec<_>>(),
     });
     Json(body).into_response()

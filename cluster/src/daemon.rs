@@ -89,9 +89,6 @@ use crate::signals::Signals;
 
 /// Runs a node until a signal, a fault, or if asked the end of standard input ends it.
 pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> {
-    tidegate_engine::activity::slow_log::set_threshold(Some(config.log.slow_statement));
-    tidegate_engine::statement_gate::set_query_rewrites(config.sql.query_rewrites);
-    tidegate_engine::damage::set_checksums(config.scrub.checksums);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);
@@ -231,6 +228,7 @@ struct Node {
     sightings: watch::Sender<Sightings>,
     settings: Settings,
     mysql: crate::databases::migrations::MysqlSlot,
+    early_tables: watch::Sender<Vec<tidegate_mysql_server::EarlyTable>>,
     guards: Guards,
     bounds: LagBounds,
     /// Connections to the control plane of other nodes.
@@ -306,6 +304,7 @@ impl Node {
             sightings,
             settings,
             mysql: Arc::default(),
+            early_tables: watch::Sender::default(),
             guards,
             links: Arc::new(links),
             lease,
@@ -352,6 +351,7 @@ impl Node {
                 .with_control(self.members.0.clone()),
             guards: self.guards,
             test_now: Notify::new(),
+            early_tables: self.early_tables.subscribe(),
         });
         self.health.set(health.clone()).ok();
         let limits = listener::Limits {
@@ -591,6 +591,7 @@ impl Node {
                 http.body_timeout,
             ),
             reply_bytes_max: to_usize(self.sizes.result_bytes_max.value),
+            slow_statement: self.config.log.slow_statement,
             stopping: self.tasks.stopping(),
             config: http,
         })

@@ -3,11 +3,16 @@
 //! The files in `openapi/` hold the schemas and parameters that the rows name. The suite `e2e/clients/openapi` fails
 //! when an answer has a field that they lack.
 
+mod admin;
+mod health;
+
 use std::sync::LazyLock;
 
 use axum::Router;
 use axum::http::{Method, StatusCode, header};
 use axum::routing::get;
+use schemars::generate::SchemaSettings;
+use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use tidegate_access::routes::{Content, Listener, Need, Operation, ROUTES, Reach, Route};
 use tidegate_front::routes::Mount;
@@ -34,7 +39,9 @@ fn document() -> Value {
     };
     let mut document = Value::Object(parse(FRAME));
     document["info"]["version"] = env!("CARGO_PKG_VERSION").into();
-    document["components"]["schemas"] = SCHEMAS.into_iter().flat_map(parse).collect();
+    document["components"]["schemas"] = (SCHEMAS.into_iter().flat_map(parse))
+        .chain(Schemas::all())
+        .collect();
     for route in ROUTES.iter().filter(|it| it.listener != Listener::Relay) {
         for operation in route.operations {
             document["paths"][route.path.replace('*', "")][operation.method.to_lowercase()] =
@@ -42,6 +49,38 @@ fn document() -> Value {
         }
     }
     document
+}
+
+/// Collects the schemas that the rows name, and those that they refer to.
+struct Schemas {
+    requests: SchemaGenerator,
+    responses: SchemaGenerator,
+}
+
+impl Schemas {
+    fn all() -> impl Iterator<Item = (String, Value)> {
+        let settings = SchemaSettings::draft2020_12()
+            .with(|it| it.definitions_path = "/components/schemas".into());
+        let mut schemas = Self {
+            requests: settings.clone().for_deserialize().into_generator(),
+            responses: settings.for_serialize().into_generator(),
+        };
+        admin::add(&mut schemas);
+        health::add(&mut schemas);
+        // A type that travels both ways is described as a request, in which fewer fields are required.
+        let responses = schemas.responses.take_definitions(true);
+        responses
+            .into_iter()
+            .chain(schemas.requests.take_definitions(true))
+    }
+
+    fn request<T: JsonSchema>(&mut self) {
+        self.requests.subschema_for::<T>();
+    }
+
+    fn response<T: JsonSchema>(&mut self) {
+        self.responses.subschema_for::<T>();
+    }
 }
 
 fn describe(route: &Route, operation: &Operation) -> Value {

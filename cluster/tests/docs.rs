@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use tidegate_front::error::codes_markdown;
+use tidegate_engine::ErrorCode;
 
 #[test]
 fn the_page_of_configuration_is_what_the_table_of_keys_says() {
@@ -14,18 +14,24 @@ fn the_page_of_configuration_is_what_the_table_of_keys_says() {
 
 #[test]
 fn the_page_of_http_lists_every_error_code() {
-    let path = path("http.md");
-    let page = std::fs::read_to_string(&path).expect("docs/http.md is there");
-    let (begin, end) = ("<!-- codes: generated -->\n", "<!-- /codes -->");
-    let before = page.split(begin).next().expect("a first part");
-    let after = page
-        .split(end)
-        .nth(1)
-        .expect("docs/http.md marks where the codes go");
-    check(
-        &path,
-        &format!("{before}{begin}{}{end}{after}", codes_markdown()),
-    );
+    let page = std::fs::read_to_string(path("http.md")).expect("docs/http.md is there");
+    // No request of the HTTP API fails as a whole with these.
+    let internal = [
+        ErrorCode::LockTimeout,
+        ErrorCode::LockNowait,
+        ErrorCode::SchemaChanged,
+        ErrorCode::NotLeading,
+    ];
+    for &code in ErrorCode::ALL.iter().filter(|it| !internal.contains(it)) {
+        let name = match code {
+            ErrorCode::CorruptVirtualTable => ErrorCode::Corrupt.as_str(),
+            _ if code.is_of_sqlite() && code.status() == 400 => "SQLITE_…",
+            _ => code.as_str(),
+        };
+        let retryable = if code.is_retryable() { "yes" } else { "no" };
+        let row = format!("| `{name}` | {} | {retryable} |", code.status());
+        assert!(page.contains(&row), "docs/http.md lacks {row}");
+    }
 }
 
 fn path(name: &str) -> PathBuf {

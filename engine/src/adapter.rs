@@ -665,8 +665,18 @@ impl Connection {
     fn drive<'p>(
         &mut self,
         statement: &mut tc::Statement,
-        params: impl Iterator<Item = ValueRef<'p>>,
-        each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
+        mut params: impl Iterator<Item = ValueRef<'p>>,
+        mut each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
+    ) -> Result<i64> {
+        self.drive_any(statement, &mut params, &mut each)
+    }
+
+    /// This is compiled once, and not for each of the hundred closures that read rows.
+    fn drive_any(
+        &mut self,
+        statement: &mut tc::Statement,
+        params: &mut dyn Iterator<Item = ValueRef<'_>>,
+        each: &mut dyn FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<i64> {
         let outcome = self.journaled(statement, |it, statement| {
             it.drive_to_end(statement, params, each)

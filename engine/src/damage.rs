@@ -24,7 +24,6 @@ use crate::sums::findings::Record;
 pub use crate::sums::findings::{Damage, Kind, discard_kept, kept};
 use crate::sums::guard::TIMES_FOUND;
 use crate::sums::header::{Header, Seal};
-use crate::sums::opening::ARE_SUMS_ON;
 pub use crate::sums::opening::write_sums;
 use crate::sums::table;
 use crate::{clock, disk};
@@ -74,10 +73,9 @@ impl Default for Schedule {
 }
 
 impl Schedule {
-    fn due(&self, header: &Header, is_touched: bool) -> Option<Depth> {
-        let are_on = ARE_SUMS_ON.load(Ordering::Relaxed);
+    fn due(&self, header: &Header, has_sums: bool, is_touched: bool) -> Option<Depth> {
         // Pages that get their sums from a scrub were never verified, so their structure is checked.
-        if (are_on && !header.is_complete) || is_older(header.indexes_checked_ms, self.indexes) {
+        if (has_sums && !header.is_complete) || is_older(header.indexes_checked_ms, self.indexes) {
             return Some(Depth::Indexes);
         }
         (is_touched || is_older(header.scrubbed_ms, self.pages)).then_some(Depth::Pages)
@@ -87,11 +85,6 @@ impl Schedule {
 /// A time in the future counts too, so that a clock that was set back delays nothing for long.
 fn is_older(ms: i64, age: Duration) -> bool {
     u128::from(clock::now_ms().abs_diff(ms)) >= age.as_millis()
-}
-
-/// Turns page checksums on or off for the databases that this process opens from now on. They are on by default.
-pub fn set_checksums(are_on: bool) {
-    ARE_SUMS_ON.store(are_on, Ordering::Relaxed);
 }
 
 /// How often this process has recorded damage.
@@ -114,11 +107,11 @@ pub fn checksums(dir: &Path) -> Checksums {
     Checksums::of(&Header::of(dir).unwrap_or_default())
 }
 
-/// Which scrub a closed database needs now. Without checksums it remembers no scrub, and needs none.
+/// Which scrub a closed database needs now, on a node that keeps checksums.
 pub fn scrub_due(dir: &Path, schedule: &Schedule) -> Option<Depth> {
-    let seal = Seal::of(dir).filter(|_| ARE_SUMS_ON.load(Ordering::Relaxed))?;
+    let seal = Seal::of(dir)?;
     let header = Header::of(dir).unwrap_or_default();
-    schedule.due(&header, header.seal != seal)
+    schedule.due(&header, true, header.seal != seal)
 }
 
 /// Does what [`Engine::accept_damage`] does, for a closed database.
@@ -234,7 +227,11 @@ impl Engine {
             );
         match is_suspect {
             true => Some(Depth::Indexes),
-            false => schedule.due(&guard.header(), guard.surprises() > 0),
+            false => schedule.due(
+                &guard.header(),
+                self.options().checksums,
+                guard.surprises() > 0,
+            ),
         }
     }
 }

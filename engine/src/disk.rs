@@ -135,6 +135,29 @@ pub fn require_space(dir: &Path, bytes: u64) -> Result<()> {
     )))
 }
 
+/// Replaces a file atomically and durably by what `fill` writes. After an error the old one is still there.
+///
+/// The new file has a fixed name meanwhile, so that crashes leave at most one behind.
+pub fn replace<T>(path: &Path, fill: impl FnOnce(&mut File) -> Result<T>) -> Result<T> {
+    let staged = path.with_added_extension("new");
+    let write = || {
+        let mut options = File::options();
+        let mut file = options
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&staged)?;
+        let filled = fill(&mut file)?;
+        file.sync_all()?;
+        std::fs::rename(&staged, path)?;
+        Ok(filled)
+    };
+    let filled = write().inspect_err(|_: &Error| drop(std::fs::remove_file(&staged)))?;
+    sync_dir(path.parent().unwrap_or(Path::new(".")))?;
+    Ok(filled)
+}
+
 /// Makes renames and removals inside a directory durable.
 pub fn sync_dir(dir: &Path) -> Result<()> {
     File::open(dir)

@@ -15,11 +15,10 @@ use tokio::sync::watch;
 
 use crate::adapter::{Connection, table_exists};
 use crate::batch::apply::Applier;
-use crate::cause::Cause;
 use crate::change::Seq;
 use crate::clock;
-use crate::defaults;
 use crate::error::{Error, Result};
+use crate::failure::Cause;
 use crate::locking::{LockWait, TransactionStats};
 use crate::log::logged;
 use crate::log::meta;
@@ -92,7 +91,7 @@ impl Engine {
                 "the clock is shifted for a test"
             );
         }
-        let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
+        let store = Store::open_for(&options)?;
         if let Some(tenant) = &tenant {
             options.readers = (options.readers / 2).max(1);
             if meta::cluster_id(&mut *store.kept_reader()?)? != Some(tenant.id()) {
@@ -213,11 +212,8 @@ impl Engine {
         if is_filled && !COMPARES {
             return Ok(());
         }
-        let rows = defaults::fill(connection)?;
-        if rows > 0 {
-            assert!(!is_filled, "a stale summary");
-            tracing::info!(rows, "wrote the defaults that short rows lacked");
-        }
+        let rows = crate::migrate::before_writes(connection)?;
+        assert!(rows == 0 || !is_filled, "a stale summary");
         summary.note(Step::Defaults, connection.schema_version()?);
         Ok(())
     }

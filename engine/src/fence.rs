@@ -8,8 +8,8 @@ use std::time::Instant;
 
 use parking_lot::Mutex;
 
-use crate::cause::Cause;
 use crate::error::{Error, Result};
+use crate::failure::Cause;
 
 /// The fence of one engine. Clones are the same fence, and do not keep the engine open.
 #[derive(Debug, Clone, Default)]

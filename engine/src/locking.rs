@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use tidegate_sql::ErrorCode;
 use turso_parser::token::TokenType;
 
 use crate::error::{Error, Result};
@@ -23,15 +24,6 @@ use crate::result::Params;
 pub use crate::statement_options::{Extent, LockMode, OnLocked, ReadLocks};
 use crate::stored_text::words;
 use crate::value::Value;
-
-/// The code of a transaction that was rolled back because its replay gave other answers or rows.
-pub const CONFLICT: &str = "SQLITE_BUSY_SNAPSHOT";
-/// The code of a wait that was ended to break a deadlock.
-pub const DEADLOCK: &str = "TIDEGATE_DEADLOCK";
-/// The code of a statement that waited too long for a lock. Its transaction stays open.
-pub const LOCK_TIMEOUT: &str = "TIDEGATE_LOCK_TIMEOUT";
-/// The code of a locking read that would have had to wait. Its transaction stays open.
-pub const LOCK_NOWAIT: &str = "TIDEGATE_LOCK_NOWAIT";
 
 /// Begins a transaction that cannot commit once a schema statement has failed. So those need no savepoint, for which the
 /// engine would copy its schema. To an earlier primary it is a plain BEGIN IMMEDIATE.
@@ -240,7 +232,7 @@ impl LockCommand {
             _ => None,
         };
         command.ok_or_else(|| Error::Sql {
-            code: "SQLITE_MISUSE",
+            code: ErrorCode::Misuse,
             message: "this lock command is unknown, or its parameters do not fit it".into(),
         })
     }

@@ -90,6 +90,10 @@ pub struct Options {
     pub protects_migrations: bool,
     /// Replicas sync a commit while the primary does; see `overlap`.
     pub overlaps_syncs: bool,
+    /// The pages of the database file have checksums.
+    pub checksums: bool,
+    /// A statement of a client that takes this long is logged.
+    pub slow_statement: Duration,
     /// Bounds of the statement gate.
     pub limits: Limits,
 }
@@ -131,6 +135,8 @@ impl Options {
             checkpoint_idle: Duration::from_secs(1),
             streaming: streaming::Limits::DEFAULT,
             strict_quotes: true,
+            checksums: true,
+            slow_statement: Duration::MAX,
             protects_migrations: false,
             overlaps_syncs: false,
             limits: Limits::default(),

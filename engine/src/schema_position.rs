@@ -6,11 +6,10 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use tidegate_sql::ErrorCode;
+
 use crate::change::Seq;
 use crate::error::{Error, Result};
-
-/// The code of the refusal. Nothing was run.
-pub const SCHEMA_CHANGED: &str = "TIDEGATE_SCHEMA_CHANGED";
 
 /// No schema change lies behind this position. Zero on a node that has not been the primary.
 #[derive(Default)]
@@ -30,7 +29,7 @@ impl LastChange {
     pub(crate) fn check(&self, read_at: Option<u64>) -> Result<()> {
         match read_at {
             Some(read_at) if read_at < self.get() => Err(Error::Sql {
-                code: SCHEMA_CHANGED,
+                code: ErrorCode::SchemaChanged,
                 message: "the schema has changed since this statement was translated".into(),
             }),
             _ => Ok(()),

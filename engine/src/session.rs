@@ -20,19 +20,20 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
 use tokio::sync::oneshot;
 use tokio::task::coop::consume_budget;
 
 use crate::activity::{Activity, Phase};
 use crate::adapter::Description;
-use crate::cause::Cause;
 use crate::change::Seq;
 use crate::ending::Ending;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::exits::Purpose;
+use crate::failure::{Cause, Failure};
 use crate::freshness::Freshness;
-use crate::locking::{CONFLICT, DEADLOCK, is_lock_command};
+use crate::locking::is_lock_command;
 use crate::memory::Reservation;
 use crate::parsing;
 use crate::quotes;
@@ -48,7 +49,6 @@ use crate::threads::facts::Facts;
 use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
 use crate::threads::jobs::{ReadJob, Whole, WriteJob, WriterJob};
-use crate::threads::keys;
 use crate::threads::known::{Class, Known};
 use crate::threads::read_queue::Waiting;
 use crate::threads::rebuilds::Wish;
@@ -164,6 +164,7 @@ impl Session {
         if let Some(tenant) = self.engine.tenant() {
             activity.set_database(Some(tenant.clone()));
         }
+        activity.set_slow_threshold(self.shared().options.slow_statement);
         self.activity = Some(activity);
         self.locks.is_introduced = false;
     }
@@ -237,17 +238,21 @@ impl Session {
         Ok(result)
     }
 
-    /// The cause of the error, with this code, that the last call has returned. The cause of an interruption is
-    /// known only to a session that has an [activity](Self::set_activity).
-    pub fn cause_of(&self, code: &str) -> Option<Cause> {
-        match code {
-            "TIDEGATE_FENCED" => self.shared().cause_of_fencing(),
-            "SQLITE_INTERRUPT" => self.activity.as_ref()?.interruption(),
-            "TIDEGATE_TOO_LARGE" | "TIDEGATE_OVERLOADED" => {
+    /// Adds the cause to the error that the last call has returned. The cause of an interruption is known only to a
+    /// session that has an [activity](Self::set_activity).
+    pub fn failure(&self, error: Error) -> Failure {
+        let cause = match error.code() {
+            ErrorCode::Fenced => self.shared().cause_of_fencing(),
+            ErrorCode::Interrupt => self.activity.as_ref().and_then(Activity::interruption),
+            ErrorCode::TooLarge | ErrorCode::Overloaded => {
                 let is_not_held = self.remarks.result_not_held.load(Ordering::Relaxed);
                 is_not_held.then_some(Cause::ResultNotHeld)
             }
             _ => None,
+        };
+        Failure {
+            cause,
+            ..error.into()
         }
     }
 
@@ -553,7 +558,7 @@ impl Session {
         let error = match std::mem::take(&mut self.is_error_final) {
             true => facts.of_gate().explain(error),
             // Only a violation has its statement parsed again.
-            false if error.code().starts_with("SQLITE_CONSTRAINT") => {
+            false if error.code().is_constraint() => {
                 parsing::aside(sql.len(), || facts.explain(sql, error))
             }
             false => facts.explain(sql, error),
@@ -718,7 +723,10 @@ impl Session {
                 .send_write(statement, facts.clone(), sql, once, None)
                 .await?;
             let Some((claim, params)) = cancel.take_blocked(&outcome) else {
-                if outcome.as_ref().is_err_and(|e| e.code() == keys::VIOLATION) {
+                if outcome
+                    .as_ref()
+                    .is_err_and(|e| e.code() == ErrorCode::ForeignKey)
+                {
                     // A deferred key fails after the statement has run.
                     self.values.changes = 0;
                 } else {
@@ -777,9 +785,7 @@ impl Session {
     fn position_of(&self, outcome: &Result<Reply>) -> Option<Seq> {
         match outcome {
             Ok(reply) => reply.result.position,
-            Err(error) if error.code().starts_with("SQLITE_CONSTRAINT") => {
-                Some(self.shared().head.borrow().seq)
-            }
+            Err(error) if error.code().is_constraint() => Some(self.shared().head.borrow().seq),
             Err(_) => None,
         }
     }
@@ -866,7 +872,8 @@ fn unanswered() -> Error {
 fn is_not_its_own_doing(error: &Error, remarks: &Remarks) -> bool {
     match error {
         Error::TransactionGone { code, .. } => {
-            [CONFLICT, DEADLOCK].contains(code) || remarks.lacked_undo.load(Ordering::Relaxed)
+            [ErrorCode::BusySnapshot, ErrorCode::Deadlock].contains(code)
+                || remarks.lacked_undo.load(Ordering::Relaxed)
         }
         _ => matches!(
             error,
@@ -877,7 +884,7 @@ fn is_not_its_own_doing(error: &Error, remarks: &Remarks) -> bool {
 
 fn outside(message: &str) -> (Asked, Result<ResultSet>) {
     let error = Error::Sql {
-        code: "SQLITE_ERROR",
+        code: ErrorCode::Error,
         message: message.to_owned(),
     };
     (Asked::Transaction, Err(error))

@@ -37,22 +37,24 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use crate::Options;
 use crate::adapter::{CaptureSetting, Connection, Database, Unpooled};
 use crate::budget::{Account, CACHES, CacheShare, PlanShare};
 use crate::checks::live_check;
-use crate::corrections::recheck::{Recheck, last_opening};
 use crate::disk::{create_dir, node_of, sync_dir};
 use crate::error::{Error, Result};
 use crate::gate::ReadGate;
 use crate::log::view::read_head;
+use crate::migrate::corrections::recheck::{Recheck, last_opening};
+use crate::migrate::{self, corrections};
 use crate::opaque::Opaque;
 use crate::progress::Progress;
-use crate::schema::{declared, spelling, texts};
+use crate::schema::{spelling, texts};
 use crate::store::summary::{COMPARES, Step, Summary};
 use crate::sums::findings::{self, Kind};
 use crate::sums::guard::Guard;
 use crate::sums::opening::{self, Opened};
-use crate::{corrections, memory, names};
+use crate::{memory, names};
 
 pub use crate::adapter::table_exists;
 pub use crate::disk::{DATABASE_FILE, lock_dir};
@@ -125,10 +127,30 @@ impl Store {
     /// Opens, or creates, a data directory. Fails when another process holds it (the message
     /// names its pid), when the file is not in WAL mode, or when its format is unknown.
     pub fn open_with(dir: &Path, synchronous: Synchronous, cache_kib: u32) -> Result<Self> {
+        Self::open_as(dir, synchronous, cache_kib, None)
+    }
+
+    /// Opens the directory of an engine, and turns its page checksums on or off.
+    pub(crate) fn open_for(options: &Options) -> Result<Self> {
+        let checksums = Some(options.checksums);
+        Self::open_as(
+            &options.data_dir,
+            options.synchronous,
+            options.cache_kib,
+            checksums,
+        )
+    }
+
+    fn open_as(
+        dir: &Path,
+        synchronous: Synchronous,
+        cache_kib: u32,
+        checksums: Option<bool>,
+    ) -> Result<Self> {
         create_dir(dir)?;
         let is_new = !dir.join(DATABASE_FILE).exists();
         let previous = last_opening(dir);
-        let (store, connection) = Self::open_file(dir, synchronous, cache_kib)?;
+        let (store, connection) = Self::open_file(dir, synchronous, cache_kib, checksums)?;
         store.prepare(connection, synchronous, is_new, &previous)
     }
 
@@ -151,12 +173,11 @@ impl Store {
             self.kept.adopt(connection);
             self
         } else {
-            Self::prepare_internal_tables(&mut connection)?;
-            let has_names = complete_names(&mut connection)?;
+            let is_complete = migrate::at_opening(&mut connection)?;
             if is_new {
                 self.sync_names()?;
             }
-            self.with_right_indexes(connection, previous, has_names)?
+            self.with_right_indexes(connection, previous, is_complete)?
         };
         if store.caches.is_some() {
             let unpooled = store.kept_reader()?.unpool();
@@ -172,9 +193,7 @@ impl Store {
             .summary
             .has(Step::Repairs, connection.schema_version()?);
         if is_repaired && COMPARES {
-            Self::prepare_internal_tables(connection)?;
-            complete_names(connection)?;
-            corrections::weights::adopt_weights(connection)?;
+            migrate::at_opening(connection)?;
             let finds_nothing = Recheck::of(connection, previous)?.is_none();
             assert!(
                 finds_nothing && connection.total_changes() == 0,
@@ -193,13 +212,14 @@ impl Store {
 
     /// Opens a database that was closed in order, to check it. Internal tables that it lacks are not made.
     pub(crate) fn open_as_it_is(dir: &Path) -> Result<Self> {
-        Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT).map(|(store, _)| store)
+        Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT, None).map(|(store, _)| store)
     }
 
     fn open_file(
         dir: &Path,
         synchronous: Synchronous,
         cache_kib: u32,
+        checksums: Option<bool>,
     ) -> Result<(Self, Connection)> {
         let lock = lock_dir(dir)?;
         staging::complete(dir)?;
@@ -208,7 +228,7 @@ impl Store {
         // A copy that is being prepared is also written without the engine. It gets its sums when it is installed.
         let sums = match staging::is_staging(dir) {
             true => Opened(Guard::without_sums(&path)),
-            false => opening::open(dir, || is_well_formed(&path))?,
+            false => opening::open(dir, checksums, || is_well_formed(&path))?,
         };
         let (database, connection) = spelling::open(&path)?;
         // The engine has the lock, so no SQLite uses this. It must not excuse later damage as an edit.
@@ -279,7 +299,8 @@ impl Store {
     /// without internal tables is an error and not a new database.
     pub(crate) fn open_received(dir: &Path) -> Result<Self> {
         let previous = last_opening(dir);
-        let (store, mut connection) = Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT)?;
+        let (store, mut connection) =
+            Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT, None)?;
         if !table_exists(&mut connection, names::META_TABLE)? {
             drop(connection);
             return Err(Error::Format("the file is not a Tidegate database".into()));
@@ -438,12 +459,11 @@ impl Store {
         mut self,
         mut connection: Connection,
         previous: &str,
-        has_names: bool,
+        is_complete: bool,
     ) -> Result<Self> {
-        corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
         if self.caches.is_some() && matches!(recheck, Ok(None)) {
-            if has_names {
+            if is_complete {
                 self.summary
                     .note(Step::Repairs, connection.schema_version()?);
             }
@@ -476,7 +496,7 @@ impl Store {
     }
 
     /// Creates the internal tables of a new file, or checks the version of an old one.
-    fn prepare_internal_tables(connection: &mut Connection) -> Result<()> {
+    pub(crate) fn prepare_internal_tables(connection: &mut Connection) -> Result<()> {
         if table_exists(connection, names::META_TABLE)? {
             check_format(connection)?;
             // The first directories were made without it.
@@ -505,17 +525,6 @@ fn is_well_formed(path: &Path) -> bool {
     };
     let checked = Database::open(path).and_then(check);
     matches!(checked, Ok(None) | Err(Error::Sql { .. } | Error::Fatal(_)))
-}
-
-/// Reads go on after a restart on a full disk; the names are completed at the next. Returns false in that case.
-fn complete_names(connection: &mut Connection) -> Result<bool> {
-    match declared::complete(connection) {
-        Err(Error::NoSpace(message)) => {
-            tracing::warn!(%message, "no disk space to record declared names: some are shown in lower case");
-            Ok(false)
-        }
-        outcome => outcome.map(|()| true),
-    }
 }
 
 /// Makes the capture table through the engine's own setting (a table made by hand counts as

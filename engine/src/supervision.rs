@@ -15,6 +15,8 @@ use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use crate::error::{Error, Result};
 use crate::memory::duties::Duty;
 use crate::memory::pressure::{ceiling, measure};
@@ -368,7 +370,7 @@ fn allowance(limit: usize) -> usize {
 /// An error of the statement, so that its client is told if the transaction ended with it.
 pub(crate) fn out_of_memory() -> Error {
     Error::Sql {
-        code: "TIDEGATE_TOO_LARGE",
+        code: ErrorCode::TooLarge,
         message: "the statement was stopped because it needs more memory than this node has free \
                   (node.memory): work on fewer rows or smaller values at a time"
             .into(),

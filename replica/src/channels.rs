@@ -3,6 +3,7 @@
 //! Each user keeps an instance of its own, so that leases never wait behind rows.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tonic::transport::Channel;
@@ -21,6 +22,7 @@ pub struct Channels {
 #[derive(Clone)]
 pub struct Cached {
     channel: Channel,
+    url: Arc<str>,
     /// The number tells the channel from a later one to the same address.
     number: u64,
     /// See [`Settings::generation`].
@@ -56,6 +58,7 @@ impl Channels {
         state.made += 1;
         let cached = Cached {
             channel,
+            url: url.into(),
             number: state.made,
             generation,
         };
@@ -65,8 +68,8 @@ impl Channels {
 
     /// Gives up a channel on which a call got no answer: after a partition, a new connection is quicker than TCP's
     /// next attempt. Calls under way on it go on, and a channel that has already replaced it stays.
-    pub fn forget(&self, url: &str, failed: &Cached) {
-        let mut state = self.state.lock();
+    pub fn forget(&self, failed: &Cached) {
+        let (url, mut state) = (failed.url(), self.state.lock());
         if state
             .by_url
             .get(url)
@@ -78,6 +81,10 @@ impl Channels {
 }
 
 impl Cached {
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
     /// The channel, for a gRPC client.
     pub fn channel(&self) -> Channel {
         self.channel.clone()
@@ -137,10 +144,10 @@ mod tests {
             ..Settings::default()
         });
         let first = channels.get(URL).unwrap();
-        channels.forget(URL, &first);
+        channels.forget(&first);
         let second = channels.get(URL).unwrap();
         assert_ne!(second.number, first.number);
-        channels.forget(URL, &first);
+        channels.forget(&first);
         assert_eq!(channels.get(URL).unwrap().number, second.number);
     }
 }

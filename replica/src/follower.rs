@@ -525,7 +525,12 @@ impl Follower {
     fn failed(&mut self, error: EngineError) -> Next {
         self.prover.void(&format!("an error: {error}"));
         self.draft.failures += 1;
-        *self.draft.taken.errors.entry(error.code()).or_default() += 1;
+        *self
+            .draft
+            .taken
+            .errors
+            .entry(error.code().as_str())
+            .or_default() += 1;
         let (phase, next) = match &error {
             EngineError::NoSpace(_) => (Phase::NoSpace, Next::Reopen),
             EngineError::SnapshotRequired(_) => (Phase::Connecting, Next::Snapshot),

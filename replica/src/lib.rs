@@ -40,6 +40,7 @@ mod parts;
 pub mod previous_release;
 pub mod promise;
 pub mod proof;
+pub mod questions;
 pub mod resolver;
 pub mod retransmission;
 pub mod rounds;

@@ -3,11 +3,9 @@
 //! A forwarded statement may carry a value of many megabytes, and so may its result; a follower
 //! that returns may name many rows. What fits travels as it is; what does not is encoded, cut into
 //! parts, and put together again on the other side, up to a limit that the receiver sets.
-//!
-//! Parts also carry extensions: fields that a released message cannot gain. Protobuf decodes two
-//! messages in a row as one, so a receiver that does not know the extension skips its fields.
 
 use prost::Message;
+use tidegate_engine::Failure;
 use tidegate_proto::PART_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::rejoin_request::Kind as RejoinKind;
@@ -15,7 +13,6 @@ use tidegate_proto::peer::v1::session_reply::Kind as ReplyKind;
 use tidegate_proto::peer::v1::session_request::Kind as RequestKind;
 
 use crate::error::{Error, Result};
-use crate::wire::Failure;
 
 /// A message that can travel in parts.
 pub trait Parted: Message + Default + Send {
@@ -27,22 +24,14 @@ pub trait Parted: Message + Default + Send {
 
 /// Cuts a message into those that are sent in its place.
 pub fn cut<M: Parted>(message: M) -> impl Iterator<Item = M> + Send {
-    cut_extended(message, &())
+    cut_as(message, false)
 }
 
-/// Like [`cut`], with further fields. Their numbers must not occur in the message.
-pub fn cut_extended<M: Parted, E: Message>(
-    message: M,
-    extension: &E,
-) -> impl Iterator<Item = M> + Send + use<M, E> {
-    let (own, further) = (message.encoded_len(), extension.encoded_len());
-    let (one, bytes) = if own <= PART_BYTES_MAX && further == 0 {
-        (Some(message), Vec::new())
-    } else {
-        let mut bytes = Vec::with_capacity(own + further);
-        message.encode(&mut bytes).expect("a vector grows");
-        extension.encode(&mut bytes).expect("a vector grows");
-        (None, bytes)
+/// Cuts a message likewise. If it `is_parted`, it travels in parts however small it is.
+pub fn cut_as<M: Parted>(message: M, is_parted: bool) -> impl Iterator<Item = M> + Send {
+    let (one, bytes) = match is_parted || message.encoded_len() > PART_BYTES_MAX {
+        true => (None, message.encode_to_vec()),
+        false => (Some(message), Vec::new()),
     };
     let count = bytes.len().div_ceil(PART_BYTES_MAX);
     let parts = (0..count).map(move |index| {
@@ -117,17 +106,9 @@ impl Joiner {
 
     /// Takes what arrived; gives a message when it is complete.
     pub fn push<M: Parted>(&mut self, message: M) -> Result<Option<M>> {
-        Ok(self.push_extended(message)?.map(|(message, ())| message))
-    }
-
-    /// Like [`Joiner::push`], with the extension. It is empty when none was sent.
-    pub fn push_extended<M: Parted, E: Message + Default>(
-        &mut self,
-        message: M,
-    ) -> Result<Option<(M, E)>> {
         let part = match message.into_part() {
             Ok(part) => part,
-            Err(message) if self.bytes.is_empty() => return Ok(Some((*message, E::default()))),
+            Err(message) if self.bytes.is_empty() => return Ok(Some(*message)),
             Err(_) => return Err(Error::protocol("a message between two parts of another")),
         };
         if self.bytes.len() + part.data.len() > self.bytes_max {
@@ -144,7 +125,7 @@ impl Joiner {
         }
         let bytes = std::mem::take(&mut self.bytes);
         M::decode(bytes.as_slice())
-            .and_then(|message| Ok(Some((message, E::decode(bytes.as_slice())?))))
+            .map(Some)
             .map_err(|e| Error::protocol(format!("a message in parts: {e}")))
     }
 }
@@ -199,22 +180,25 @@ impl Parted for pb::RejoinRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tidegate_engine::ErrorCode;
 
     #[test]
     fn a_refused_message_loses_only_its_large_field() {
-        let mut extension = pb::SessionRequestExtension::default();
-        extension.wants_epoch = true;
+        let request = |bytes| pb::SessionRequest {
+            schema_read_at: Some(7),
+            ..script(bytes)
+        };
         let mut joiner = Joiner::new(usize::MAX);
-        let mut whole: Option<(pb::SessionRequest, pb::SessionRequestExtension)> = None;
-        for (index, part) in cut_extended(script(3 * PART_BYTES_MAX), &extension).enumerate() {
+        let mut whole = None;
+        for (index, part) in cut(request(3 * PART_BYTES_MAX)).enumerate() {
             if index == 1 {
                 joiner
-                    .refuse(Failure::new("TIDEGATE_OVERLOADED", "full", true))
+                    .refuse(Failure::new(ErrorCode::Overloaded, "full"))
                     .expect("is large");
             }
-            whole = joiner.push_extended(part).expect("is valid");
+            whole = joiner.push(part).expect("is valid");
         }
-        assert_eq!(whole, Some((script(0), extension)));
+        assert_eq!(whole, Some(request(0)));
         assert!(joiner.take_refusal().is_some());
     }
 
@@ -241,27 +225,12 @@ mod tests {
     }
 
     #[test]
-    fn an_extension_arrives_or_is_skipped_beside_a_message_of_any_size() {
-        let mut extension = pb::SessionRequestExtension::default();
-        extension.schema_read_at = Some(0);
-        for bytes in [0, PART_BYTES_MAX - 9, PART_BYTES_MAX * 2] {
-            let (mut current, mut released) = (Joiner::new(4 << 20), Joiner::new(4 << 20));
-            let mut with: Vec<(_, pb::SessionRequestExtension)> = Vec::new();
-            let mut without = Vec::new();
-            for piece in cut_extended(script(bytes), &extension) {
-                with.extend(current.push_extended(piece.clone()).expect("in order"));
-                without.extend(released.push(piece).expect("in order"));
-            }
-            assert_eq!(with, [(script(bytes), extension.to_owned())]);
-            assert_eq!(without, [script(bytes)]);
-        }
-    }
-
-    #[test]
-    fn an_empty_extension_leaves_a_small_message_as_it_is() {
-        let empty = pb::SessionRequestExtension::default();
-        let sent: Vec<_> = cut_extended(script(1), &empty).collect();
-        assert_eq!(sent, [script(1)]);
+    fn a_small_message_travels_in_a_part_only_on_request() {
+        assert_eq!(Vec::from_iter(cut(script(1))), [script(1)]);
+        let parts = Vec::from_iter(cut_as(script(1), true));
+        assert!(matches!(parts[0].kind, Some(RequestKind::Part(_))));
+        let whole = Joiner::new(1 << 20).push(parts[0].clone());
+        assert_eq!(whole.expect("is valid"), Some(script(1)));
     }
 
     #[test]

@@ -76,11 +76,22 @@ pub(crate) fn of_follower(of_call: Protocol, first: Option<&pb::FollowerMessage>
 
 /// Corrects the protocol of a primary by its answer to a SessionOpen that asks for the epoch. Releases up to 0.2.0 tell
 /// none, and some of them would not keep to a client's rights.
-pub(crate) fn of_primary(of_call: Protocol, opened: &pb::SessionReplyExtension) -> Protocol {
-    match of_call == UNANNOUNCED && !opened.keeps_freshness {
+pub(crate) fn of_primary(of_call: Protocol, epoch: Option<u64>) -> Protocol {
+    match of_call == UNANNOUNCED && epoch.is_none() {
         true => Protocol::new(2),
         false => of_call,
     }
+}
+
+/// Returns whether a session's messages to this peer travel in parts, however small they are. Release 0.5.0 looks for
+/// the fields from number 11 on only there.
+pub(crate) fn wants_parts(peer: Protocol) -> bool {
+    peer < Protocol::V6
+}
+
+/// Tells a replica of 0.5.0 that this primary obeys a call's kill and its level of freshness.
+pub(crate) fn confirm_terms(reply: &mut pb::SessionReply) {
+    (reply.took_kill, reply.keeps_freshness) = (true, true);
 }
 
 /// A session that ends between two calls has the status ABORTED. Release 0.5.0 also requires this message.

@@ -2,7 +2,6 @@
 //! primary, in a session of its own.
 
 pub mod activity;
-mod causes;
 pub mod parking;
 pub mod remote_session;
 pub(crate) mod session_service;

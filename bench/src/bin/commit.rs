@@ -2,7 +2,7 @@
 //! SQLite (rusqlite, WAL, FULL, a connection for each client, busy timeout).
 //!
 //! ```text
-//! cargo run --release --package tidegate-bench --bin commit -- --clients 1,16,64,256 --seconds 3
+//! cargo run --profile dist --package tidegate-bench --bin commit -- --clients 1,16,64,256 --seconds 3
 //! ```
 
 use std::path::Path;

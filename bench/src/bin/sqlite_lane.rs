@@ -101,7 +101,8 @@ fn pipeline(connection: &Connection, body: &[u8]) -> Result<Vec<u8>> {
                     write_result(out, &result, Dialect::Turso);
                 }),
                 Err(error) => {
-                    let error = WireError::new("SQLITE_ERROR", format!("{error:#}"));
+                    let error =
+                        WireError::new(tidegate_engine::ErrorCode::Error, format!("{error:#}"));
                     write_failed(&mut out, &error);
                 }
             },

@@ -65,8 +65,3 @@ pub fn link_target(path: &Path) -> PathBuf {
     }
     file
 }
-
-/// The text without the byte order mark that editors on Windows put before it.
-pub fn without_bom(text: &str) -> &str {
-    text.trim_start_matches('\u{feff}')
-}

@@ -101,8 +101,17 @@ impl<C: PartialEq, T> Reloadable<C, T> {
     }
 }
 
-/// What such a file holds, after [`text::normalize`].
+/// Reads such a file of PEM blocks.
 pub fn read(path: &Path) -> Result<Vec<u8>, String> {
+    read_bytes(path).map(|bytes| text::pem(&bytes))
+}
+
+/// Reads such a file of text.
+pub(crate) fn read_text(path: &Path) -> Result<String, String> {
+    text::read(read_bytes(path)?.as_slice()).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn read_bytes(path: &Path) -> Result<Vec<u8>, String> {
     let failed = |error: std::io::Error| format!("{} cannot be read: {error}", path.display());
     let size = fs::metadata(path).map_err(failed)?.len();
     if size > FILE_BYTES_MAX {
@@ -111,7 +120,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
             path.display()
         ));
     }
-    fs::read(path).map(text::normalize).map_err(failed)
+    fs::read(path).map_err(failed)
 }
 
 /// Looks for new files until `stop`: from time to time, and at once when SIGHUP asks for it.

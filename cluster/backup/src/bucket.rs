@@ -365,7 +365,7 @@ fn client(access: &Access, is_plain: bool) -> Result<ClientOptions, String> {
 fn certificates(file: &std::path::Path) -> Result<Vec<Certificate>, String> {
     let wrong = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
     let text = std::fs::read(file).map_err(|error| wrong(&error))?;
-    let text = tidegate_access::text::normalize(text);
+    let text = tidegate_access::text::pem(&text);
     let own = Certificate::from_pem_bundle(&text).map_err(|error| wrong(&error))?;
     match own.is_empty() {
         true => Err(wrong(&"contains no certificate")),

@@ -18,6 +18,7 @@ use tidegate_databases::Name;
 use tidegate_databases::bodies::{
     CreateDatabase, DropDatabase, EnableDatabases, ForkDatabase, RestoreDatabase, SetDatabase,
 };
+use tidegate_engine::ErrorCode;
 
 use super::address::{Access, CLIENT_DEFAULT, Node};
 use super::progress::watched;
@@ -256,10 +257,10 @@ pub(super) async fn order(node: &Node, action: &str, body: &Value) -> Result<Val
 }
 
 pub(super) fn judge((status, answer): (u16, Value)) -> Result<Value, Failure> {
-    let exit = match answer["code"].as_str() {
+    let exit = match answer["code"].as_str().and_then(ErrorCode::named) {
         _ if status == 200 => return Ok(answer),
-        Some("TIDEGATE_INDETERMINATE") => Exit::Inconclusive,
-        Some("TIDEGATE_MALFORMED") => Exit::Usage,
+        Some(ErrorCode::Indeterminate) => Exit::Inconclusive,
+        Some(ErrorCode::Malformed) => Exit::Usage,
         _ => Exit::Failure,
     };
     let message = answer["message"]

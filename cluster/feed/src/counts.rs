@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -72,7 +73,7 @@ impl Subscription {
             COUNTS.refused.fetch_add(1, Ordering::Relaxed);
             let message =
                 format!("{why} (changes.subscribers_max); try again, or use another node");
-            WireError::new("TIDEGATE_OVERLOADED", message)
+            WireError::new(ErrorCode::Overloaded, message)
         };
         let place = places.map(Semaphore::try_acquire_owned).transpose();
         let place = place.map_err(|_| {

@@ -195,7 +195,7 @@ pub(crate) fn resumed(id: &[u8]) -> Bytes {
 
 /// The last event of a stream.
 pub fn end(error: &WireError) -> Bytes {
-    let (code, message) = (quoted(&error.code), quoted(&error.message));
+    let (code, message) = (quoted(error.code.as_str()), quoted(&error.message));
     format!(
         "{},\"code\":{code},\"message\":{message}}}\n\n",
         begin("end")

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::exits::{Purpose, Ruling};
 use tidegate_engine::{Engine, Role as EngineRole};
 use tidegate_front::error::WireError;
@@ -139,5 +140,5 @@ fn is_attached(status: &NodeStatus) -> bool {
 
 fn not_ready(why: &str) -> WireError {
     let message = format!("this node {why}; try again, or use another node");
-    WireError::new("TIDEGATE_NOT_READY", message)
+    WireError::new(ErrorCode::NotReady, message)
 }

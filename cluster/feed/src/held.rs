@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Engine, Role, Seq};
 use tidegate_front::error::WireError;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
@@ -65,7 +66,7 @@ impl Held {
         };
         if !is_held {
             return Err(WireError::new(
-                "TIDEGATE_NOT_ENOUGH_REPLICAS",
+                ErrorCode::NotEnoughReplicas,
                 "the newest changes are not yet on as many replicas as cluster.ack requires; try again, or use \
                  another node",
             ));

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Query;
 use axum::http::{HeaderMap, HeaderValue, Uri};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::ddl::fold;
 use tidegate_front::error::WireError;
 
@@ -156,7 +157,7 @@ fn names(list: &str) -> Result<BTreeSet<String>, WireError> {
 }
 
 pub(crate) fn malformed(message: impl Into<String>) -> WireError {
-    WireError::new("TIDEGATE_MALFORMED", message)
+    WireError::new(ErrorCode::Malformed, message)
 }
 
 #[cfg(test)]

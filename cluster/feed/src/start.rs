@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::log::openings::openings;
 use tidegate_engine::statement_gate::search::{SearchTable, Shadow};
 use tidegate_engine::{Error, ReadView, Result, Role};
@@ -55,7 +56,7 @@ pub(crate) async fn cursor(
             let message = format!(
                 "this node did not reach the position within {REACH_MAX:?}; try again, or use another node"
             );
-            return Err(WireError::new("TIDEGATE_STALE", message));
+            return Err(WireError::new(ErrorCode::Stale, message));
         }
         sleep(REACH_POLL).await;
     }

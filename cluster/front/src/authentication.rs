@@ -13,6 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use tidegate_access::auth::{Authenticator, Need, Principal, Role, Scope, Unknown, Who};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::routes::{Reach, Route, is_feed, route_of};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Freshness;
 
 use super::error::WireError;
@@ -346,7 +347,7 @@ pub fn authorize(
     let what = format!("{path}: {name} has the role `{has}`, not `{needed}`");
     tell_denial(address, &what);
     let text = format!("this needs the role `{needed}`; the token has `{has}`. Nothing was done");
-    Err(WireError::new("TIDEGATE_FORBIDDEN", text))
+    Err(WireError::new(ErrorCode::Forbidden, text))
 }
 
 /// The same for the sender of a request, and a database that the request names in its body.
@@ -357,7 +358,7 @@ pub fn authorize_in(extensions: &Extensions, database: &str, role: Role) -> Resu
         let name = who.name.as_deref().unwrap_or_default();
         tell_denial(address, &format!("{name} may not manage databases"));
         let text = "a tenant's token cannot manage databases: use an operator's. Nothing was done";
-        return Err(WireError::new("TIDEGATE_FORBIDDEN", text));
+        return Err(WireError::new(ErrorCode::Forbidden, text));
     }
     authorize(&who, role, database, address)
 }
@@ -380,7 +381,7 @@ fn within(
     let text = format!(
         "the token is not valid for the database `{database}`: select one of its own with /db/NAME/. Nothing was done"
     );
-    Err(WireError::new("TIDEGATE_FORBIDDEN", text))
+    Err(WireError::new(ErrorCode::Forbidden, text))
 }
 
 /// The databases that the sender of a request may know of. Without a token where one is required, only `default`.
@@ -406,7 +407,7 @@ fn tell_denial(address: Option<IpAddr>, what: &str) {
 /// Tells the log that a statement needs more than its sender's role, the same once a minute.
 pub fn note_refused(who: Option<&str>, error: &WireError) {
     let who = who.unwrap_or("anybody");
-    if error.code == "TIDEGATE_FORBIDDEN" && DENIALS.is(None, &format!("{who}: {}", error.message))
+    if error.code == ErrorCode::Forbidden && DENIALS.is(None, &format!("{who}: {}", error.message))
     {
         tracing::info!(target: "audit", who, "a statement was refused: {}", error.message);
     }
@@ -465,7 +466,7 @@ fn name_of(selected: Option<&Selected>) -> Option<&str> {
 
 fn unchecked() -> WireError {
     let text = "the token cannot be checked, because its database has no primary that answers. Nothing was run; try again";
-    WireError::new("TIDEGATE_NOT_READY", text)
+    WireError::new(ErrorCode::NotReady, text)
 }
 
 /// One text for what is wrong, has ended or was revoked.
@@ -477,7 +478,7 @@ fn told(why: &Unknown) -> WireError {
         }
         Unknown::Wrong | Unknown::Ended(_) => "the token is unknown, has expired or was revoked",
     };
-    WireError::new("TIDEGATE_UNAUTHENTICATED", message)
+    WireError::new(ErrorCode::Unauthenticated, message)
 }
 
 /// As [`error_reply`], with the challenge of a 401.

@@ -11,6 +11,7 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, header};
 use http_body_util::BodyExt;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::{self, Admission, SCAN_SPEEDUP, STEP_BYTES};
 use tidegate_replica::rounds;
@@ -142,7 +143,7 @@ impl BodyBudget {
                 Ok(body)
             }
             Err(_) => Err(WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 format!("the body did not arrive within {:?}", self.time_max),
             )),
         }
@@ -157,7 +158,7 @@ impl BodyBudget {
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|e| {
                 WireError::new(
-                    "TIDEGATE_MALFORMED",
+                    ErrorCode::Malformed,
                     format!("the request body was cut off: {e}"),
                 )
             })?;
@@ -207,7 +208,7 @@ impl BodyBudget {
         let take = |budget: &Arc<Semaphore>| {
             budget.clone().try_acquire_many_owned(units).map_err(|_| {
                 WireError::new(
-                    "TIDEGATE_OVERLOADED",
+                    ErrorCode::Overloaded,
                     "no memory left for request bodies (http.request_memory); nothing was run",
                 )
             })
@@ -230,7 +231,7 @@ impl BodyBudget {
 
     fn too_large(&self) -> WireError {
         WireError::new(
-            "TIDEGATE_TOO_LARGE",
+            ErrorCode::TooLarge,
             format!(
                 "the body is larger than {} bytes (http.request_bytes_max): send less at a time, or raise that setting",
                 self.one_max

@@ -2,6 +2,7 @@
 
 use axum::Router;
 use axum::http::{HeaderValue, header};
+use tidegate_engine::ErrorCode;
 use tidegate_node::capacity::EXHAUSTED;
 
 use crate::error::WireError;
@@ -31,7 +32,7 @@ impl Excess {
         let message =
             format!("too many connections {limit}: reuse them, or close some. Nothing was run");
         Router::new().fallback(move || {
-            let mut reply = error_reply(&WireError::new("TIDEGATE_OVERLOADED", message.clone()));
+            let mut reply = error_reply(&WireError::new(ErrorCode::Overloaded, message.clone()));
             let close = HeaderValue::from_static("close");
             reply.headers_mut().insert(header::CONNECTION, close);
             std::future::ready(reply)

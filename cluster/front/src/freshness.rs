@@ -4,6 +4,7 @@
 
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Freshness;
 
 use crate::error::WireError;
@@ -79,5 +80,5 @@ fn value_of(level: Freshness) -> HeaderValue {
 }
 
 fn malformed(why: String) -> WireError {
-    WireError::new("TIDEGATE_MALFORMED", why)
+    WireError::new(ErrorCode::Malformed, why)
 }

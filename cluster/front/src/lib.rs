@@ -58,6 +58,7 @@ use axum::middleware::{self, Next};
 use axum::routing::{any, get, post};
 use axum::{Extension, Router};
 use tidegate_access::auth::Who;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::threads::idempotency;
 use tidegate_engine::{Engine, Seq};
@@ -117,6 +118,8 @@ pub struct Frontend {
     pub bodies: BodyBudget,
     /// About the largest reply.
     pub reply_bytes_max: usize,
+    /// A statement that takes this long is logged.
+    pub slow_statement: Duration,
     /// Fires when shutdown begins.
     pub stopping: CancellationToken,
 }
@@ -177,7 +180,7 @@ impl Frontend {
         self.wait_position(headers).await?;
         let mut stream = self.stream_of(baton, who).await?;
         stream.set_freshness(level);
-        stream.list(who, address);
+        stream.list(who, address, self.slow_statement);
         if headers.contains_key(&POSITION) {
             // The next primary may never have had it.
             stream.pin();
@@ -280,7 +283,7 @@ impl Frontend {
             Ok(true) => Ok(()),
             Ok(false) => Err(closed()),
             Err(_) => Err(WireError::new(
-                "TIDEGATE_STALE",
+                ErrorCode::Stale,
                 format!(
                     "this node did not reach position {asked} within {:?}; nothing was run",
                     self.config.wait_position
@@ -297,7 +300,7 @@ impl Frontend {
             Some(end) if asked > end => Err(WireError {
                 retryable: false,
                 ..WireError::new(
-                    "TIDEGATE_STALE",
+                    ErrorCode::Stale,
                     format!(
                         "position {asked} is of epoch {epoch}, which ends at {end} in this node's history: that \
                          commit may have been lost in a failover. Nothing was run; check the data, and retry \
@@ -315,7 +318,7 @@ impl Frontend {
         let status = self.status.borrow();
         let malformed = || {
             WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 format!(
                     "{POSITION_HEADER} must be <cluster>:<epoch>:<seq>, as returned in a response"
                 ),
@@ -332,7 +335,7 @@ impl Frontend {
         let seq: u64 = seq.parse().map_err(|_| malformed())?;
         if cluster != status.cluster_id || epoch > status.epoch.max(own) {
             return Err(WireError::new(
-                "TIDEGATE_STALE",
+                ErrorCode::Stale,
                 format!(
                     "the position {text} is not on the history of this node, which is cluster {} \
                      in epoch {}",
@@ -352,7 +355,7 @@ pub fn key_of(headers: &HeaderMap, is_single: bool) -> Result<Option<String>, Wi
     };
     if !is_single {
         return Err(WireError::new(
-            "TIDEGATE_REFUSED",
+            ErrorCode::Refused,
             format!(
                 "{KEY_HEADER} covers a request with one `execute` and nothing else that runs SQL; \
                  nothing was run"
@@ -373,7 +376,7 @@ fn stream_in(session: Session, who: &Who) -> Stream {
 /// The engine is closed: at the end of the process, or while a snapshot takes its place.
 pub fn closed() -> WireError {
     WireError::new(
-        "TIDEGATE_NOT_READY",
+        ErrorCode::NotReady,
         "this node has no database open at the moment, or is a witness; try again, or use another node",
     )
 }
@@ -427,7 +430,7 @@ async fn not_found(request: Request) -> Response<Body> {
         request.method(),
         request.uri().path()
     );
-    let mut response = json_reply(404, WireError::new("TIDEGATE_MALFORMED", message).body());
+    let mut response = json_reply(404, WireError::new(ErrorCode::Malformed, message).body());
     *response.status_mut() = StatusCode::NOT_FOUND;
     response
 }
@@ -461,7 +464,7 @@ async fn browser_rules(
         let message = format!(
             "the origin {origin:?} may not use this node; allow it with http.origins (--origin)"
         );
-        let mut response = error_reply(&WireError::new("TIDEGATE_REFUSED", message));
+        let mut response = error_reply(&WireError::new(ErrorCode::Refused, message));
         *response.status_mut() = StatusCode::FORBIDDEN;
         return response;
     }

@@ -22,6 +22,7 @@ use socket2::{SockRef, TcpKeepalive};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::sockets::{accept, speaks_tls};
 use tidegate_access::tls::{ClientTls, Entered};
+use tidegate_engine::ErrorCode;
 use tidegate_node::capacity::{self, Descriptor};
 use tidegate_node::tasks::Tasks;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -379,7 +380,7 @@ fn needs_tls() -> Routes {
     let told = || async {
         let message =
             "this port requires TLS: use https://, or libsql:// without tls=0. Nothing was run";
-        error_reply(&WireError::new("TIDEGATE_MALFORMED", message))
+        error_reply(&WireError::new(ErrorCode::Malformed, message))
     };
     Router::new().fallback(told).into()
 }

@@ -13,6 +13,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, Response, StatusCode, Uri, header};
 use axum::middleware::Next;
 use tidegate_access::auth::{Need, need};
+use tidegate_engine::ErrorCode;
 
 use crate::authentication::sender;
 use crate::error::WireError;
@@ -44,7 +45,7 @@ pub(crate) async fn refuse(
         "a browser without a token may not use this node under the name {host:?}; use its IP address, or list the \
          origin in http.origins (--origin)"
     );
-    let mut response = error_reply(&WireError::new("TIDEGATE_REFUSED", message));
+    let mut response = error_reply(&WireError::new(ErrorCode::Refused, message));
     *response.status_mut() = StatusCode::FORBIDDEN;
     response
 }

@@ -9,6 +9,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use axum::body::Bytes;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::memory::{self, Reservation, UNCOUNTED_BYTES};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -139,21 +140,21 @@ pub(super) fn no_memory_for_reply() -> WireError {
         "{NO_MEMORY}, so this reply cannot grow: try again in a moment, or send fewer statements at \
          a time. This one was not run"
     );
-    WireError::new("TIDEGATE_OVERLOADED", message)
+    WireError::new(ErrorCode::Overloaded, message)
 }
 
 /// The primary has run a statement, and this replica gave its answer up half-way.
 pub(super) fn no_memory_for_answer(may_commit: bool, is_in_transaction: bool) -> WireError {
     let (code, outcome) = match (may_commit, is_in_transaction) {
         (true, _) => (
-            "TIDEGATE_INDETERMINATE",
+            ErrorCode::Indeterminate,
             "The statement may have been executed: check before you send it again",
         ),
         (false, true) => (
-            "STREAM_LOST",
+            ErrorCode::StreamLost,
             "None of the transaction's statements took effect: roll back, and run it again",
         ),
-        (false, false) => ("TIDEGATE_OVERLOADED", "Try again in a moment"),
+        (false, false) => (ErrorCode::Overloaded, "Try again in a moment"),
     };
     let message = format!("{NO_MEMORY}, so the primary's answer was dropped. {outcome}");
     WireError::new(code, message)
@@ -165,5 +166,5 @@ pub(super) fn cursor_dropped() -> WireError {
         "the cursor's rows were dropped: none was fetched for {STALLED_AFTER:?} while other results \
          lacked memory (node.memory). Its remaining steps were not run; close it"
     );
-    WireError::new("STREAM_EXPIRED", message)
+    WireError::new(ErrorCode::StreamExpired, message)
 }

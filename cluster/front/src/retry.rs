@@ -3,6 +3,8 @@
 //! The policy does no I/O and reads no clock. Its one rule protects data: a request that may change something is
 //! repeated only after an attempt that has certainly not run.
 
+use tidegate_engine::ErrorCode;
+
 use std::time::{Duration, Instant};
 
 /// A pause is half of the time since the first failure, up to this. A stale route thus costs no wait at all.
@@ -39,14 +41,14 @@ pub struct Retry {
 
 impl Setback {
     /// What an error's code says of the attempt.
-    pub fn of(code: &str) -> Self {
+    pub fn of(code: ErrorCode) -> Self {
         match code {
-            "TIDEGATE_NOT_READY" => Self::NotRun,
+            ErrorCode::NotReady => Self::NotRun,
             // The last three refuse one statement, which need not be the first of its request.
-            "TIDEGATE_INDETERMINATE"
-            | "TIDEGATE_FENCED"
-            | "TIDEGATE_READ_ONLY"
-            | "TIDEGATE_NOT_ENOUGH_REPLICAS" => Self::MayHaveRun,
+            ErrorCode::Indeterminate
+            | ErrorCode::Fenced
+            | ErrorCode::ReadOnly
+            | ErrorCode::NotEnoughReplicas => Self::MayHaveRun,
             _ => Self::Final,
         }
     }
@@ -88,20 +90,19 @@ impl Retry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::CODES;
 
     const LIMIT: Duration = Duration::from_secs(5);
 
     #[test]
     fn a_write_is_repeated_only_if_it_has_not_run() {
         let repeated = |repeat| {
-            let codes = CODES.iter().map(|it| it.code);
+            let codes = ErrorCode::ALL.iter().copied();
             let pause = |code| Retry::new(LIMIT, repeat).after(Setback::of(code), Instant::now());
             Vec::from_iter(codes.filter(|code| pause(*code).is_some()))
         };
-        assert_eq!(repeated(Repeat::IfNotRun), ["TIDEGATE_NOT_READY"]);
-        assert!(repeated(Repeat::Freely).contains(&"TIDEGATE_INDETERMINATE"));
-        assert!(!repeated(Repeat::Freely).contains(&"TIDEGATE_REFUSED"));
+        assert_eq!(repeated(Repeat::IfNotRun), [ErrorCode::NotReady]);
+        assert!(repeated(Repeat::Freely).contains(&ErrorCode::Indeterminate));
+        assert!(!repeated(Repeat::Freely).contains(&ErrorCode::Refused));
     }
 
     #[test]

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
+use tidegate_engine::ErrorCode;
+
 use crate::error::WireError;
 
 /// The counts of one listener. There are no more entries than connections.
@@ -62,7 +64,7 @@ impl Seat {
         let why = format!(
             "database `{name}` has half of http.connections_max: reuse connections, or close some. Nothing was run"
         );
-        Err(WireError::new("TIDEGATE_OVERLOADED", why))
+        Err(WireError::new(ErrorCode::Overloaded, why))
     }
 
     /// Counts for no named database any more.

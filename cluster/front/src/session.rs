@@ -37,32 +37,30 @@ mod whole;
 
 pub(crate) use early_close::Discards;
 pub use forwarder::{ForwardLimits, Forwarder};
-pub use handover::is_of_takeover;
 pub use locks::Parked;
 pub(crate) use settings::Settings;
 pub use temporary::sweep_temporary;
 pub use tidegate_replica::wire::Step;
 pub(crate) use transactions::begins_with;
 
-use std::borrow::Cow;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{Activity, Outcome};
 use tidegate_engine::ending::Ending;
 use tidegate_engine::locking::{LockCommand, is_lock_command};
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::parsing;
 use tidegate_engine::result::{Described, Params, ResultSet};
-use tidegate_engine::schema_position::SCHEMA_CHANGED;
 use tidegate_engine::session::{Inspection, SessionState};
 use tidegate_engine::statement_gate::{BeginKind, Kind};
-use tidegate_engine::{Cause, Rights, Seq, Session as EngineSession, StatementOptions};
+use tidegate_engine::{Rights, Seq, Session as EngineSession, StatementOptions};
 use tidegate_node::config::Transactions;
 use tidegate_replica::sessions::activity::describe;
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
-use tidegate_replica::wire::{Answer, Call, Failure};
+use tidegate_replica::wire::{Answer, Call, Terms};
 
 use crate::error::WireError;
 use crate::position::Position;
@@ -112,8 +110,6 @@ pub struct Session {
     wish: fresh::Wish,
     /// See [`Self::end_if_it_joins_databases`].
     began_empty: bool,
-    /// The cause of the last error that this node's engine or the primary has returned.
-    cause: Option<Cause>,
     streamed: Option<Box<streaming::Streamed>>,
     /// The running statement is a step of a Hrana cursor, which can take its rows in pieces.
     pub(crate) is_for_cursor: bool,
@@ -149,7 +145,6 @@ impl Session {
             switches: switches::Switches::default(),
             wish: fresh::Wish::default(),
             began_empty: false,
-            cause: None,
             streamed: None,
             is_for_cursor: false,
             is_untimed: false,
@@ -390,7 +385,7 @@ impl Session {
 
     /// The transaction is gone, and nothing of it took effect.
     fn is_lost_by(&self, error: &WireError) -> bool {
-        matches!(self.forwarded, Forwarded::Lost) && error.code != "TIDEGATE_INDETERMINATE"
+        matches!(self.forwarded, Forwarded::Lost) && error.code != ErrorCode::Indeterminate
     }
 
     /// Tells a statement's columns and parameters without running it.
@@ -580,7 +575,6 @@ impl Session {
         stake: Stake,
     ) -> Pin<Box<dyn Future<Output = Result<Answer, WireError>> + Send + '_>> {
         Box::pin(async move {
-            self.cause = None;
             let answer = self.ask_primary(call, stake).await;
             self.note_returned(answer.as_ref().err());
             answer
@@ -622,8 +616,6 @@ impl Session {
             return Err(lost());
         }
         remote.set_rights(self.rights);
-        let level = Some(self.wish.level()).filter(|level| !level.is_any());
-        remote.extension_mut().freshness = level.map(|level| level.to_string());
         self.is_untimed = inside
             && (self.is_untimed
                 || matches!(&call, Call::Execute { options, .. } if options.is_untimed));
@@ -638,22 +630,23 @@ impl Session {
             || matches!(&call, Call::Execute { sql, .. } if is_lock_command(sql));
         // Other connections may begin their snapshots on this node, and expect the state that it has locked.
         let freezes = matches!(&call, Call::Execute { sql, .. } if sql == LockCommand::LockWrites.to_statement().0);
-        remote.extension_mut().lock_timeout_ms =
-            self.locks.timeout.map(|limit| limit.as_millis() as u64);
-        remote.extension_mut().table_lock_timeout_ms =
-            (self.locks.table_timeout).map(|limit| limit.as_millis() as u64);
-        remote.extension_mut().wants_rows_scanned = self.rows_scanned.is_some();
-        remote.expect_schema(self.schema_read_at);
-        remote.extension_mut().client = self.activity.as_ref().map(describe);
-        let asking = remote.ask(state, call, deadline);
+        let terms = Terms {
+            schema_read_at: self.schema_read_at,
+            client: self.activity.as_ref().map(describe),
+            kill: None,
+            lock_timeout: self.locks.timeout,
+            table_lock_timeout: self.locks.table_timeout,
+            freshness: self.wish.level(),
+            wants_rows_scanned: self.rows_scanned.is_some(),
+        };
+        let asking = remote.ask(state, call, terms, deadline);
         let answer = while_it_leads(&forwarder, &of, asking).await;
         let answer = match answer {
             Ok(answer) => answer,
             Err(error) => return Err(self.failed(error, (of, remote), stake, inside)),
         };
-        let scanned = self.rows_scanned.zip(remote.reply_extension().rows_scanned);
+        let scanned = self.rows_scanned.zip(answer.rows_scanned);
         self.rows_scanned = scanned.map(|(before, more)| before.saturating_add(more));
-        self.cause = remote.cause();
         let epoch = forwarder.epoch_of(&remote);
         let position = answer.position.map(|seq| Position { epoch, seq });
         self.answered_at = position.or(self.answered_at);
@@ -670,7 +663,7 @@ impl Session {
             false => self.keep_open((of, remote)),
         }
         let has_run = match &answer.answer {
-            Answer::Failed(failure) => failure.code != SCHEMA_CHANGED,
+            Answer::Failed(failure) => failure.code != ErrorCode::SchemaChanged,
             Answer::Results(results, None) => !results.is_empty(),
             _ => true,
         };
@@ -681,7 +674,7 @@ impl Session {
             self.written_at = Some(position);
         }
         match answer.answer {
-            Answer::Failed(failure) => Err(wire(failure)),
+            Answer::Failed(failure) => Err(failure.into()),
             answer => Ok(answer),
         }
     }
@@ -694,11 +687,12 @@ impl Session {
         self.forwarded = Forwarded::Open(Box::new((of, remote, counted)));
     }
 
-    /// Keeps the cause of an error of this node's engine.
-    fn failed_here(&mut self, error: tidegate_engine::Error) -> WireError {
-        let local = self.local.peek().ok();
-        self.cause = local.and_then(|local| local.cause_of(error.code()));
-        error.into()
+    /// Adds the cause to an error of this node's engine.
+    fn failed_here(&self, error: tidegate_engine::Error) -> WireError {
+        match self.local.peek() {
+            Ok(local) => local.failure(error).into(),
+            Err(_) => error.into(),
+        }
     }
 
     fn failed(
@@ -716,8 +710,8 @@ impl Session {
                     self.locks.remote = Some(Box::new(remote));
                 }
                 match error {
-                    CallError::Refused(failure) => wire(failure),
-                    _ => WireError::new("TIDEGATE_TOO_LARGE", format!("{error}. Nothing was run")),
+                    CallError::Refused(failure) => failure.into(),
+                    _ => WireError::new(ErrorCode::TooLarge, format!("{error}. Nothing was run")),
                 }
             }
             CallError::Lost(_) if remote.1.lacked_memory() => {
@@ -734,7 +728,7 @@ impl Session {
                     self.forwarded = Forwarded::None;
                 }
                 WireError::new(
-                    "TIDEGATE_INDETERMINATE",
+                    ErrorCode::Indeterminate,
                     format!(
                         "the primary was lost before it answered ({error}): the statement may or may not have been \
                          executed. Check before you send it again"
@@ -743,7 +737,7 @@ impl Session {
             }
             CallError::Lost(_) if inside => lost(),
             CallError::Lost(_) => WireError::new(
-                "TIDEGATE_NOT_READY",
+                ErrorCode::NotReady,
                 format!("the primary was lost: {error}. Nothing was changed; try again"),
             ),
         }
@@ -755,20 +749,20 @@ fn outcomes_of(answer: Answer) -> Vec<Result<ResultSet, WireError>> {
     let Answer::Results(results, failure) = answer else {
         return vec![Err(unexpected())];
     };
-    let failure = failure.map(|failure| Err(wire(failure)));
+    let failure = failure.map(|failure| Err(failure.into()));
     results.into_iter().map(Ok).chain(failure).collect()
 }
 
 fn not_ready(why: impl std::fmt::Display) -> WireError {
     WireError::new(
-        "TIDEGATE_NOT_READY",
+        ErrorCode::NotReady,
         format!("{why}. Nothing was run; try again"),
     )
 }
 
 fn lost() -> WireError {
     WireError::new(
-        "STREAM_LOST",
+        ErrorCode::StreamLost,
         "the connection to the primary was lost, and the transaction with it: none of its \
          statements took effect. Roll back, or open a new stream, and run the transaction again",
     )
@@ -776,16 +770,8 @@ fn lost() -> WireError {
 
 fn unexpected() -> WireError {
     WireError::new(
-        "TIDEGATE_INDETERMINATE",
+        ErrorCode::Indeterminate,
         "unexpected response from the primary: the statement may or may not have been executed. Check before you \
          send it again",
     )
-}
-
-fn wire(failure: Failure) -> WireError {
-    WireError {
-        retryable: failure.retryable,
-        message: failure.message,
-        code: Cow::Owned(failure.code),
-    }
 }

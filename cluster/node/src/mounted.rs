@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::damage::{self, Damage};
 use tidegate_engine::tenant::Tenant;
 use tokio::sync::watch;
@@ -40,7 +41,7 @@ pub type InUse = Box<dyn Send + Sync>;
 #[derive(Debug, Clone)]
 pub struct Unavailable {
     /// The error code for clients.
-    pub code: &'static str,
+    pub code: ErrorCode,
     /// What happened, and what to do.
     pub message: String,
 }

@@ -38,6 +38,8 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
         streaming: sql.streaming,
         strict_quotes: sql.strict_quotes,
         protects_migrations: config.databases.protect_migrations,
+        checksums: config.scrub.checksums,
+        slow_statement: config.log.slow_statement,
         overlaps_syncs: config.cluster.overlap_syncs,
         limits: statement_gate::Limits {
             sql_bytes_max: sql.sql_bytes_max,
@@ -49,6 +51,7 @@ pub fn engine_options(config: &Config, sizes: &Sizes) -> Options {
             upsert_clauses_max: sql.upsert_clauses_max,
             script_bytes_max: sql.script_bytes_max,
             script_statements_max: sql.script_statements_max,
+            query_rewrites: sql.query_rewrites,
         },
         ..Options::new(Path::new(&config.node.data_dir))
     }

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use http_body_util::BodyExt;
-use hyper::body::{Bytes, Incoming};
+use hyper::body::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde_json::{Value, json};
 
@@ -14,6 +13,7 @@ use super::http::{Certificates, Failed, Http};
 use super::payload::Payload;
 use super::{Failure, proxy};
 use tidegate_front::local::SOCKET;
+use tidegate_replica::dial::deepest;
 
 /// Client address of a node with default settings.
 pub const CLIENT_DEFAULT: &str = "http://127.0.0.1:8080";
@@ -122,17 +122,15 @@ pub struct Unopened {
 }
 
 /// An answer, piece by piece.
-pub struct Chunks(Incoming);
+pub struct Chunks(reqwest::Response);
 
 impl Chunks {
     /// The next piece; `None` at the end.
     pub async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
-        while let Some(frame) = self.0.frame().await {
-            if let Ok(data) = frame.map_err(Failure::failed)?.into_data() {
-                return Ok(Some(data));
-            }
-        }
-        Ok(None)
+        self.0
+            .chunk()
+            .await
+            .map_err(|error| Failure::failed(deepest(&error)))
     }
 }
 
@@ -164,10 +162,8 @@ impl Node {
                 )));
             }
         };
-        let http = match socket {
-            Some(path) => Http::at_socket(path),
-            None => Http::at(&base, &access.certificates).map_err(Failure::usage)?,
-        };
+        let http = socket.map_or_else(|| Http::at(&base, &access.certificates), Http::at_socket);
+        let http = http.map_err(Failure::usage)?;
         let http = match access.token()? {
             Some(token) => http.with_token(&token).map_err(Failure::usage)?,
             None => http,
@@ -235,9 +231,9 @@ impl Node {
 
     /// The same; a failure also tells a node's answer from that of a proxy.
     pub async fn open_stream(&self, path: &str) -> Result<Chunks, Unopened> {
-        match self.http.stream(path).await {
-            Ok((200, body)) => Ok(Chunks(body)),
-            Ok((status, body)) => Err(self.refusal(status, body).await),
+        match self.http.exchange(path, None, &HeaderMap::new()).await {
+            Ok(answer) if answer.status() == 200 => Ok(Chunks(answer)),
+            Ok(answer) => Err(self.refusal(answer).await),
             Err(failed) => Err(Unopened {
                 status: None,
                 is_from_node: false,
@@ -246,15 +242,16 @@ impl Node {
         }
     }
 
-    async fn refusal(&self, status: u16, body: Incoming) -> Unopened {
+    async fn refusal(&self, answer: reqwest::Response) -> Unopened {
+        let status = answer.status().as_u16();
         let unopened = |is_from_node, failure| Unopened {
             status: Some(status),
             is_from_node,
             failure,
         };
-        let text = match body.collect().await {
-            Ok(body) => String::from_utf8_lossy(&body.to_bytes()).into_owned(),
-            Err(error) => return unopened(false, Failure::failed(error)),
+        let text = match answer.text().await {
+            Ok(text) => text,
+            Err(error) => return unopened(false, Failure::failed(deepest(&error))),
         };
         let told: Value = serde_json::from_str(&text).unwrap_or_default();
         let is_from_node = told["code"].is_string() && told["retryable"].is_boolean();
@@ -310,8 +307,7 @@ impl Node {
             CONTENT_TYPE,
             HeaderValue::from_static("application/octet-stream"),
         )]);
-        let answer = self.http.ask_bytes(path, Some(file), &headers).await;
-        self.told(answer.map(|answer| (answer.status().as_u16(), answer.into_body())))
+        self.told(self.http.ask_with(path, Some(file), &headers).await)
     }
 
     /// Gives a node an order: `POST /admin/v1/…`. Status and JSON of the answer.

@@ -36,12 +36,6 @@ impl From<String> for Payload {
     }
 }
 
-impl Default for Payload {
-    fn default() -> Self {
-        String::new().into()
-    }
-}
-
 impl Body for Payload {
     type Data = Bytes;
     type Error = io::Error;

@@ -4,7 +4,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::sync::Arc;
 
-use tidegate_mysql_server::{MysqlServer, NodeDefaults, serve, sweep};
+use tidegate_mysql_server::{MysqlServer, NodeDefaults, convert_early_tables, serve, sweep};
 use tidegate_node::config::MysqlConfig;
 use tokio::net::{TcpListener, UnixListener, UnixSocket};
 
@@ -64,6 +64,8 @@ impl Node {
         });
         self.mysql.set(Arc::downgrade(&server)).ok();
         server.serve_tunnels();
+        let converting = convert_early_tables(server.clone(), self.early_tables.clone());
+        self.tasks.spawn("early MySQL tables", converting);
         if sockets.port.is_none() && sockets.socket.is_none() {
             return;
         }

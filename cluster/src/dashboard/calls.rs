@@ -3,6 +3,7 @@
 //! A call stands for the route that has its name in the table of routes. It runs through that route with the
 //! name and role of the page's user, so roles and the audit log apply as if the user had sent it there.
 
+use std::fmt::Display;
 use std::sync::OnceLock;
 use std::time::Instant;
 
@@ -13,6 +14,7 @@ use serde_json::json;
 use tidegate_access::auth::{Need, Role, Scope, Who};
 use tidegate_access::routes::{ROUTES, Reach, Route};
 use tidegate_databases::Name;
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::{Relayed, authorize};
 use tidegate_node::status::StatusReceiver;
 use tidegate_proto::MESSAGE_BYTES_MAX;
@@ -59,8 +61,8 @@ impl Call {
 }
 
 impl Answer {
-    pub(super) fn failure(status: StatusCode, code: &str, message: &str) -> Self {
-        let body = json!({"code": code, "message": message});
+    pub(super) fn failure(status: StatusCode, code: impl Display, message: &str) -> Self {
+        let body = json!({"code": code.to_string(), "message": message});
         Self {
             status,
             body: body.to_string().into_bytes(),
@@ -113,7 +115,7 @@ impl Callee {
                 let why = format!(
                     "The answer of {node} is larger than 1 MiB. Ask it directly, with `tidegate sql`."
                 );
-                Answer::failure(StatusCode::PAYLOAD_TOO_LARGE, "TIDEGATE_TOO_LARGE", &why)
+                Answer::failure(StatusCode::PAYLOAD_TOO_LARGE, ErrorCode::TooLarge, &why)
             }
         }
     }
@@ -135,7 +137,7 @@ fn route_of(call: &str) -> Option<(&'static str, &'static Route)> {
 }
 
 fn request_of(call: Call) -> Result<Request<Body>, Answer> {
-    let malformed = |status, why: &str| Answer::failure(status, "TIDEGATE_MALFORMED", why);
+    let malformed = |status, why: &str| Answer::failure(status, ErrorCode::Malformed, why);
     let (database, name) = split(&call.name);
     let Some((method, route)) = route_of(name) else {
         return Err(malformed(
@@ -147,7 +149,7 @@ fn request_of(call: Call) -> Result<Request<Body>, Answer> {
     // A node without tokens checks no role by itself, and the node that relays may have tokens.
     if let Need::Role(role) = route.need {
         authorize(&who, role, path, None)
-            .map_err(|error| Answer::failure(StatusCode::FORBIDDEN, &error.code, &error.message))?;
+            .map_err(|error| Answer::failure(StatusCode::FORBIDDEN, error.code, &error.message))?;
     }
     let (mut request, mut prefix) = (Request::builder(), String::new());
     let commands_node = route.reach == Reach::Node && method == Method::POST;

@@ -170,7 +170,7 @@ impl Relay {
                 Code::PermissionDenied,
             ];
             if !answers.contains(&status.code()) {
-                self.channels.forget(url, &cached);
+                self.channels.forget(&cached);
             }
         });
         Ok(reply?.into_inner())

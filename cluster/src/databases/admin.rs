@@ -15,6 +15,7 @@ use tidegate_databases::bodies::{
 };
 use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::sender;
 use tidegate_front::authentication::{authorize_in, scope};
 use tidegate_front::error::WireError;
@@ -46,7 +47,7 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, WireError> {
     };
     serde_json::from_slice(body).map_err(|error| {
         WireError::new(
-            "TIDEGATE_MALFORMED",
+            ErrorCode::Malformed,
             format!("invalid request body: {error}"),
         )
     })
@@ -55,7 +56,7 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, WireError> {
 pub(super) fn check_holds_data(databases: &Databases) -> Result<(), WireError> {
     if databases.parts().config.cluster.is_witness {
         return Err(WireError::new(
-            "TIDEGATE_REFUSED",
+            ErrorCode::Refused,
             "a witness holds no databases: ask another node",
         ));
     }
@@ -77,7 +78,7 @@ async fn list(
             None if part == "local=false" => is_local = false,
             None => {
                 return Err(WireError::new(
-                    "TIDEGATE_MALFORMED",
+                    ErrorCode::Malformed,
                     "this route takes `name=NAME` and `local`",
                 ));
             }
@@ -159,7 +160,7 @@ async fn set(State(databases): Shared, body: Bytes) -> Answer<serde_json::Value>
         (None, None, Some(on)) => return databases.set_strict_quotes(name, on).await.map(Json),
         _ => {
             return Err(WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 "invalid request body: give one of `size_limit`, `sync` and `strict_quotes`",
             ));
         }

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tidegate_access::auth::Role;
 use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::authorize_in;
 use tidegate_front::authentication::sender;
 use tidegate_front::error::WireError;
@@ -99,7 +100,7 @@ async fn import(State(databases): Shared, extensions: Extensions, uri: Uri, body
 async fn copy(State(databases): Shared, uri: Uri) -> Result<Response, WireError> {
     let id = Id::try_from(parameter(&uri, "id=")?.to_owned());
     databases
-        .stream_backup(id.map_err(|why| WireError::new("TIDEGATE_MALFORMED", why))?)
+        .stream_backup(id.map_err(|why| WireError::new(ErrorCode::Malformed, why))?)
         .await
 }
 
@@ -126,7 +127,7 @@ fn parameter<'a>(uri: &'a Uri, key: &str) -> Result<&'a str, WireError> {
         .filter(|value| !value.contains('&'));
     value.ok_or_else(|| {
         WireError::new(
-            "TIDEGATE_MALFORMED",
+            ErrorCode::Malformed,
             format!("this route takes exactly one parameter: ?{key}"),
         )
     })

@@ -11,6 +11,7 @@ use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
 use tidegate_databases::ledger::{Fault, Finding};
 use tidegate_databases::{Database, Databases, Id};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::error_reply;
 use tidegate_front::routes::Mount;
@@ -48,7 +49,7 @@ async fn start(
 ) -> Response {
     if !matches!(body.trim_ascii(), b"" | b"{}") || uri.query().is_some_and(|it| !it.is_empty()) {
         let why = "this call takes no arguments: select one database with /db/NAME/";
-        return error_reply(&WireError::new("TIDEGATE_MALFORMED", why));
+        return error_reply(&WireError::new(ErrorCode::Malformed, why));
     }
     let (only, is_repair) = (selected.map(|it| it.id), uri.path().ends_with("/repair"));
     let databases = repairs.databases.clone();

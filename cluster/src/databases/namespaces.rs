@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tidegate_access::auth::Role;
 use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::authorize_in;
 use tidegate_front::authentication::sender;
 use tidegate_front::closed;
@@ -174,5 +175,5 @@ pub(super) fn permitted(
 }
 
 pub(super) fn malformed(why: impl Into<String>) -> WireError {
-    WireError::new("TIDEGATE_MALFORMED", why)
+    WireError::new(ErrorCode::Malformed, why)
 }

@@ -13,6 +13,7 @@ use axum::{Extension, Router};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_access::routes::{Need, Reach, route_of};
 use tidegate_databases::{Databases, Name};
+use tidegate_engine::ErrorCode;
 use tidegate_front as front;
 use tidegate_front::authentication::{Authentication, Selected};
 use tidegate_front::direct::{self, Pipeline};
@@ -125,7 +126,7 @@ impl Resolver {
         tidegate_sync::trim_slashes(request);
         if lacks_name && selection::is_for_rows(request) {
             let why = "the request names no database (databases.require_name): end the URL with /db/NAME/ or /db/default/";
-            return Err(WireError::new("TIDEGATE_MALFORMED", why));
+            return Err(WireError::new(ErrorCode::Malformed, why));
         }
         if name.is_none() && is_enabled && self.auth.is_some() {
             request.extensions_mut().insert(Selected::DEFAULT);
@@ -191,7 +192,7 @@ impl Resolver {
                 let why = "`default` is on shard s1: ask one of its nodes, or begin the path with /shard/s1/";
                 Some(self.refuse(
                     take(request, place),
-                    WireError::new("TIDEGATE_REFUSED", why),
+                    WireError::new(ErrorCode::Refused, why),
                 ))
             }
             None if is_enabled => self.gateway.takes_unnamed(request).then(|| {
@@ -304,7 +305,7 @@ impl Resolver {
         let error = self.check_informed().await.err();
         self.refuse(
             request,
-            error.unwrap_or(WireError::new("TIDEGATE_UNKNOWN_DATABASE", why)),
+            error.unwrap_or(WireError::new(ErrorCode::UnknownDatabase, why)),
         )
         .await
     }

@@ -10,6 +10,7 @@ use axum::{Extension, Router};
 use futures_util::StreamExt;
 use tidegate_access::routes::{Hrana, Part, Reach, route_of};
 use tidegate_databases::{Database, Databases, Hold, Name};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::hrana::{cursor, pipeline, v1};
 use tidegate_front::listener::Place;
@@ -69,7 +70,7 @@ fn take_seat(databases: &Databases, name: &Name, seat: Option<Arc<Seat>>) -> Res
 pub(super) fn not_per_database(request: &Request) -> WireError {
     let (method, path) = (request.method(), request.uri().path());
     WireError::new(
-        "TIDEGATE_MALFORMED",
+        ErrorCode::Malformed,
         format!(
             "a named database has no route {method} {path}: if it concerns the node or the cluster, select no database"
         ),

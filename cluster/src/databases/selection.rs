@@ -4,6 +4,7 @@ use axum::extract::Request;
 use axum::http::{HeaderName, Uri, header};
 use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::{DEFAULT, Databases, Name};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 /// libSQL's header. Its `x-namespace-bin` is ignored: clients fill that with the first label of any host.
@@ -114,5 +115,5 @@ fn in_host<'a>(request: &'a Request, suffix: &str) -> Option<&'a str> {
 }
 
 fn malformed(why: String) -> WireError {
-    WireError::new("TIDEGATE_MALFORMED", why)
+    WireError::new(ErrorCode::Malformed, why)
 }

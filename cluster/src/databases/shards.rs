@@ -9,6 +9,7 @@ use axum::{Json, Router};
 use tidegate_databases::bodies::{AddShard, DrainShard, MoveDatabase, RemoveShard, ShardList};
 use tidegate_databases::shards::{RebalanceShards, Rebalancing, ShardOrder};
 use tidegate_databases::{Databases, Done, Order};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
@@ -91,7 +92,7 @@ async fn relocate(State(databases): Shared, body: Bytes) -> Answer {
         (None, false, true) => ShardOrder::Reclaim(name),
         _ => {
             return Err(WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 "give exactly one of `to`, `cancel` and `reclaim`",
             ));
         }

@@ -5,6 +5,7 @@
 
 mod archive;
 mod databases;
+mod early_tables;
 mod members;
 pub(crate) mod oldest_release;
 pub(crate) mod past;
@@ -32,12 +33,13 @@ use tidegate_front::guards::Guards;
 use tidegate_front::listener::spoke_tls_in_vain;
 use tidegate_front::routes::Mount;
 use tidegate_front::{authentication, error_reply};
+use tidegate_mysql_server::EarlyTable;
 use tidegate_node::deadlines;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::readiness::{self, Bounds, Check, LagBound};
 use tidegate_node::status::{NodeStatus, Position, Role, StatusReceiver, Verdict};
 use tidegate_node::status::{damage, replication_status};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use crate::metrics::Metrics;
 pub(crate) use members::MemberDetails;
@@ -59,6 +61,8 @@ pub struct Health {
     pub metrics: Metrics,
     /// Who gets in.
     pub guards: Guards,
+    /// These MySQL tables of `default` still have the forms of an early release.
+    pub early_tables: watch::Receiver<Vec<EarlyTable>>,
     /// Wakes the monitor before its time.
     pub test_now: Notify,
 }
@@ -103,6 +107,7 @@ impl Health {
             replace(&mut checks, failed("engine_read", why));
         }
         checks.push(damage::check(self.damage().as_ref(), status));
+        checks.extend(early_tables::check(&self.early_tables.borrow(), false));
         checks.extend(self.metrics.control().map(|control| Check {
             name: readiness::FAILOVER_ALARM,
             outcome: control.failover_alarm(),
@@ -188,7 +193,11 @@ impl Health {
     /// The node's status as JSON, with what its checks say, given that of `default`.
     pub(crate) fn status_json(&self, status: &NodeStatus, scope: &Scope) -> Value {
         let mut body = self.covered(status.clone()).json();
-        let checks = self.checks(status);
+        let mut checks = self.checks(status);
+        let names_tables = scope.allows(tidegate_databases::DEFAULT);
+        if let Some(check) = early_tables::check(&self.early_tables.borrow(), names_tables) {
+            replace(&mut checks, check);
+        }
         let (passing, failing): (Vec<_>, Vec<_>) = checks.into_iter().partition(Check::passes);
         body["ready"] = json!(failing.is_empty());
         body["failing"] = reasons(failing);

@@ -82,7 +82,7 @@ impl Repairs {
         let rest = tokio::spawn(tokio::time::timeout(REPAIR_MAX, async move {
             this.take_over(trusted).await?;
             let order = Question::Overwrite(this.node(), scope, targets);
-            this.ask(&this.node(), order).await.map_err(String::from)
+            this.ask(&this.node(), order).await
         }));
         let timed = rest.await.map_err(|error| error.to_string())?;
         timed.map_err(|error| error.to_string())?

@@ -3,6 +3,7 @@
 //! A question has no deadline of its own. Its work ends when the caller goes away, or when the role ends that it needs.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
@@ -11,12 +12,12 @@ use serde_json::{Value, json};
 use tidegate_node::status::Role;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1::ControlMessage;
-use tidegate_proto::peer::v1::repairs_client::RepairsClient;
 use tidegate_proto::peer::v1::repairs_server::{self, RepairsServer};
-use tidegate_replica::dial;
+use tidegate_replica::channels::Channels;
+use tidegate_replica::questions::{Body, Method};
 use tidegate_replica::source::caller::Caller;
 use tonic::service::Routes;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 
 use super::{Repairs, Result, Scope, Target};
 
@@ -32,12 +33,6 @@ pub(super) enum Question {
     Overwrite(String, Scope, BTreeSet<Target>),
 }
 
-pub(super) enum Unanswered {
-    /// The node at this address lacks the service.
-    EarlierRelease(String),
-    Failed(String),
-}
-
 #[derive(Serialize, Deserialize)]
 struct Envelope {
     cluster: String,
@@ -46,21 +41,12 @@ struct Envelope {
     question: Question,
 }
 
-type Answer<T> = std::result::Result<T, Unanswered>;
-
-impl From<Unanswered> for String {
-    fn from(unanswered: Unanswered) -> Self {
-        match unanswered {
-            Unanswered::EarlierRelease(url) => {
-                format!("the node at {url} runs an earlier release: upgrade it")
-            }
-            Unanswered::Failed(why) => why,
-        }
-    }
+impl Body for Envelope {
+    const METHOD: Method = Method::Repairs;
 }
 
-fn failed(why: impl ToString) -> Unanswered {
-    Unanswered::Failed(why.to_string())
+fn failed(why: impl ToString) -> String {
+    why.to_string()
 }
 
 impl Repairs {
@@ -74,24 +60,23 @@ impl Repairs {
         &self,
         node: &str,
         question: Question,
-    ) -> Answer<T> {
+    ) -> Result<T> {
         let answer = match node == self.node() {
-            true => self.answer(question).await.map_err(failed)?,
+            true => self.answer(question).await?,
             false => {
-                let url = self.url_of(node).map_err(failed)?;
+                let url = self.url_of(node)?;
                 self.send(url, Some(node.to_owned()), question).await?
             }
         };
         serde_json::from_value(answer).map_err(failed)
     }
 
-    pub(super) async fn ask_primary<T: DeserializeOwned>(&self, question: Question) -> Answer<T> {
+    pub(super) async fn ask_primary<T: DeserializeOwned>(&self, question: Question) -> Result<T> {
         if self.is_primary() {
             return self.ask(&self.node(), question).await;
         }
         let url = self.databases.parts().primary.borrow().clone();
-        let url =
-            url.ok_or_else(|| failed(format!("{} follows no primary at the moment", self.node())))?;
+        let url = url.ok_or_else(|| format!("{} follows no primary at the moment", self.node()))?;
         serde_json::from_value(self.send(url, None, question).await?).map_err(failed)
     }
 
@@ -112,33 +97,19 @@ impl Repairs {
         })
     }
 
-    async fn send(&self, url: String, to: Option<String>, question: Question) -> Answer<Value> {
+    async fn send(&self, url: String, to: Option<String>, question: Question) -> Result<Value> {
         let (settings, cluster) = (&self.databases.parts().settings, self.status().cluster_id);
         let envelope = Envelope {
             cluster,
             to,
             question,
         };
-        let message = ControlMessage {
-            body: serde_json::to_vec(&envelope).map_err(failed)?,
-            node: self.node(),
-        };
-        let endpoint = dial::endpoint(&url, settings).map_err(failed)?;
-        let endpoint = endpoint.connect_timeout(settings.dial_deadline);
-        let mut client = RepairsClient::new(dial::connect_lazy(&endpoint, settings));
-        match client.ask(dial::request(message)).await {
-            Ok(answer) => {
-                let answer = serde_json::from_slice::<Result<Value>>(&answer.get_ref().body);
-                answer.map_err(failed)?.map_err(failed)
-            }
-            Err(status) if status.code() == Code::Unimplemented => {
-                Err(Unanswered::EarlierRelease(url))
-            }
-            Err(status) => Err(failed(format!(
-                "{url} does not answer: {}",
-                status.message()
-            ))),
-        }
+        let channels = Channels::new(*settings);
+        let cached = channels.get(&url).map_err(failed)?;
+        let answer = channels
+            .ask(&cached, &self.node(), &envelope, Duration::MAX)
+            .await;
+        answer.map_err(|error| format!("{url} does not answer: {error}"))?
     }
 
     /// The future is boxed because an answer may need further questions.

@@ -69,8 +69,7 @@ async fn agreement(State(repairs): State<Repairs>, selected: Selected, body: Str
         Ok(scope) => scope,
         Err(bad) => return *bad,
     };
-    let found = repairs.ask_primary(Question::Agreement(scope)).await;
-    answer(found.map_err(String::from))
+    answer(repairs.ask_primary(Question::Agreement(scope)).await)
 }
 
 async fn repair_from(State(repairs): State<Repairs>, selected: Selected, body: String) -> Response {

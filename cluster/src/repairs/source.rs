@@ -10,7 +10,7 @@ use tidegate_node::status::State;
 use tidegate_replica::proof::repair::KEPT_DIR;
 
 use super::agreement::Vote;
-use super::peers::{Question, Unanswered};
+use super::peers::Question;
 use super::{Repairs, Result, Scope, Target, listed, until};
 
 /// The replicas of a new primary get so long to attach.
@@ -34,8 +34,8 @@ impl Repairs {
                 return Ok(self.kept(&copies));
             }
             match self.ask_primary(Question::Consent(targets)).await {
-                Ok(()) | Err(Unanswered::EarlierRelease(_)) => {}
-                Err(Unanswered::Failed(why)) => return Err(format!("not repaired: {why}")),
+                Ok(()) => {}
+                Err(why) => return Err(format!("not repaired: {why}")),
             }
         }
     }

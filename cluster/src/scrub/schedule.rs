@@ -141,7 +141,8 @@ impl Scrubber {
             }
             None if is_damaged || copy == LocalCopy::Default => (None, damage::checksums(&dir())),
             None => (
-                damage::scrub_due(&dir(), schedule),
+                // Without checksums a closed database remembers no scrub, and needs none.
+                damage::scrub_due(&dir(), schedule).filter(|_| node.parts().config.scrub.checksums),
                 damage::checksums(&dir()),
             ),
         };

@@ -9,6 +9,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use futures_util::{StreamExt, stream};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::memory::Reservation;
 use tidegate_front::error::WireError;
 use tidegate_front::json_reply;
@@ -49,7 +50,7 @@ impl Download {
         let (length, count) = ((!this.is_chunked).then(|| this.length()), this.pages.len());
         let overloaded = |why: &str| {
             WireError::new(
-                "TIDEGATE_OVERLOADED",
+                ErrorCode::Overloaded,
                 format!("the primary {why}; sync again later"),
             )
         };
@@ -175,5 +176,5 @@ pub(crate) fn foreign() -> Response {
 pub(crate) fn refusal(advice: &str) -> Response {
     let why =
         format!("{advice} together with the files whose names begin like its own, and sync again");
-    json_reply(409, WireError::new("TIDEGATE_REFUSED", why).body())
+    json_reply(409, WireError::new(ErrorCode::Refused, why).body())
 }

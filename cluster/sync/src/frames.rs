@@ -8,6 +8,7 @@ use std::sync::Arc;
 use axum::body::Bytes;
 use axum::response::Response;
 use serde_json::{Value, json};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::request_cost;
 use tidegate_front::error::WireError;
 use tidegate_front::json_reply;
@@ -36,7 +37,7 @@ pub(crate) async fn export(keeper: &Arc<Keeper>, generation: u32) -> Result<Resp
         .filter(|it| it.files.generations.current == generation)
     else {
         return Err(WireError::new(
-            "TIDEGATE_STALE",
+            ErrorCode::Stale,
             "this mirror has been replaced: sync again",
         ));
     };
@@ -136,7 +137,7 @@ pub(crate) async fn push(
     }
     let why = "Tidegate accepts no pushed pages: open the client without `offline`, so that it sends its writes as SQL. \
                To sync this file again, delete it together with its -wal, -shm and -info files";
-    Err(WireError::new("TIDEGATE_FORBIDDEN", why))
+    Err(WireError::new(ErrorCode::Forbidden, why))
 }
 
 fn head(page: Page, out: &mut Vec<u8>) {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use axum::extract::Request;
 use axum::response::Response;
 use parking_lot::Mutex;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Rights, Role};
 use tidegate_front::Frontend;
 use tidegate_front::authentication::sender;
@@ -67,7 +68,7 @@ impl Mirrors {
             .into_parts();
         let unknown = || {
             WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 format!(
                     "{} {:.100} is not a request of an embedded replica",
                     head.method,

@@ -7,6 +7,7 @@ use axum::extract::Request;
 use axum::response::Response;
 use axum::routing::any;
 use tidegate_databases::{DEFAULT, Databases, Name};
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::{Caller, denied};
 use tidegate_front::error::WireError;
 use tidegate_front::routes::{Mount, route_of};
@@ -100,7 +101,7 @@ impl Routes {
         };
         let database = self.databases.find(name).await?;
         let off = WireError::new(
-            "TIDEGATE_REFUSED",
+            ErrorCode::Refused,
             format!(
                 "embedded replicas are off for the database `{name}`: run `tidegate db set {name} --sync`"
             ),
@@ -118,7 +119,7 @@ fn check_default(databases: &Databases) -> Result<(), WireError> {
     let parts = databases.parts();
     if databases.is_later_shard() {
         return Err(WireError::new(
-            "TIDEGATE_NOT_READY",
+            ErrorCode::NotReady,
             "`default` is on another shard; try again",
         ));
     }
@@ -129,7 +130,7 @@ fn check_default(databases: &Databases) -> Result<(), WireError> {
         "embedded replicas are off on the primary, {}: set sync.enabled (TIDEGATE_SYNC_ENABLED=true) on every node",
         parts.node
     );
-    Err(WireError::new("TIDEGATE_REFUSED", why))
+    Err(WireError::new(ErrorCode::Refused, why))
 }
 
 /// These clients append their routes, with a slash, to a URL that may end with one.

@@ -9,6 +9,7 @@ use axum::body::Bytes;
 use axum::response::Response;
 use prost::Message;
 use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, key_len, uint32};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Role, Seq};
 use tidegate_front::error::WireError;
 use tokio::time::{Instant, timeout_at};
@@ -57,7 +58,7 @@ pub(crate) async fn pull(
 ) -> Result<Response, WireError> {
     let question = Question::decode(body).map_err(|error| {
         WireError::new(
-            "TIDEGATE_MALFORMED",
+            ErrorCode::Malformed,
             format!("not a request for updates: {error}"),
         )
     })?;
@@ -66,7 +67,7 @@ pub(crate) async fn pull(
         && question.wanted_query.is_empty())
     {
         let why = "Tidegate sends only whole databases: turn off the client's partial sync and its threshold for pulls";
-        return Err(WireError::new("TIDEGATE_REFUSED", why));
+        return Err(WireError::new(ErrorCode::Refused, why));
     }
     let frontend = &keeper.source.frontend;
     let database = format!("{}:", frontend.status.borrow().cluster_id);

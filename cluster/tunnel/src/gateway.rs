@@ -14,6 +14,7 @@ use tidegate_access::auth::Principal;
 use tidegate_access::routes::{self, Reach, route_of};
 use tidegate_databases::shards::{Location, Pass, Route};
 use tidegate_databases::{DEFAULT, Databases, Name};
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::{Caller, Selected, principal};
 use tidegate_front::body::{BodyBudget, Held, held_until_read};
 use tidegate_front::error::WireError;
@@ -293,11 +294,11 @@ impl Gateway {
                         "the connection to the primary was lost; try again".to_owned(),
                     ),
                     "GET" | "HEAD" => Refusal::Failed(
-                        "TIDEGATE_NOT_READY".to_owned(),
+                        ErrorCode::NotReady.to_string(),
                         format!("{lost}; try again"),
                     ),
                     _ => Refusal::Failed(
-                        "TIDEGATE_INDETERMINATE".to_owned(),
+                        ErrorCode::Indeterminate.to_string(),
                         format!("{lost}. The request may have run: check before you send it again"),
                     ),
                 })

@@ -11,6 +11,7 @@ use tidegate_access::auth::Principal;
 use tidegate_access::routes::{Need, Reach, route_of};
 use tidegate_databases::shards::Route;
 use tidegate_databases::shards::map::FIRST;
+use tidegate_engine::ErrorCode;
 use tidegate_front::NODE_HEADER;
 use tidegate_front::authentication::{Relayed, principal};
 use tidegate_front::error::WireError;
@@ -248,7 +249,7 @@ impl Gateway {
         let own = &self.databases.parts().node;
         match name {
             PRIMARY => WireError::new(
-                "TIDEGATE_NOT_READY",
+                ErrorCode::NotReady,
                 format!("{own} knows of no primary at the moment. Nothing was run; try again"),
             ),
             _ => malformed(format!(
@@ -270,7 +271,7 @@ impl Relay for Gateway {
             let message = format!(
                 "this request was not run, because its baton belongs to another node, {why}"
             );
-            WireError::new("STREAM_NOT_FOUND", message)
+            WireError::new(ErrorCode::StreamNotFound, message)
         };
         Box::pin(async move {
             // With shards, the holder was asked before the database was looked for.

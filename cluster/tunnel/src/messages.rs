@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tidegate_access::auth::Principal;
 use tidegate_databases::Name;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::results::stalled;
 use tidegate_front::retry::Setback;
@@ -91,31 +92,22 @@ impl Refusal {
 
 impl From<WireError> for Refusal {
     fn from(error: WireError) -> Self {
-        match &*error.code {
-            "TIDEGATE_NOT_READY" => Self::Unavailable(error.message),
-            code => Self::Failed(code.to_owned(), error.message),
+        match error.code {
+            ErrorCode::NotReady => Self::Unavailable(error.message),
+            code => Self::Failed(code.to_string(), error.message),
         }
     }
 }
 
 impl From<Refusal> for WireError {
     fn from(refusal: Refusal) -> Self {
-        let not_ready = |why: String| Self::new("TIDEGATE_NOT_READY", why);
+        let not_ready = |why: String| Self::new(ErrorCode::NotReady, why);
         match refusal {
             Refusal::NotOwner => not_ready(
                 "the database is changing its shard. Nothing was run; try again".to_owned(),
             ),
             Refusal::Unavailable(why) => not_ready(why),
-            Refusal::Failed(code, message) => {
-                let known = tidegate_front::error::CODES
-                    .iter()
-                    .find(|it| it.code == code);
-                Self {
-                    code: code.into(),
-                    message,
-                    retryable: known.is_some_and(|it| it.retryable),
-                }
-            }
+            Refusal::Failed(code, message) => Self::new(ErrorCode::received(&code), message),
         }
     }
 }
@@ -147,7 +139,7 @@ impl Headers {
 }
 
 pub(crate) fn malformed(why: impl ToString) -> WireError {
-    WireError::new("TIDEGATE_MALFORMED", why.to_string())
+    WireError::new(ErrorCode::Malformed, why.to_string())
 }
 
 fn length_of(bytes: &[u8]) -> io::Result<[u8; 4]> {

@@ -11,6 +11,7 @@ use http_body_util::BodyExt;
 use tidegate_access::auth::Principal;
 use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::shards::Pass;
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::{Authentication, Relayed};
 use tidegate_front::body::{held_until_read, room_for_body};
 use tidegate_front::error::WireError;
@@ -190,7 +191,7 @@ impl Owner {
         let why = "the node that must answer serves too many clients of other nodes (http.connections_max). Nothing was run";
         self.places
             .try_take_for(caller.address)
-            .ok_or_else(|| WireError::new("TIDEGATE_OVERLOADED", why))
+            .ok_or_else(|| WireError::new(ErrorCode::Overloaded, why))
     }
 
     async fn pass(&self, target: &Target) -> Verdict<Pass> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::response::Response;
 use futures_util::stream::try_unfold;
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::Caller;
 use tidegate_front::error::WireError;
 use tidegate_front::listener::Endless;
@@ -44,7 +45,7 @@ impl Pieces {
 
     /// A change feed, which also ends with its token and with this node.
     pub(crate) fn events(self, subscriber: Caller, stopping: CancellationToken) -> Response {
-        let not_ready = |why| WireError::new("TIDEGATE_NOT_READY", why);
+        let not_ready = |why| WireError::new(ErrorCode::NotReady, why);
         let ending = Box::pin(async move {
             while stopping
                 .run_until_cancelled(sleep(TOKEN_CHECK))

@@ -11,6 +11,7 @@ use axum::response::Response;
 use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::Name;
 use tidegate_databases::shards::Location;
+use tidegate_engine::ErrorCode;
 use tidegate_front::authentication::principal;
 use tidegate_front::closed;
 use tidegate_front::error::WireError;
@@ -120,7 +121,7 @@ impl Gateway {
                 Ok(response) => return Ok(response),
                 Err(error) => error,
             };
-            let pause = retry.after(Setback::of(&error.code), Instant::now());
+            let pause = retry.after(Setback::of(error.code), Instant::now());
             sleep(pause.ok_or(error)?).await;
         }
     }
@@ -152,9 +153,9 @@ impl Gateway {
 
 /// True for what a node says while the primary changes.
 fn is_passing(error: &WireError) -> bool {
-    Setback::of(&error.code) != Setback::Final
+    Setback::of(error.code) != Setback::Final
 }
 
 fn not_ready(why: impl Into<String>) -> WireError {
-    WireError::new("TIDEGATE_NOT_READY", why)
+    WireError::new(ErrorCode::NotReady, why)
 }

@@ -11,6 +11,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
 use tidegate_databases::shards::Route;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_node::tasks::Tasks;
 use tidegate_proto::MESSAGE_BYTES_MAX;
@@ -139,7 +140,7 @@ impl Tunnels {
             let why = format!(
                 "a session with more than {HEAD_BYTES_MAX} bytes of state cannot go to another shard"
             );
-            return Err(WireError::new("TIDEGATE_REFUSED", why));
+            return Err(WireError::new(ErrorCode::Refused, why));
         }
         let opening = TunnelOpening {
             node: self.node.clone(),
@@ -159,14 +160,14 @@ impl Tunnels {
                     status.message()
                 );
                 if status.code() == Code::Unimplemented {
-                    return WireError::new("TIDEGATE_REFUSED", EARLIER_VERSION);
+                    return WireError::new(ErrorCode::Refused, EARLIER_VERSION);
                 }
                 if status.code() == Code::ResourceExhausted {
-                    return WireError::new("TIDEGATE_OVERLOADED", why);
+                    return WireError::new(ErrorCode::Overloaded, why);
                 }
                 // The address may have come to mean another node. Open tunnels keep their connections.
                 self.connections.lock().remove(&route.url);
-                WireError::new("TIDEGATE_NOT_READY", why)
+                WireError::new(ErrorCode::NotReady, why)
             })
     }
 

@@ -11,7 +11,7 @@ from harness.sessions import Rows, SqlError
 from harness.waiting import wait_for
 from nodes import unpack_case
 
-RENEWED = "indexes now use this version's collation data"
+RENEWED = "rebuilt the indexes with outdated collation keys"
 WORDS = "CREATE TABLE t (id INT PRIMARY KEY, a TEXT, FULLTEXT (a))"
 
 

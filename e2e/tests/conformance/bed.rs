@@ -41,8 +41,8 @@ impl Bed {
         let ended = was_open && !self.is_in_transaction();
         let fits = match (&outcome, &statement.expect) {
             (Ok(_), Expect::Success) => true,
-            (Err(error), Expect::Error(code)) => error.code() == code && !ended,
-            (Err(error), Expect::Gone(code)) => error.code() == code && ended,
+            (Err(error), Expect::Error(code)) => error.code().as_str() == code && !ended,
+            (Err(error), Expect::Gone(code)) => error.code().as_str() == code && ended,
             (Err(Error::Refused { reason, .. }), Expect::Refused(wanted)) => reason == wanted,
             _ => false,
         };

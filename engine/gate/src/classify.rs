@@ -17,17 +17,22 @@ use crate::error::{Error, Result};
 use crate::names;
 use crate::stored_text::carried;
 
-/// Classifies a statement; `text` is how it was written.
-pub(super) fn classify(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
+/// Classifies a statement; `text` is how it was written. `may_rewrite` allows the rewrites for speed.
+pub(super) fn classify(
+    command: &mut Cmd,
+    text: &str,
+    facts: &SchemaFacts,
+    may_rewrite: bool,
+) -> Result<Inspected> {
     let explained = !matches!(command, Cmd::Stmt(_));
     let statement = rewrite::statement_of(command);
     if explained {
         check_explained(statement)?;
     }
     match statement {
-        Stmt::Select(_) => select(command, text, facts),
+        Stmt::Select(_) => select(command, text, facts, may_rewrite),
         Stmt::Insert { .. } | Stmt::Update(_) | Stmt::Delete { .. } => {
-            let inspected = write(command, text, facts)?;
+            let inspected = write(command, text, facts, may_rewrite)?;
             Ok(if explained {
                 explain_write(inspected)
             } else {
@@ -186,7 +191,12 @@ fn named(name: &Name, verb: &str, kind: fn(String) -> Kind) -> Result<Inspected>
     ))
 }
 
-fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
+fn select(
+    command: &mut Cmd,
+    text: &str,
+    facts: &SchemaFacts,
+    may_rewrite: bool,
+) -> Result<Inspected> {
     let mut inspector = Inspector::new(facts, Place::Statement);
     let statement = rewrite::statement_of(command);
     inspector.rewritten =
@@ -194,10 +204,23 @@ fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspecte
     inspector.rewritten |= vectors::expand(statement, facts)?;
     walk::statement(statement, &mut inspector)?;
     rewrite_searches(statement, &mut inspector, facts)?;
-    finish(command, text, &inspector, Kind::Read, facts, false)
+    finish(
+        command,
+        text,
+        &inspector,
+        Kind::Read,
+        facts,
+        false,
+        may_rewrite,
+    )
 }
 
-fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
+fn write(
+    command: &mut Cmd,
+    text: &str,
+    facts: &SchemaFacts,
+    may_rewrite: bool,
+) -> Result<Inspected> {
     let statement = rewrite::statement_of(command);
     let returning = check_target(statement)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
@@ -255,6 +278,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
         kind,
         facts,
         touches || asks_engine,
+        may_rewrite,
     )
 }
 
@@ -280,15 +304,15 @@ fn finish(
     kind: Kind,
     facts: &SchemaFacts,
     touches_session_triggers: bool,
+    may_rewrite: bool,
 ) -> Result<Inspected> {
     inspector.finish()?;
     let statement = rewrite::statement_of(command);
     let is_fixed = workarounds::fix_always(statement, facts)?;
     let is_suspect = inspector.is_suspect() || inspector.searches;
-    let faster = (inspector.slow.any() && !inspector.searches && workarounds::planner::is_on())
-        .then(|| {
-            workarounds::planner::rewritten(&mut command.clone(), text.len(), facts, is_suspect)
-        });
+    let faster = (inspector.slow.any() && !inspector.searches && may_rewrite).then(|| {
+        workarounds::planner::rewritten(&mut command.clone(), text.len(), facts, is_suspect)
+    });
     let sql = if let Some(faster) = faster.flatten() {
         faster
     } else if is_suspect

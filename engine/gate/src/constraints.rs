@@ -4,6 +4,8 @@
 //! take the columns out of the message to say which field of a form is wrong, so it is written as SQLite
 //! writes it.
 
+use tidegate_sql::ErrorCode;
+
 use super::schema_facts::{SchemaFacts, TableFacts};
 use super::search::{INTEGER_IDS, ONLY_INSERTS};
 use super::workarounds::trigger_key_order;
@@ -23,9 +25,7 @@ impl<'a> Violation<'a> {
     /// `None` when it is another error, or names what is not there.
     pub fn of(facts: &'a SchemaFacts, error: &'a Error) -> Option<Self> {
         match error {
-            Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => {
-                Self::named_by(facts, message)
-            }
+            Error::Sql { code, message } if code.is_constraint() => Self::named_by(facts, message),
             _ => None,
         }
     }
@@ -65,7 +65,7 @@ impl SchemaFacts {
             return refusal;
         }
         if let Error::Sql { code, message } | Error::TransactionGone { code, message } = &mut error
-            && *code == "SQLITE_CONSTRAINT_UNIQUE"
+            && *code == ErrorCode::Unique
             && let Some(own) = self.code_of_key(message)
         {
             *code = own;
@@ -76,8 +76,8 @@ impl SchemaFacts {
             *message = worded;
         }
         if let Error::Sql { code, message } | Error::TransactionGone { code, message } = &mut error
-            && code.starts_with("SQLITE_CONSTRAINT")
-            && let Some((own, words)) = misnamed(code, message)
+            && code.is_constraint()
+            && let Some((own, words)) = misnamed(*code, message)
         {
             (*code, *message) = (own, words.to_owned());
         }
@@ -85,10 +85,10 @@ impl SchemaFacts {
     }
 
     /// Returns the code for a duplicate of the primary key or of the row id. The engine has one code for all keys.
-    fn code_of_key(&self, message: &str) -> Option<&'static str> {
+    fn code_of_key(&self, message: &str) -> Option<ErrorCode> {
         let Some(Violation { table, columns, .. }) = Violation::named_by(self, message) else {
             let name = message.split_once(" failed: ")?.1.strip_suffix(".rowid")?;
-            return self.table(name).map(|_| "SQLITE_CONSTRAINT_ROWID");
+            return self.table(name).map(|_| ErrorCode::RowId);
         };
         let is_violated = |key: &[String]| {
             key.len() == columns.len() && key.iter().zip(&columns).all(|(a, b)| names::same(a, b))
@@ -96,19 +96,19 @@ impl SchemaFacts {
         // SQLite checks the row id first, and then the indexes from the newest to the oldest.
         let mut indexes = self.indexes_of(&table.name);
         let is_first = table.row_id.is_some() || !indexes.any(|it| is_violated(&it.unique_inputs));
-        (is_first && is_violated(&table.primary_key)).then_some("SQLITE_CONSTRAINT_PRIMARYKEY")
+        (is_first && is_violated(&table.primary_key)).then_some(ErrorCode::PrimaryKey)
     }
 }
 
 /// Code and message of an error that is undone like a constraint's, and has a code of its own in SQLite.
-fn misnamed<'m>(code: &str, message: &'m str) -> Option<(&'static str, &'m str)> {
-    const MISMATCH: (&str, &str) = ("SQLITE_MISMATCH", "datatype mismatch");
+fn misnamed(code: ErrorCode, message: &str) -> Option<(ErrorCode, &str)> {
+    const MISMATCH: (ErrorCode, &str) = (ErrorCode::Mismatch, "datatype mismatch");
     match message.strip_prefix("CHECK constraint failed: ") {
-        Some(ONLY_INSERTS) => Some(("SQLITE_ERROR", ONLY_INSERTS)),
+        Some(ONLY_INSERTS) => Some((ErrorCode::Error, ONLY_INSERTS)),
         Some(INTEGER_IDS) => Some(MISMATCH),
-        _ if code != "SQLITE_CONSTRAINT" => None,
+        _ if code != ErrorCode::Constraint => None,
         _ if message == MISMATCH.1 => Some(MISMATCH),
-        _ if message.starts_with("cannot store ") => Some(("SQLITE_CONSTRAINT_DATATYPE", message)),
+        _ if message.starts_with("cannot store ") => Some((ErrorCode::Datatype, message)),
         _ => None,
     }
 }

@@ -149,7 +149,7 @@ fn all_at_once(problems: Vec<Error>) -> Result<()> {
     for problem in problems {
         let kind = match &problem {
             Error::Refused { reason, .. } => *reason,
-            other => other.code(),
+            other => other.code().as_str(),
         };
         if !told.contains(&kind) {
             told.push(kind);

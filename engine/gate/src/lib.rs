@@ -151,7 +151,6 @@ pub use without_rowid::is_without_rowid;
 pub use workarounds::GateWorkaround;
 pub use workarounds::exact_indexes::ExactIndex;
 pub use workarounds::local_times::query_in_zone;
-pub use workarounds::planner::set_query_rewrites;
 pub use workarounds::planner::{Plan, ValueOf};
 pub use workarounds::row_by_row::KeyedWrite;
 pub use workarounds::upsert_subqueries::inner_queries;
@@ -190,7 +189,7 @@ pub fn inspect_with_outline(
     let outline = command.as_ref().map(|c| Outline::of(c, &inspected, facts));
     let mut outline = outline.unwrap_or_default();
     outline.has_choices = (command.as_mut().map(rewrite::statement_of))
-        .is_some_and(|it| workarounds::planner::has_choices(it));
+        .is_some_and(|it| limits.query_rewrites && workarounds::planner::has_choices(it));
     if command
         .as_mut()
         .map(rewrite::statement_of)
@@ -326,7 +325,7 @@ fn inspect_piece(
     }
     let (mut command, text) = parse_piece(piece)?;
     copies::check(rewrite::statement_of(&mut command), facts)?;
-    let inspected = classify::classify(&mut command, &text, facts)?;
+    let inspected = classify::classify(&mut command, &text, facts, limits.query_rewrites)?;
     Ok((inspected, Some(command)))
 }
 
@@ -345,7 +344,7 @@ fn inspect_with_exact_like(
         return Ok(usual);
     }
     let text = rewrite::print(&mut command)?;
-    let inspected = classify::classify(&mut command, &text, facts)?;
+    let inspected = classify::classify(&mut command, &text, facts, limits.query_rewrites)?;
     Ok((inspected, Some(command)))
 }
 

@@ -1,6 +1,6 @@
 //! Limits on the size of statements.
 
-/// How large, deep and wide a statement may be.
+/// How large, deep and wide a statement may be, and how far the gate may change it.
 #[derive(Debug, Clone)]
 pub struct Limits {
     /// Bytes of one statement. Large values belong into parameters.
@@ -21,6 +21,8 @@ pub struct Limits {
     pub with_tables_max: usize,
     /// ON CONFLICT clauses in one statement.
     pub upsert_clauses_max: usize,
+    /// The gate may rewrite a statement for speed.
+    pub query_rewrites: bool,
 }
 
 impl Default for Limits {
@@ -35,6 +37,7 @@ impl Default for Limits {
             selects_max: 1_000,
             with_tables_max: 100,
             upsert_clauses_max: 32,
+            query_rewrites: true,
         }
     }
 }

@@ -72,7 +72,7 @@ impl QuotedWords {
         });
         // A printed column keeps the name that its text gave it, so the name is not changed by the backticks.
         let text = rewrite::print(&mut command.clone())?;
-        let inspected = classify::classify(&mut command, &text, facts)?;
+        let inspected = classify::classify(&mut command, &text, facts, false)?;
         let named = Named::by(rewrite::statement_of(&mut command), &[], facts);
         match named.unknown_column {
             Some(name) => Err(Error::sql(format!("no such column: {name}"))),

@@ -4,6 +4,7 @@
 //! dropped and made again under the same name. Both the writer (what to log) and the planner
 //! (which rows are meant) therefore ask the parser, never the text itself.
 
+use crate::ErrorCode;
 use turso_parser::ast::{AlterTableBody, Cmd, CreateTableBody, Stmt};
 use turso_parser::parser::Parser;
 
@@ -87,7 +88,7 @@ pub fn parse_one(sql: &str) -> Result<Stmt> {
 
 fn syntax(message: &str) -> Error {
     Error::Sql {
-        code: "SQLITE_ERROR",
+        code: ErrorCode::Error,
         message: message.to_owned(),
     }
 }

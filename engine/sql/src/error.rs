@@ -6,6 +6,8 @@
 
 use thiserror::Error;
 
+use crate::ErrorCode;
+
 /// A result of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -16,7 +18,7 @@ pub enum Error {
     #[error("{message}")]
     Sql {
         /// SQLite's extended name, `SQLITE_CONSTRAINT_UNIQUE` and so on.
-        code: &'static str,
+        code: ErrorCode,
         /// The engine's own words.
         message: String,
     },
@@ -41,7 +43,7 @@ pub enum Error {
     #[error("{message} (the whole transaction was rolled back)")]
     TransactionGone {
         /// SQLite's name for the cause.
-        code: &'static str,
+        code: ErrorCode,
         /// The engine's own words.
         message: String,
     },
@@ -98,26 +100,26 @@ pub enum Error {
 
 impl Error {
     /// The code that clients see.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Sql { code, .. } | Self::TransactionGone { code, .. } => code,
-            Self::Refused { reason: "role", .. } => "TIDEGATE_FORBIDDEN",
-            Self::Refused { .. } => "TIDEGATE_REFUSED",
-            Self::Busy => "SQLITE_BUSY",
-            Self::StaleSnapshot => "SQLITE_BUSY_SNAPSHOT",
-            Self::Interrupted => "SQLITE_INTERRUPT",
-            Self::TransactionTimeout(_) => "TIDEGATE_TXN_TIMEOUT",
-            Self::Overloaded(_) => "TIDEGATE_OVERLOADED",
-            Self::TooLarge(_) => "TIDEGATE_TOO_LARGE",
-            Self::ReadOnly(_) => "TIDEGATE_READ_ONLY",
-            Self::Fenced(_) => "TIDEGATE_FENCED",
-            Self::NotEnoughReplicas(_) => "TIDEGATE_NOT_ENOUGH_REPLICAS",
-            Self::Indeterminate(_) => "TIDEGATE_INDETERMINATE",
-            Self::NoSpace(_) => "SQLITE_FULL",
-            Self::Io(_) | Self::Fatal(_) => "SQLITE_IOERR",
-            Self::Corrupt(_) => "SQLITE_CORRUPT",
-            Self::Panicked(_) | Self::Diverging(_) | Self::Format(_) => "SQLITE_INTERNAL",
-            Self::SnapshotRequired(_) | Self::Closed => "TIDEGATE_NOT_READY",
+            Self::Sql { code, .. } | Self::TransactionGone { code, .. } => *code,
+            Self::Refused { reason: "role", .. } => ErrorCode::Forbidden,
+            Self::Refused { .. } => ErrorCode::Refused,
+            Self::Busy => ErrorCode::Busy,
+            Self::StaleSnapshot => ErrorCode::BusySnapshot,
+            Self::Interrupted => ErrorCode::Interrupt,
+            Self::TransactionTimeout(_) => ErrorCode::TransactionTimeout,
+            Self::Overloaded(_) => ErrorCode::Overloaded,
+            Self::TooLarge(_) => ErrorCode::TooLarge,
+            Self::ReadOnly(_) => ErrorCode::ReadOnly,
+            Self::Fenced(_) => ErrorCode::Fenced,
+            Self::NotEnoughReplicas(_) => ErrorCode::NotEnoughReplicas,
+            Self::Indeterminate(_) => ErrorCode::Indeterminate,
+            Self::NoSpace(_) => ErrorCode::Full,
+            Self::Io(_) | Self::Fatal(_) => ErrorCode::Io,
+            Self::Corrupt(_) => ErrorCode::Corrupt,
+            Self::Panicked(_) | Self::Diverging(_) | Self::Format(_) => ErrorCode::Internal,
+            Self::SnapshotRequired(_) | Self::Closed => ErrorCode::NotReady,
         }
     }
 
@@ -148,7 +150,7 @@ impl Error {
     /// True when the schema changed between a snapshot and a statement that was to run in it,
     /// which the engine compiles against the newest schema. Begin a new snapshot.
     pub fn is_schema_change(&self) -> bool {
-        self.code() == "SQLITE_SCHEMA"
+        self.code() == ErrorCode::Schema
     }
 
     /// True when this process must stop acknowledging and exit.
@@ -159,7 +161,7 @@ impl Error {
     /// Returns the error of a statement that is wrong, with SQLite's general code.
     pub fn sql(message: impl Into<String>) -> Self {
         Self::Sql {
-            code: "SQLITE_ERROR",
+            code: ErrorCode::Error,
             message: message.into(),
         }
     }

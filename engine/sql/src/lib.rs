@@ -20,6 +20,7 @@ pub mod ddl;
 pub mod defaults;
 pub mod duties;
 pub mod error;
+mod error_code;
 pub mod forms;
 pub mod markers;
 pub mod names;
@@ -34,6 +35,7 @@ pub mod volatility;
 pub mod written;
 
 pub use error::{Error, Result};
+pub use error_code::ErrorCode;
 pub use value::{Value, ValueRef};
 
 /// Stacks of threads that run SQL: the engine recurses over what it parses.

@@ -5,6 +5,8 @@
 //!
 //! It is a treap. A key's priority is its hash, so equal keys give equal shapes. The hash has a random seed, so no choice
 //! of names makes the tree deep.
+//!
+//! The crate `imbl` has such a map, but its license, MPL-2.0, fails `deploy/licenses/check`.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;

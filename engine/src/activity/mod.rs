@@ -134,6 +134,8 @@ pub(crate) trait LocalTransaction: Send + Sync {
 struct State {
     client: Client,
     database: Option<Arc<Tenant>>,
+    /// A statement or a transaction that takes this long is logged.
+    slow_from: Option<Duration>,
     /// Number of the running statement, or of the last one.
     statement: u64,
     is_running: bool,
@@ -186,6 +188,11 @@ impl Activity {
     /// Its owner.
     pub fn client(&self) -> Client {
         self.lock().client.clone()
+    }
+
+    /// Logs the statements and transactions that take this long.
+    pub fn set_slow_threshold(&self, threshold: Duration) {
+        self.lock().slow_from = Some(threshold);
     }
 
     /// The connection has logged in again.

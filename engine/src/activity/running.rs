@@ -3,10 +3,12 @@
 use std::sync::Weak;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use super::shape::{Dialect, IsName};
 use super::statistics::{self, Shape};
 use super::{Activity, Phase, slow_log};
-use crate::cause::Cause;
+use crate::failure::Cause;
 
 /// This much of a statement's text is kept for listings.
 pub const TEXT_BYTES_MAX: usize = 4 << 10;
@@ -45,11 +47,11 @@ pub enum Outcome {
 
 impl Outcome {
     /// The outcome of a statement that has failed with this code and cause.
-    pub fn of_failure(code: &str, cause: Option<Cause>) -> Self {
+    pub fn of_failure(code: ErrorCode, cause: Option<Cause>) -> Self {
         match (code, cause) {
-            ("SQLITE_INTERRUPT", Some(Cause::Killed)) => Self::Killed,
-            ("SQLITE_INTERRUPT", Some(Cause::TimeLimit)) => Self::TimeLimit,
-            _ if code.starts_with("SQLITE_CONSTRAINT") => Self::Constraint,
+            (ErrorCode::Interrupt, Some(Cause::Killed)) => Self::Killed,
+            (ErrorCode::Interrupt, Some(Cause::TimeLimit)) => Self::TimeLimit,
+            _ if code.is_constraint() => Self::Constraint,
             _ => Self::Failed,
         }
     }
@@ -110,12 +112,12 @@ impl Activity {
         state
             .text
             .extend_from_slice(&text[..text.len().min(TEXT_BYTES_MAX)]);
-        let group = statistics::Group::of(&state);
+        let (group, slow_from) = (statistics::Group::of(&state), state.slow_from);
         drop(state);
         Running {
             activity: self.clone(),
             began,
-            slow_from: None,
+            slow_from,
             elapsed: None,
             shape: Some(Shape::of(&group, (sql, dialect), is_name)),
         }
@@ -211,8 +213,7 @@ impl Running {
     ) -> std::sync::Arc<statistics::Entry> {
         let entry = shape.into_entry(outcome.proves_valid(took));
         entry.record(took, outcome.rows());
-        let threshold = self.slow_from.or_else(slow_log::threshold);
-        let is_slow = threshold.is_some_and(|threshold| took >= threshold);
+        let is_slow = self.slow_from.is_some_and(|threshold| took >= threshold);
         slow_log::statement(&self.activity, &entry, took, outcome, is_slow);
         entry
     }

@@ -14,8 +14,6 @@ use super::{Activity, Outcome, Scope, millis};
 /// Behind a held lock every write is slow. Further lines are counted in the next one's `suppressed`.
 const LINES_PER_SECOND_MAX: u32 = 50;
 
-/// `u64::MAX` while the log is off.
-static THRESHOLD_US: AtomicU64 = AtomicU64::new(u64::MAX);
 static SLOW: AtomicU64 = AtomicU64::new(0);
 static KILLED: AtomicU64 = AtomicU64::new(0);
 static TIMED_OUT: AtomicU64 = AtomicU64::new(0);
@@ -62,18 +60,6 @@ impl Throttle {
     }
 }
 
-/// Statements that take this long are logged from now on; with `None`, only those stopped at a time limit.
-pub fn set_threshold(threshold: Option<Duration>) {
-    let micros = threshold.and_then(|time| u64::try_from(time.as_micros()).ok());
-    THRESHOLD_US.store(micros.unwrap_or(u64::MAX), Ordering::Relaxed);
-}
-
-/// See [`set_threshold`].
-pub fn threshold() -> Option<Duration> {
-    let micros = THRESHOLD_US.load(Ordering::Relaxed);
-    (micros != u64::MAX).then(|| Duration::from_micros(micros))
-}
-
 /// For metrics.
 pub fn counts() -> Counts {
     Counts {
@@ -112,8 +98,9 @@ pub(super) fn statement(
 pub(super) fn write_lock(activity: &Activity, held: Duration) {
     let state = activity.lock();
     let (is_transaction, last) = (state.transaction_since.is_some(), state.shape.clone());
+    let is_slow = state.slow_from.is_some_and(|threshold| held >= threshold);
     drop(state);
-    if is_transaction && threshold().is_some_and(|threshold| held >= threshold) {
+    if is_transaction && is_slow {
         let message = "transaction held the write lock";
         write(activity, last.as_deref(), held, None, message);
     }

@@ -8,9 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use super::{Activity, Outcome, Phase, State, slow_log};
-use crate::cause::Cause;
 use crate::error::Error;
+use crate::failure::{Cause, Failure};
 use crate::threads::cancel::{Cancel, Reason};
 
 /// How the error of a killed statement begins.
@@ -140,13 +142,16 @@ impl Activity {
         self.lock().stop.due().is_some()
     }
 
-    /// Stops a statement between two statements of the engine, if it must stop. Returns the message for its client.
-    pub fn take_due_stop(&self) -> Option<String> {
+    /// Stops a statement between two statements of the engine, if it must stop. Returns the error for its client.
+    pub fn take_due_stop(&self) -> Option<Failure> {
         let mut state = self.lock();
         state.stop.due()?;
         let (cause, why) = state.take_stop()?;
         state.stop.cause = Some(cause);
-        Some(why)
+        Some(Failure {
+            cause: Some(cause),
+            ..Failure::new(ErrorCode::Interrupt, why)
+        })
     }
 
     /// Why the running statement, or the last one, was interrupted.
@@ -241,7 +246,7 @@ impl Activity {
 
     /// Says in the error of an interrupted statement why it was stopped, and records the cause.
     pub(crate) fn explain(&self, error: Error) -> Error {
-        if error.code() != "SQLITE_INTERRUPT" {
+        if error.code() != ErrorCode::Interrupt {
             return error;
         }
         let mut state = self.lock();
@@ -256,7 +261,7 @@ impl Activity {
         match error {
             Error::TransactionGone { code, .. } => Error::TransactionGone { code, message: why },
             _ => Error::Sql {
-                code: "SQLITE_INTERRUPT",
+                code: ErrorCode::Interrupt,
                 message: why,
             },
         }

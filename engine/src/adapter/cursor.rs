@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
+use tidegate_sql::ErrorCode;
 use turso_core as tc;
 use turso_ext::{
     ConstraintInfo, ConstraintOp, ConstraintUsage, IndexInfo, OrderByInfo, ResultCode,
@@ -170,7 +171,7 @@ impl tc::InternalVirtualTableCursor for Cursor {
 fn passed_on(error: Error) -> tc::LimboError {
     match error {
         Error::Sql { code, message } => to_statement_error(code, &message),
-        Error::Refused { message, .. } => to_statement_error("", &message),
+        Error::Refused { message, .. } => to_statement_error(ErrorCode::Error, &message),
         Error::TooLarge(_) => tc::LimboError::TooBig,
         other => to_core_error(other),
     }

@@ -12,6 +12,7 @@ use std::cell::RefCell;
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use tidegate_sql::ErrorCode;
 use turso_core as tc;
 use turso_parser::ast::ResolveType;
 
@@ -203,7 +204,7 @@ pub(crate) fn lacks_undo() -> Error {
 
 fn overdrawn() -> Error {
     Error::Sql {
-        code: "SQLITE_FULL",
+        code: ErrorCode::Full,
         message: format!(
             "the transaction writes more than the size limit of its database, and the disk cannot spare the \
              excess; nothing was changed. {IN_RANGES}"

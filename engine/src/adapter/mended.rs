@@ -1,12 +1,15 @@
 //! Tables and views in the form that a [`Mending`] gives them, and the functions which that form calls.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use lru::LruCache;
 use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
 use tc::schema::{BTreeTable, CheckConstraint, Schema};
 use tc::types::IOResultOr;
+use tidegate_sql::ErrorCode;
 use tidegate_sql::builtins::{FAIL, FINDS, IN_ZONE, MAY_BE_MISREAD};
 use turso_core as tc;
 use turso_parser::ast::Expr;
@@ -86,11 +89,9 @@ pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions
 fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
     let message = text(at(args, 0));
     Err(match &*message {
-        subject if args.len() > 1 => to_aborting_error(&text(at(args, 1)), subject),
-        "datatype mismatch" => to_aborting_error("SQLITE_MISMATCH", &message),
-        it if it.starts_with("cannot store ") => {
-            to_aborting_error("SQLITE_CONSTRAINT_DATATYPE", it)
-        }
+        subject if args.len() > 1 => to_aborting_error(text(at(args, 1)), subject),
+        "datatype mismatch" => to_aborting_error(ErrorCode::Mismatch, &message),
+        it if it.starts_with("cannot store ") => to_aborting_error(ErrorCode::Datatype, it),
         it => to_function_error(it),
     })
 }
@@ -148,18 +149,14 @@ fn in_zone(connection: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::V
 
 /// Writing the query costs far more than running it.
 fn kept_query(function: &str, are_utc: &[bool]) -> Option<String> {
-    const KEPT_MAX: usize = 16;
+    const KEPT_MAX: NonZeroUsize = NonZeroUsize::new(16).unwrap();
     type Form = (String, Vec<bool>);
     thread_local! {
-        static KEPT: RefCell<BTreeMap<Form, Option<String>>> = RefCell::default();
+        static KEPT: RefCell<LruCache<Form, Option<String>>> = RefCell::new(LruCache::new(KEPT_MAX));
     }
+    let form = (function.to_owned(), are_utc.to_vec());
     KEPT.with_borrow_mut(|kept| {
-        if kept.len() >= KEPT_MAX {
-            kept.clear();
-        }
-        let query = kept.entry((function.to_owned(), are_utc.to_vec()));
-        query
-            .or_insert_with(|| query_in_zone(function, are_utc))
+        kept.get_or_insert(form, || query_in_zone(function, are_utc))
             .clone()
     })
 }

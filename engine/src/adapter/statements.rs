@@ -3,7 +3,9 @@
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 
-use rustc_hash::FxHashMap;
+use lru::LruCache;
+use rustc_hash::FxBuildHasher;
+use tidegate_sql::ErrorCode;
 use turso_core as tc;
 
 use super::kept_queries::Queries;
@@ -30,13 +32,10 @@ fn text_bytes_max() -> usize {
     STATEMENT_CACHE_BYTES_MAX.min(crate::memory::limit().unwrap_or(usize::MAX) / 2_048)
 }
 
-/// Least recently used statements leave first. Linear eviction: it happens only when a
-/// connection sees more than [`STATEMENT_CACHE_MAX`] different texts, or very long ones.
-#[derive(Default)]
+/// Least recently used statements leave first.
 pub(super) struct StatementCache {
     /// A text keeps its place while its statement runs. So few of them need no hash that withstands an attacker.
-    entries: FxHashMap<String, (u64, Option<Box<tc::Statement>>)>,
-    clock: u64,
+    entries: LruCache<String, Option<Box<tc::Statement>>, FxBuildHasher>,
     text_bytes: usize,
     may_have_large: bool,
     pub(super) share: PlanShare,
@@ -44,35 +43,45 @@ pub(super) struct StatementCache {
     pub(super) nested: Queries,
 }
 
+impl Default for StatementCache {
+    fn default() -> Self {
+        Self {
+            entries: LruCache::unbounded_with_hasher(FxBuildHasher),
+            text_bytes: 0,
+            may_have_large: false,
+            share: PlanShare::default(),
+            nested: Queries::default(),
+        }
+    }
+}
+
 impl StatementCache {
     pub(super) fn take(&mut self, sql: &str) -> Option<Box<tc::Statement>> {
-        self.entries.get_mut(sql)?.1.take()
+        self.entries.peek_mut(sql)?.take()
     }
 
     pub(super) fn put(&mut self, sql: &str, mut statement: Box<tc::Statement>) {
         // The values may be large, and the next user of the connection must not see them.
         statement.clear_bindings();
         self.may_have_large |= sql.len() > LARGE_BYTES;
-        self.clock += 1;
-        let entry = (self.clock, Some(statement));
         if let Some(place) = self.entries.get_mut(sql) {
-            *place = entry;
+            *place = Some(statement);
             return;
         }
-        while !self.entries.is_empty() && self.is_full_for(sql) {
-            let oldest = self.entries.values().map(|(used, _)| *used).min();
-            self.entries.retain(|_, (used, _)| Some(*used) != oldest);
-            self.text_bytes = self.entries.keys().map(String::len).sum();
+        while self.is_full_for(sql)
+            && let Some((oldest, _)) = self.entries.pop_lru()
+        {
+            self.text_bytes -= oldest.len();
         }
         self.share.set(self.memory_with(sql));
         self.text_bytes += sql.len();
-        self.entries.insert(sql.to_owned(), entry);
+        self.entries.put(sql.to_owned(), Some(statement));
     }
 
     pub(super) fn forget_large(&mut self) {
         if std::mem::take(&mut self.may_have_large) {
             self.entries.retain(|sql, _| sql.len() <= LARGE_BYTES);
-            self.text_bytes = self.entries.keys().map(String::len).sum();
+            self.text_bytes = self.entries.iter().map(|(sql, _)| sql.len()).sum();
             self.share.set(self.memory_with("") - PROGRAM_BYTES);
         }
     }
@@ -153,7 +162,7 @@ pub(super) fn bind_all(
     let count = written.map_or(statement.parameters_count(), Parameters::count);
     if bindings.positional.len() > count {
         return Err(sql(
-            "SQLITE_RANGE",
+            ErrorCode::Range,
             format!(
                 "{} values for {count} parameters",
                 bindings.positional.len()
@@ -168,7 +177,8 @@ pub(super) fn bind_all(
             Some(written) => written.number(name).and_then(NonZeroUsize::new),
             None => find_parameter(statement, name),
         };
-        let at = at.ok_or_else(|| sql("SQLITE_RANGE", format!("no parameter is named {name}")))?;
+        let at =
+            at.ok_or_else(|| sql(ErrorCode::Range, format!("no parameter is named {name}")))?;
         bind_one(statement, at, value)?;
     }
     Ok(())
@@ -250,7 +260,12 @@ mod tests {
             |number: usize, bytes: usize| format!("SELECT {number}, '{}'", "x".repeat(bytes));
         let mut prepare = |sql: &str| {
             connection.prepare(sql).unwrap();
-            let mut kept: Vec<String> = connection.cache.entries.keys().cloned().collect();
+            let mut kept: Vec<String> = connection
+                .cache
+                .entries
+                .iter()
+                .map(|(sql, _)| sql.clone())
+                .collect();
             kept.sort();
             kept
         };
@@ -265,7 +280,7 @@ mod tests {
             assert!(prepare(&sql) == [sql]);
         }
         connection.describe(&text(2, LARGE_BYTES)).unwrap();
-        assert!(connection.cache.entries.contains_key(&text(1, 1)));
+        assert!(connection.cache.entries.contains(&text(1, 1)));
         assert!(connection.cache.text_bytes < LARGE_BYTES);
     }
 

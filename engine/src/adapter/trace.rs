@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
+use tidegate_sql::ErrorCode;
 use turso_core as tc;
 
 use super::translate::{from_core, to_aborting_error};
@@ -222,7 +223,7 @@ impl Trace {
 /// The engine has kept nothing of the error itself.
 fn dropped_error(trigger: &str) -> tc::LimboError {
     let message = format!("constraint failed or datatype mismatch in trigger {trigger}");
-    to_aborting_error("SQLITE_CONSTRAINT", &message)
+    to_aborting_error(ErrorCode::Constraint, &message)
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use tidegate_sql::ErrorCode;
 use tidegate_sql::forms;
 use turso_core as tc;
 
@@ -85,40 +86,33 @@ pub(super) fn from_core_error(error: tc::LimboError) -> Error {
             code: constraint_code(&message),
             message,
         },
-        E::ForeignKeyConstraint(_) => sql("SQLITE_CONSTRAINT_FOREIGNKEY", message),
+        E::ForeignKeyConstraint(_) => sql(ErrorCode::ForeignKey, message),
         // The engine raises a failed OR FAIL the way a trigger's RAISE is raised.
         E::Raise(..) => match constraint_code(&message) {
-            "SQLITE_CONSTRAINT" => sql("SQLITE_CONSTRAINT_TRIGGER", message),
+            ErrorCode::Constraint => sql(ErrorCode::Trigger, message),
             code => sql(code, message),
         },
-        E::ReadOnly => sql("SQLITE_READONLY", message),
-        E::SchemaUpdated | E::SchemaConflict => sql("SQLITE_SCHEMA", message),
-        _ => sql("SQLITE_ERROR", message),
+        E::ReadOnly => sql(ErrorCode::ReadOnlyStatement, message),
+        E::SchemaUpdated | E::SchemaConflict => sql(ErrorCode::Schema, message),
+        _ => sql(ErrorCode::Error, message),
     }
 }
 
 /// Marks the message of an error that passes through the engine as a constraint's, which keeps the transaction open.
 const OWN_CODE: char = '\u{1}';
-const OWN_CODES: [&str; 5] = [
-    "SQLITE_ERROR",
-    "SQLITE_CONSTRAINT_DATATYPE",
-    "SQLITE_CONSTRAINT",
-    "SQLITE_CORRUPT_VTAB",
-    "SQLITE_MISMATCH",
-];
 
 /// An error of a statement, in the form that gives the same one when it comes back from the engine.
-pub(super) fn to_statement_error(code: &str, message: &str) -> tc::LimboError {
+pub(super) fn to_statement_error(code: ErrorCode, message: &str) -> tc::LimboError {
     tc::LimboError::Constraint(format!("{OWN_CODE}{code} {message}"))
 }
 
 /// The error of a function. It undoes its statement and no more, whatever the statement's OR clause says.
 pub(super) fn to_function_error(message: &str) -> tc::LimboError {
-    to_aborting_error("SQLITE_ERROR", message)
+    to_aborting_error(ErrorCode::Error, message)
 }
 
 /// The same with another code. The reason of a refusal gives that refusal, whose subject is the message.
-pub(super) fn to_aborting_error(code: &str, message: &str) -> tc::LimboError {
+pub(super) fn to_aborting_error(code: impl std::fmt::Display, message: &str) -> tc::LimboError {
     let marked = format!("{OWN_CODE}{code} {message}");
     tc::LimboError::Raise(turso_parser::ast::ResolveType::Abort, marked)
 }
@@ -132,11 +126,15 @@ fn own_error(marked: &str) -> Error {
     if let Some(refusal) = refusals().iter().find(|it| it.reason == code) {
         return refusal.refuse(message);
     }
-    let known = OWN_CODES.into_iter().find(|known| *known == code);
-    sql(known.unwrap_or(OWN_CODES[0]), message.to_owned())
+    // A trigger's RAISE can begin with the mark, and must not pass for an error that clients retry.
+    let known = ErrorCode::named(code).filter(|code| {
+        use ErrorCode::{Constraint, CorruptVirtualTable, Datatype, Mismatch};
+        matches!(code, Constraint | CorruptVirtualTable | Datatype | Mismatch)
+    });
+    sql(known.unwrap_or(ErrorCode::Error), message.to_owned())
 }
 
-pub(super) fn sql(code: &'static str, message: String) -> Error {
+pub(super) fn sql(code: ErrorCode, message: String) -> Error {
     Error::Sql { code, message }
 }
 
@@ -158,23 +156,23 @@ fn from_io_error(message: &str) -> Error {
     }
 }
 
-fn constraint_code(message: &str) -> &'static str {
-    const CODES: [(&str, &str); 6] = [
+fn constraint_code(message: &str) -> ErrorCode {
+    const CODES: [(&str, ErrorCode); 6] = [
         // The gate's stand-in for that constraint (ADR 227).
         (
             "CHECK constraint failed: NOT NULL of a generated column",
-            "SQLITE_CONSTRAINT_NOTNULL",
+            ErrorCode::NotNull,
         ),
-        ("UNIQUE constraint", "SQLITE_CONSTRAINT_UNIQUE"),
-        ("PRIMARY KEY constraint", "SQLITE_CONSTRAINT_PRIMARYKEY"),
-        ("NOT NULL constraint", "SQLITE_CONSTRAINT_NOTNULL"),
-        ("CHECK constraint", "SQLITE_CONSTRAINT_CHECK"),
-        ("FOREIGN KEY constraint", "SQLITE_CONSTRAINT_FOREIGNKEY"),
+        ("UNIQUE constraint", ErrorCode::Unique),
+        ("PRIMARY KEY constraint", ErrorCode::PrimaryKey),
+        ("NOT NULL constraint", ErrorCode::NotNull),
+        ("CHECK constraint", ErrorCode::Check),
+        ("FOREIGN KEY constraint", ErrorCode::ForeignKey),
     ];
     CODES
         .iter()
         .find(|(words, _)| message.starts_with(words))
-        .map_or("SQLITE_CONSTRAINT", |(_, code)| code)
+        .map_or(ErrorCode::Constraint, |(_, code)| *code)
 }
 
 #[cfg(test)]

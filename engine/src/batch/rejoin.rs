@@ -39,7 +39,7 @@ pub fn tail(view: &mut ReadView<'_>, fork: Seq) -> Result<Touched> {
 /// batch must start at `fork` and name at least the rows of [`tail`]. Nobody may have the
 /// directory open.
 pub fn install(options: &Options, batch: &Spool, fork: Seq) -> Result<Applied> {
-    let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
+    let store = Store::open_for(options)?;
     // Before the head falls: a mark above it would say that the database was rolled back.
     let mut mark = HighWater::open(store.dir())?;
     if mark.mark() > fork {

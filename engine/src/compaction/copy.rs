@@ -35,9 +35,9 @@ pub(super) struct Image {
 
 impl Compacted {
     /// An empty one.
-    pub fn create(path: &Path, header: Header) -> Result<Self> {
+    pub fn create(path: &Path, header: Header, has_sums: bool) -> Result<Self> {
         Ok(Self {
-            target: Target::create(path, header)?,
+            target: Target::create(path, header, has_sums)?,
             trees: BTreeMap::new(),
             live_digests: Digests::default(),
             own_digests: Digests::default(),

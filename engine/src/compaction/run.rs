@@ -72,7 +72,11 @@ pub(super) fn run(engine: &Engine, limits: Limits, reporter: &Reporter<'_>) -> R
             .database()
             .hooks()
             .track_writes(header.page_bytes.into()),
-        copy: Some(Compacted::create(&staging.database_path(), header.clone())?),
+        copy: Some(Compacted::create(
+            &staging.database_path(),
+            header.clone(),
+            shared.options.checksums,
+        )?),
         header,
         staging,
         pace: Pace::new(limits.pause_max),

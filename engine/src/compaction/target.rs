@@ -38,12 +38,12 @@ pub(super) struct Target {
 
 impl Target {
     /// An empty file for pages of this form.
-    pub fn create(path: &Path, header: Header) -> Result<Self> {
+    pub fn create(path: &Path, header: Header, has_sums: bool) -> Result<Self> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create_new(true).mode(0o600);
         Ok(Self {
             file: options.open(path)?,
-            sums: open_table(&path.with_file_name(""))?,
+            sums: open_table(&path.with_file_name(""), has_sums)?,
             header,
             page_count: SCHEMA_ROOT,
             free: BTreeSet::new(),

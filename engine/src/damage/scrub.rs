@@ -19,7 +19,7 @@ use crate::log::view::ReadView;
 use crate::progress::{Progress, Step};
 use crate::sums::findings::{Damage, Kind};
 use crate::sums::guard::Compared;
-use crate::sums::opening::{ARE_SUMS_ON, NAMED_PAGES_MAX, RUN_BYTES};
+use crate::sums::opening::{NAMED_PAGES_MAX, RUN_BYTES};
 use crate::threads::shared::{Role, Shared};
 
 /// Direct reads need a buffer at a multiple of this address.
@@ -115,7 +115,7 @@ impl Engine {
     pub fn scrub(&self, scrub: &Arc<Scrub>) -> Result<Scrubbed> {
         let guard = self.store().guard();
         let (known, surprises) = (self.damage(), guard.surprises());
-        if ARE_SUMS_ON.load(Ordering::Relaxed) {
+        if self.options().checksums {
             guard.provide_file()?;
         }
         let mut found = self.scrub_file(scrub)?;
@@ -200,7 +200,7 @@ impl Engine {
         let mut compare = |file: &std::fs::File| {
             let bytes = read_direct(file, run, (pages.start - 1) * guard.page_bytes())?;
             let mut compared = guard.compare(pages.clone(), &run[..bytes]);
-            if !ARE_SUMS_ON.load(Ordering::Relaxed) {
+            if !self.options().checksums {
                 compared.unknown.clear();
             }
             Ok((bytes as u64, compared))

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
+use tidegate_sql::ErrorCode;
 use tokio::sync::oneshot;
 
 use crate::activity::Activity;
@@ -21,7 +22,7 @@ use crate::locking::phantoms::{Phantoms, Suspects};
 use crate::locking::table::{
     Claim, LockTable, Mode, Name, Owner, Resource, Scope, TURN, Wake, YieldsTo,
 };
-use crate::locking::{DEADLOCK, Isolation, LockWait, OnLocked, TURN_ADVICE, TransactionStats};
+use crate::locking::{Isolation, LockWait, OnLocked, TURN_ADVICE, TransactionStats};
 use crate::memory;
 use crate::names;
 use crate::options::Options;
@@ -648,7 +649,7 @@ impl State {
             return;
         };
         open.ended = Some(Error::TransactionGone {
-            code: DEADLOCK,
+            code: ErrorCode::Deadlock,
             message: format!(
                 "a transaction that holds the write lock needed {}, and could not wait for this one; try again",
                 claim.resource

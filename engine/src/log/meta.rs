@@ -27,6 +27,7 @@ const STEPPED_DOWN: &str = "stepped_down";
 const FOLLOWED: &str = "followed";
 const RESTORED_FROM: &str = "restored_from";
 const DEFAULTS_FILLED: &str = "defaults_filled";
+const MYSQL_TABLES_TRIED: &str = "mysql_tables_tried";
 const INDEXES_CHECKED: &str = "indexes_checked";
 /// With the name of a replica behind it.
 const FINGERPRINT: &str = "fingerprint:";
@@ -246,6 +247,15 @@ pub(crate) fn defaults_filled(source: &mut impl Reads) -> Result<Option<i64>> {
 /// Notes that mark.
 pub(crate) fn set_defaults_filled(connection: &mut Connection, mark: i64) -> Result<()> {
     write(connection, DEFAULTS_FILLED, &Value::Integer(mark))
+}
+
+/// Returns whether this node has tried to convert the MySQL tables of early releases.
+pub(crate) fn has_tried_mysql_tables(source: &mut impl Reads) -> Result<bool> {
+    Ok(read(source, MYSQL_TABLES_TRIED)?.is_some())
+}
+
+pub(crate) fn note_mysql_tables_tried(connection: &mut Connection) -> Result<()> {
+    write(connection, MYSQL_TABLES_TRIED, &Value::Integer(1))
 }
 
 /// The opening of the data directory at which its indexes were last known to be right; see `corrections::recheck`.

@@ -1,6 +1,7 @@
 //! Checks of FTS5 indexes: for the command `integrity-check`, the PRAGMAs, and imports.
 
 use tidegate_fts::{Check, Writer};
+use tidegate_sql::ErrorCode;
 
 use super::shadows::{Index, Shadows};
 use crate::adapter::{Connection, Reads};
@@ -27,7 +28,7 @@ pub(super) fn is_sound<R: Reads>(
 ) -> Result<bool> {
     match check(shadows, against_content) {
         Err(Error::Sql {
-            code: "SQLITE_CORRUPT_VTAB",
+            code: ErrorCode::CorruptVirtualTable,
             ..
         }) => Ok(false),
         checked => checked.map(|()| true),

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use tidegate_fts::{Hits, Query, Rank, Search};
+use tidegate_sql::ErrorCode;
 
 use super::queue::{self, failed};
 use super::shadows::{Index, Overlay, Shadows, text_of};
@@ -311,7 +312,7 @@ impl Cursor {
             (Some(row), _) => Ok(row),
             (row, None) => Ok(row.insert(vec![Value::Null; table.declaration.columns.len()])),
             (None, Some((content, _))) => Err(Error::Sql {
-                code: "SQLITE_CORRUPT_VTAB",
+                code: ErrorCode::CorruptVirtualTable,
                 message: format!(
                     "fts5: missing row {} from content table {content}; run INSERT INTO {1}({1}) VALUES ('rebuild')",
                     self.id, table.name

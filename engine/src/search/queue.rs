@@ -7,6 +7,7 @@
 use std::collections::HashSet;
 
 use tidegate_fts::{Settings, Store, Writer};
+use tidegate_sql::ErrorCode;
 
 use super::checks;
 use super::room::Room;
@@ -315,7 +316,7 @@ impl<R: Reads> Pass<'_, '_, R> {
 
 pub(super) fn failed(message: String) -> Error {
     Error::Sql {
-        code: "SQLITE_ERROR",
+        code: ErrorCode::Error,
         message,
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use tidegate_fts::{self as fts, Setting, Settings, Store, StoreMut};
+use tidegate_sql::ErrorCode;
 
 use crate::adapter::Reads;
 use crate::error::{Error, Result};
@@ -373,7 +374,7 @@ fn to_library(error: Error) -> fts::Error {
 
 fn mismatch() -> Error {
     Error::Sql {
-        code: "SQLITE_MISMATCH",
+        code: ErrorCode::Mismatch,
         message: "datatype mismatch: a row of this FTS5 table needs an integer as its rowid".into(),
     }
 }

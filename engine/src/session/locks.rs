@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
 use tokio::sync::oneshot;
 
 use super::Session;
@@ -19,10 +20,7 @@ use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
 use crate::locking::table::{
     Claim, Mode, Name, Owner, Resource, Scope, TURN, WRITING, Wake, YieldsTo,
 };
-use crate::locking::{
-    DEADLOCK, LOCK_NOWAIT, LOCK_TIMEOUT, LockCommand, LockMode, OnLocked, TURN_ADVICE,
-    count_turn_wait,
-};
+use crate::locking::{LockCommand, LockMode, OnLocked, TURN_ADVICE, count_turn_wait};
 use crate::result::{Params, ResultSet};
 use crate::rights::Rights;
 use crate::stats::Family;
@@ -138,7 +136,7 @@ impl Session {
         self.locks.owner
     }
 
-    /// A statement that has waited this long for locks fails with [`LOCK_TIMEOUT`]. Without a limit it waits as long
+    /// A statement that has waited this long for locks fails with [`ErrorCode::LockTimeout`]. Without a limit it waits as long
     /// as for the write lock, and is then refused as overloaded.
     pub fn set_lock_timeout(&mut self, limit: Option<Duration>) {
         self.locks.timeout = limit;
@@ -195,7 +193,7 @@ impl Session {
             self.ended = Some(Error::TransactionTimeout(why));
         } else if self.ended.is_none() {
             return Err(Error::Sql {
-                code: LOCK_TIMEOUT,
+                code: ErrorCode::LockTimeout,
                 message: format!(
                     "{why}; the statement was not executed. Run UNLOCK TABLES or LOCK TABLES"
                 ),
@@ -258,7 +256,7 @@ impl Session {
             }
             let lock = shared.locks.describe(waits.owner, &claim);
             return Err(Error::Sql {
-                code: LOCK_NOWAIT,
+                code: ErrorCode::LockNowait,
                 message: format!(
                     "the statement would have to wait for {lock}, and NOWAIT is set{advice}"
                 ),
@@ -279,7 +277,7 @@ impl Session {
         match waited {
             Waited::Retry => Ok(()),
             Waited::Deadlock => {
-                let (code, message) = (DEADLOCK, deadlock(&lock()));
+                let (code, message) = (ErrorCode::Deadlock, deadlock(&lock()));
                 Err(match self.transaction.take() {
                     Some(_) => Error::TransactionGone { code, message },
                     None => Error::Sql { code, message },
@@ -294,7 +292,7 @@ impl Session {
             Waited::TimedOut => {
                 shared.locks.count("lock_timeout");
                 Err(Error::Sql {
-                    code: LOCK_TIMEOUT,
+                    code: ErrorCode::LockTimeout,
                     message: format!(
                         "the statement waited {limit:?} for {}, and was not executed{advice}",
                         lock()
@@ -408,7 +406,7 @@ impl Session {
                 self.unlock_tables();
                 return lost.map_or(Ok(ResultSet::default()), |limit| {
                     Err(Error::Sql {
-                        code: LOCK_TIMEOUT,
+                        code: ErrorCode::LockTimeout,
                         message: released(limit),
                     })
                 });
@@ -441,7 +439,7 @@ impl Session {
                 Waited::Deadlock => {
                     let message = deadlock(&shared.locks.describe(waits.owner, &claim));
                     return Err(Error::Sql {
-                        code: DEADLOCK,
+                        code: ErrorCode::Deadlock,
                         message,
                     });
                 }
@@ -557,7 +555,7 @@ fn name_of(name: &str) -> Result<Name> {
     match name.len() {
         1..=NAME_BYTES_MAX => Ok(name.into()),
         _ => Err(Error::Sql {
-            code: "SQLITE_RANGE",
+            code: ErrorCode::Range,
             message: format!("the name of a lock has 1 to {NAME_BYTES_MAX} bytes"),
         }),
     }
@@ -572,7 +570,7 @@ fn released(limit: Duration) -> String {
 
 fn misuse(message: String) -> Error {
     Error::Sql {
-        code: "SQLITE_ERROR",
+        code: ErrorCode::Error,
         message,
     }
 }

@@ -62,7 +62,7 @@ impl Session {
         let wrote = match outcome {
             Ok(result) => result.last_insert_rowid.is_some(),
             // OR FAIL keeps the rows before the violation.
-            Err(error) => error.code().starts_with("SQLITE_CONSTRAINT"),
+            Err(error) => error.code().is_constraint(),
         };
         self.has_written = self.transaction.is_some() && (self.has_written || wrote);
         let mut scanned = self.remarks.scanned.swap(0, Relaxed);

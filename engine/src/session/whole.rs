@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use super::Session;
 use crate::activity::Activity;
 use crate::error::{Error, Result};
-use crate::locking::{LOCK_TIMEOUT, is_lock_command};
+use crate::locking::is_lock_command;
 use crate::parsing;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind, Verb, search};
@@ -181,5 +183,5 @@ fn is_final(error: &Error) -> bool {
     matches!(
         error,
         Error::Indeterminate(_) | Error::Panicked(_) | Error::Overloaded(_)
-    ) || ["SQLITE_INTERRUPT", LOCK_TIMEOUT].contains(&error.code())
+    ) || [ErrorCode::Interrupt, ErrorCode::LockTimeout].contains(&error.code())
 }

@@ -9,9 +9,8 @@
 //! not fit. Only frames up to the last one that names a size of the database are committed.
 
 use std::collections::BTreeMap;
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{BufReader, BufWriter, ErrorKind, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use super::be_u32;
@@ -125,13 +124,24 @@ pub(crate) fn write(
     pages: &BTreeMap<u32, Vec<u8>>,
     page_count: u32,
 ) -> Result<()> {
-    let made = path.with_extension("db-new");
-    if let Err(error) = write_file(&made, page_bytes, pages, page_count) {
-        std::fs::remove_file(&made).ok();
-        return Err(error);
-    }
-    std::fs::rename(&made, path)?;
-    disk::sync_dir(path.parent().unwrap_or(Path::new(".")))
+    disk::replace(path, |file| {
+        let mut writer = BufWriter::new(file);
+        let (header, mut sum) = (new_header(page_bytes)?, Checksum::new(MAGIC));
+        sum.add(&header[..24])?;
+        writer.write_all(&header)?;
+        for (index, (number, page)) in pages.iter().enumerate() {
+            let is_last = index + 1 == pages.len();
+            let commits = if is_last { page_count } else { 0 };
+            let place = [number.to_be_bytes(), commits.to_be_bytes()].concat();
+            sum.add(&place)?;
+            sum.add(page)?;
+            writer.write_all(&place)?;
+            writer.write_all(&header[16..24])?;
+            writer.write_all(&sum.to_bytes())?;
+            writer.write_all(page)?;
+        }
+        Ok(writer.flush()?)
+    })
 }
 
 /// Returns a header with random salts, which no frame of an earlier log fits.
@@ -144,39 +154,6 @@ pub(crate) fn new_header(page_bytes: u32) -> Result<Vec<u8>> {
     sum.add(&header)?;
     header.extend(sum.to_bytes());
     Ok(header)
-}
-
-fn write_file(
-    path: &Path,
-    page_bytes: u32,
-    pages: &BTreeMap<u32, Vec<u8>>,
-    page_count: u32,
-) -> Result<()> {
-    let file = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(path)?;
-    let mut writer = BufWriter::new(file);
-    let (header, mut sum) = (new_header(page_bytes)?, Checksum::new(MAGIC));
-    sum.add(&header[..24])?;
-    writer.write_all(&header)?;
-    for (index, (number, page)) in pages.iter().enumerate() {
-        let is_last = index + 1 == pages.len();
-        let commits = if is_last { page_count } else { 0 };
-        let place = [number.to_be_bytes(), commits.to_be_bytes()].concat();
-        sum.add(&place)?;
-        sum.add(page)?;
-        writer.write_all(&place)?;
-        writer.write_all(&header[16..24])?;
-        writer.write_all(&sum.to_bytes())?;
-        writer.write_all(page)?;
-    }
-    let file = writer
-        .into_inner()
-        .map_err(|e| Error::from(e.into_error()))?;
-    Ok(file.sync_all()?)
 }
 
 /// Two sums over numbers of four bytes, each also the other's summand.

@@ -18,9 +18,8 @@
 //! writing a sector whole. That happens at most once a second, and when the database is closed.
 //! The mark may lag behind; it is never ahead, because only durable positions are recorded.
 
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -119,17 +118,7 @@ impl HighWater {
     }
 
     fn create(&self, path: &Path, seq: Seq) -> Result<()> {
-        let temporary = self.dir.join("high-water.new");
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(0o600)
-            .open(&temporary)?;
-        file.write_all(&encode(seq))?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, path)?;
-        Ok(File::open(&self.dir)?.sync_all()?)
+        crate::disk::replace(path, |file| Ok(file.write_all(&encode(seq))?))
     }
 }
 

@@ -139,13 +139,10 @@ impl Record {
             true => "startup",
             false => "running",
         };
-        let new = dir.join(format!("{}.new", self.name()));
-        let mut file = std::fs::File::create(&new)?;
         let (kind, found_ms) = (damage.kind.word(), damage.found_ms);
-        writeln!(file, "{kind} {found_ms} {when} {damage}")?;
-        file.sync_all()?;
-        std::fs::rename(new, &path)?;
-        disk::sync_dir(dir)?;
+        disk::replace(&path, |file| {
+            Ok(writeln!(file, "{kind} {found_ms} {when} {damage}")?)
+        })?;
         UNWRITTEN.lock().remove(&path);
         Ok(())
     }

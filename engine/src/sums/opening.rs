@@ -11,7 +11,6 @@ use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::edits;
 use super::findings::{Kind, LOG_FILE, Record};
@@ -32,8 +31,6 @@ pub(crate) const NAMED_PAGES_MAX: usize = 32;
 /// These first bytes of a file say how its pages are laid out. No commit changes them.
 const LAYOUT_BYTES: usize = 24;
 pub(crate) const SQLITE_MEMORY_FILE: &str = "tidegate.db-shm";
-
-pub(crate) static ARE_SUMS_ON: AtomicBool = AtomicBool::new(true);
 
 /// The guard of an open store. Dropping it seals the files.
 pub(crate) struct Opened(pub Arc<Guard>);
@@ -66,7 +63,13 @@ impl Drop for Opened {
 
 /// Examines a data directory, whose lock the caller holds. Damage is recorded, and is an error only if the engine must not
 /// open the file. `is_well_formed` is asked about a file that another program may have edited.
-pub(crate) fn open(dir: &Path, is_well_formed: impl FnOnce() -> bool) -> Result<Opened> {
+///
+/// `checksums` turns the sums on or off. Without a value the database stays as it was found, and a new one gets sums.
+pub(crate) fn open(
+    dir: &Path,
+    checksums: Option<bool>,
+    is_well_formed: impl FnOnce() -> bool,
+) -> Result<Opened> {
     let found = Seal::of(dir);
     // A connection that outlives its store keeps the engine's files open, and the next store gets the same ones.
     let is_same = |it: &Arc<Guard>| Some(it.header().seal.inode) == found.map(|file| file.inode);
@@ -76,13 +79,16 @@ pub(crate) fn open(dir: &Path, is_well_formed: impl FnOnce() -> bool) -> Result<
     if found.is_none() && !dir.join(DATABASE_FILE).try_exists()? {
         table::remove(dir)?;
         Record::remove_all(dir)?;
-        return Ok(Opened(of_new_file(dir, 0)?.register()));
+        return Ok(Opened(
+            of_new_file(dir, 0, checksums.unwrap_or(true))?.register(),
+        ));
     }
-    let mut opening = Opening::begin(dir)?;
+    let has_sums = checksums.unwrap_or_else(|| table::exists(dir));
+    let mut opening = Opening::begin(dir, has_sums)?;
     let wrong = opening.examine(false)?;
     if opening.shows_writer(&wrong) && is_well_formed() {
         edits::record(dir, &wrong.first, wrong.count)?;
-        opening = Opening::begin(dir)?;
+        opening = Opening::begin(dir, has_sums)?;
         opening.examine(true)?;
     } else {
         if opening.is_consistent_copy(&wrong) {
@@ -94,17 +100,16 @@ pub(crate) fn open(dir: &Path, is_well_formed: impl FnOnce() -> bool) -> Result<
 }
 
 /// Gives a closed database that was just written and checked its sums. It must have no write-ahead log.
+/// An engine that keeps no sums removes them when it opens.
 pub fn write_sums(dir: &Path) -> Result<()> {
     table::remove(dir)?;
-    if ARE_SUMS_ON.load(Ordering::Relaxed) {
-        let guard = of_new_file(dir, page_bytes_of(dir))?;
-        scan(&guard, dir, guard.reach(), &BTreeSet::new())?;
-        if guard.reach() * guard.page_bytes() > SMALL_BYTES {
-            guard.table.lock().sync()?;
-        }
-        note_version(&guard);
-        guard.close();
+    let guard = of_new_file(dir, page_bytes_of(dir), true)?;
+    scan(&guard, dir, guard.reach(), &BTreeSet::new())?;
+    if guard.reach() * guard.page_bytes() > SMALL_BYTES {
+        guard.table.lock().sync()?;
     }
+    note_version(&guard);
+    guard.close();
     Ok(())
 }
 
@@ -127,8 +132,8 @@ pub(crate) fn reseal(dir: &Path) -> Result<()> {
 }
 
 /// Opens the sums, or removes them if they are off or cannot be opened: a node must start on a full disk.
-pub(crate) fn open_table(dir: &Path) -> io::Result<Table> {
-    if ARE_SUMS_ON.load(Ordering::Relaxed) {
+pub(crate) fn open_table(dir: &Path, has_sums: bool) -> io::Result<Table> {
+    if has_sums {
         match Table::open(dir) {
             Ok(table) => return Ok(table),
             Err(error) if is_shortage(&error) => return Err(error),
@@ -147,8 +152,8 @@ fn is_shortage(error: &io::Error) -> bool {
     )
 }
 
-fn of_new_file(dir: &Path, page_bytes: u64) -> Result<Guard> {
-    let table = open_table(dir)?;
+fn of_new_file(dir: &Path, page_bytes: u64, has_sums: bool) -> Result<Guard> {
+    let table = open_table(dir, has_sums)?;
     let header = Header {
         page_bytes,
         is_complete: table.file().is_some(),
@@ -187,8 +192,11 @@ fn scan(guard: &Guard, dir: &Path, last: u64, logged: &BTreeSet<u32>) -> io::Res
 }
 
 impl<'d> Opening<'d> {
-    fn begin(dir: &'d Path) -> Result<Self> {
-        let (table, seal) = (open_table(dir)?, Seal::of(dir).unwrap_or_default());
+    fn begin(dir: &'d Path, has_sums: bool) -> Result<Self> {
+        let (table, seal) = (
+            open_table(dir, has_sums)?,
+            Seal::of(dir).unwrap_or_default(),
+        );
         let sums = table.file();
         let left = sums.as_deref().and_then(Header::read).unwrap_or_default();
         let mut header = Header { seal, ..left };

@@ -30,6 +30,11 @@ pub(super) fn path_in(dir: &Path) -> PathBuf {
     dir.join(SUMS_DIR).join("pages")
 }
 
+/// Returns whether a data directory has sums.
+pub(crate) fn exists(dir: &Path) -> bool {
+    dir.join(SUMS_DIR).exists()
+}
+
 /// Removes the sums of a data directory, durably.
 pub(crate) fn remove(dir: &Path) -> io::Result<()> {
     match std::fs::remove_dir_all(dir.join(SUMS_DIR)) {

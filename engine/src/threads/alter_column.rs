@@ -4,6 +4,7 @@
 //! edits the table's text, and leaves rows that contradict it. A replica could not insert those, so here the values take
 //! the new type, and must satisfy NOT NULL and CHECK.
 
+use tidegate_sql::ErrorCode;
 use tidegate_sql::builtins::DEFINITIONS_TABLE;
 use turso_parser::ast::{AlterTableBody, ColumnConstraint, CreateTableBody, Stmt};
 
@@ -41,7 +42,7 @@ impl<'f> AlteredColumn<'f> {
         };
         let (name, column) = (alter.name.name.as_str(), old.as_str());
         let missing = |message| Error::Sql {
-            code: "SQLITE_ERROR",
+            code: ErrorCode::Error,
             message,
         };
         let table = facts.of_gate().table(name);
@@ -170,7 +171,7 @@ impl<'f> AlteredColumn<'f> {
 
     fn explain(&self, error: Error) -> Error {
         match error {
-            Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => Error::Sql {
+            Error::Sql { code, message } if code.is_constraint() => Error::Sql {
                 code,
                 message: format!(
                     "{message}; existing rows do not fit the new definition of {}, so nothing was changed. Update them first",

@@ -4,6 +4,7 @@
 //! The primary compiles those after each schema statement. It also does so before the first write to a table with a
 //! stored expression, which an earlier release or an imported file may have defined.
 
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::{AlterTableBody, Stmt};
 
 use crate::adapter::Connection;
@@ -49,12 +50,10 @@ pub(crate) fn check_definition(
             .execute(&query, &[])
             .map_err(|error| match error {
                 // After the error of a constraint, the caller would take the statement as undone already.
-                Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => {
-                    Error::Sql {
-                        code: "SQLITE_ERROR",
-                        message,
-                    }
-                }
+                Error::Sql { code, message } if code.is_constraint() => Error::Sql {
+                    code: ErrorCode::Error,
+                    message,
+                },
                 other => other,
             })?;
     }

@@ -8,6 +8,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use tidegate_sql::ErrorCode;
+
 use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::error::{Error, Result};
@@ -159,7 +161,7 @@ fn sort_seal_failure(error: Error, shared: &Shared) -> CommitFailure {
         }
         Error::NoSpace(_)
         | Error::Sql {
-            code: "SQLITE_FULL",
+            code: ErrorCode::Full,
             ..
         } => CommitFailure::NoSpace(error),
         // Before COMMIT nothing is durable, so the caller's rollback settles it.
@@ -175,7 +177,7 @@ fn sort_failure(
 ) -> CommitFailure {
     match error {
         Error::Sql {
-            code: "SQLITE_CONSTRAINT_FOREIGNKEY",
+            code: ErrorCode::ForeignKey,
             ..
         } => CommitFailure::ForeignKey(error),
         Error::NoSpace(message) if is_undone(connection, before) => {

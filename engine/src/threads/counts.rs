@@ -3,6 +3,7 @@
 //! Connections are shared, so a session carries these values. The gate puts them into the text of a statement that
 //! asks. Here the connection is primed for the rarer one that asks from within a trigger, and read out afterwards.
 
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::ResolveType;
 
 use crate::adapter::{Connection, Counted, trace};
@@ -137,13 +138,12 @@ pub(super) fn applied_clause(
     error: &Error,
     counted: Counted,
 ) -> Option<ResolveType> {
-    let constraint = error.code().strip_prefix("SQLITE_CONSTRAINT_");
     // The engine counts a row before the actions of its foreign keys, and the tally after them.
     let is_nested =
         || trace::is_nested() || own_changes(outline, counted) > trace::values().changes;
     let applies = matches!(
-        constraint,
-        Some("UNIQUE" | "PRIMARYKEY" | "NOTNULL" | "CHECK")
+        error.code(),
+        ErrorCode::Unique | ErrorCode::PrimaryKey | ErrorCode::NotNull | ErrorCode::Check
     ) && !(is_tallied(outline) && is_nested());
     outline.resolution.filter(|_| applies)
 }

@@ -42,7 +42,7 @@ fn run_and_log<T>(
     let may_stay = outcome
         .as_ref()
         .err()
-        .is_none_or(|error| error.code().starts_with("SQLITE_CONSTRAINT"));
+        .is_none_or(|error| error.code().is_constraint());
     if may_stay && !connection.is_broken() && !connection.is_autocommit() {
         let has_kept_rows = connection.has_kept_rows();
         log(connection, &outline.watched, colliding)?;

@@ -21,6 +21,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use tidegate_sql::ErrorCode;
+
 use crate::activity::Phase;
 use crate::adapter::{Connection, cache_loan};
 use crate::change::Seq;
@@ -315,7 +317,7 @@ impl Attempt<'_> {
         cancel.note(Phase::Committing);
         if self.connection.is_broken() || self.connection.is_autocommit() {
             let error = outcome.err().unwrap_or_else(|| Error::TransactionGone {
-                code: "SQLITE_ERROR",
+                code: ErrorCode::Error,
                 message: "the statement ended the transaction it ran in".into(),
             });
             return Next::Killed(error);
@@ -481,7 +483,7 @@ pub(crate) fn not_busy(error: Error, shared: &Shared) -> Error {
 /// Tells a client whose write has run out of time how to get more.
 fn with_advice(mut error: Error, cancel: &Cancel) -> Error {
     if let Error::Sql {
-        code: "SQLITE_INTERRUPT",
+        code: ErrorCode::Interrupt,
         message,
     } = &mut error
         && !cancel.is_killed()

@@ -1,5 +1,6 @@
 //! Groups of statements that no gate has seen.
 
+use tidegate_sql::ErrorCode;
 use tokio::sync::oneshot;
 
 use super::*;
@@ -102,7 +103,7 @@ fn a_panic_and_an_uncaptured_write_fail_alone() {
     let uncaptured = "DELETE FROM turso_cdc WHERE change_id = 1";
     let outcomes = answers(&engine, &mut groups, &[good, uncaptured, good]);
     assert!(outcomes[0].is_ok() && outcomes[2].is_ok(), "{outcomes:?}");
-    assert_eq!(outcomes[1].as_ref().unwrap_err().code(), "TIDEGATE_REFUSED");
+    assert_eq!(outcomes[1].as_ref().unwrap_err().code(), ErrorCode::Refused);
     assert!(engine.stats().uncaptured_writes > 0);
     groups.close();
     let mut reader = engine.store().reader().unwrap();

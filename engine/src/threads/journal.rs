@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use xxhash_rust::xxh3::Xxh3;
 
+use tidegate_sql::ErrorCode;
+
 use crate::adapter::recording::Recording;
 use crate::change::Seq;
 use crate::error::{Error, Result};
@@ -261,7 +263,10 @@ pub(crate) fn digest_of(outcome: &Result<Reply>) -> u128 {
             }
         }
         Err(error) => {
-            add(&mut digest, ValueRef::Text(error.code().as_bytes()));
+            add(
+                &mut digest,
+                ValueRef::Text(error.code().as_str().as_bytes()),
+            );
             add(&mut digest, ValueRef::Text(error.to_string().as_bytes()));
         }
     }
@@ -271,6 +276,9 @@ pub(crate) fn digest_of(outcome: &Result<Reply>) -> u128 {
 /// True for an error that follows from the statement and the data, and not from time, memory or the disk.
 pub(crate) fn is_repeatable(error: &Error) -> bool {
     let code = error.code();
-    code.starts_with("SQLITE_CONSTRAINT")
-        || matches!(code, "SQLITE_ERROR" | "SQLITE_MISMATCH" | "SQLITE_RANGE")
+    code.is_constraint()
+        || matches!(
+            code,
+            ErrorCode::Error | ErrorCode::Mismatch | ErrorCode::Range
+        )
 }

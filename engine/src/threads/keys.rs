@@ -15,6 +15,7 @@ mod orphans;
 
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::ResolveType;
 
 use crate::adapter::{Connection, journal};
@@ -35,7 +36,6 @@ pub(crate) use deferred::commit;
 
 /// The savepoint around a statement that may have to be undone. Clients cannot name it.
 const SAVEPOINT: &str = "\"_tidegate_keys\"";
-pub(crate) const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
 /// What must be checked when the engine accepts a statement.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -82,7 +82,9 @@ pub(crate) fn run<T>(
             run_checked(connection, facts, statement, limit, check, &mut attempt)
         };
         let outcome = run(connection, check);
-        let is_violation = outcome.as_ref().is_err_and(|e| e.code() == VIOLATION);
+        let is_violation = outcome
+            .as_ref()
+            .is_err_and(|e| e.code() == ErrorCode::ForeignKey);
         let stands = !connection.is_broken() && !connection.is_autocommit();
         if is_violation
             && connection.has_lacked_undo()
@@ -129,7 +131,7 @@ fn run_checked<T>(
         attempt(connection, time_max)
     };
     let is_in_doubt = outcome.as_ref().is_err_and(|error| match error.code() {
-        VIOLATION => may_be_miscounted(statement, facts),
+        ErrorCode::ForeignKey => may_be_miscounted(statement, facts),
         _ => keeps_rows && is_constraint(error),
     });
     if !is_in_doubt || connection.is_broken() || connection.is_autocommit() {
@@ -139,7 +141,9 @@ fn run_checked<T>(
     let mut has_halted = false;
     let outcome = judge_uncounted(connection, &search, keeps_rows, |connection, left| {
         let outcome = attempt(connection, left);
-        has_halted = outcome.as_ref().is_err_and(|e| e.code() == VIOLATION);
+        has_halted = outcome
+            .as_ref()
+            .is_err_and(|e| e.code() == ErrorCode::ForeignKey);
         outcome
     });
     // The engine does not count the violation of a single-row INSERT but stops there, although a trigger may yet
@@ -173,7 +177,7 @@ fn judge_uncounted<T>(
 fn in_time_left<T>(search: &Search<'_>, run: impl FnOnce(Duration) -> Result<T>) -> Result<T> {
     match run(search.time_left()?) {
         // The client is told the whole limit, not what was left of it.
-        Err(error) if error.code() == "SQLITE_INTERRUPT" => search.time_left().and(Err(error)),
+        Err(error) if error.code() == ErrorCode::Interrupt => search.time_left().and(Err(error)),
         outcome => outcome,
     }
 }
@@ -330,13 +334,13 @@ fn is_parent(table: &str, facts: &SchemaFacts) -> bool {
 
 /// True for the violation of another constraint than a foreign key.
 fn is_constraint(error: &Error) -> bool {
-    error.code().starts_with("SQLITE_CONSTRAINT") && error.code() != VIOLATION
+    error.code().is_constraint() && error.code() != ErrorCode::ForeignKey
 }
 
 /// The error of a statement or COMMIT that would leave an orphan.
 pub(crate) fn violation() -> Error {
     Error::Sql {
-        code: VIOLATION,
+        code: ErrorCode::ForeignKey,
         message: "FOREIGN KEY constraint failed".into(),
     }
 }

@@ -13,6 +13,8 @@ use std::sync::Arc;
 pub(crate) use plan::Naming;
 use plan::{OnDuplicate, Probe, Role, Sought};
 
+use tidegate_sql::ErrorCode;
+
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::locking::manager::Locks;
@@ -93,7 +95,7 @@ impl Asking<'_> {
             for sought in sought.filter(|sought| sought.is_covered || sought.is_single) {
                 self.seek(sought, Mode::Exclusive, &mut needs)?;
             }
-            let collides = error.code().starts_with("SQLITE_CONSTRAINT");
+            let collides = error.code().is_constraint();
             let mode_of = |role| (collides && role == Role::Own).then_some(Mode::Shared);
             self.offer(naming, mode_of, &mut needs)?;
         }
@@ -178,7 +180,7 @@ impl Asking<'_> {
         let has_ended = self.connection.is_broken() || self.connection.is_autocommit();
         match ran {
             Ok(result) => Ok(result.rows),
-            Err(error) if has_ended || error.code() == "SQLITE_INTERRUPT" => Err(error),
+            Err(error) if has_ended || error.code() == ErrorCode::Interrupt => Err(error),
             Err(_) => Ok(Vec::new()),
         }
     }

@@ -3,6 +3,7 @@
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
 use tokio::sync::oneshot;
 
 use crate::adapter::{Connection, Row};
@@ -175,7 +176,7 @@ impl Pieces<'_> {
 
 fn stopped(why: &str) -> Error {
     Error::Sql {
-        code: "SQLITE_INTERRUPT",
+        code: ErrorCode::Interrupt,
         message: format!("the result is incomplete, because {why}"),
     }
 }

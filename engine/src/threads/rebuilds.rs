@@ -19,6 +19,7 @@ mod replaced;
 use std::borrow::Cow;
 use std::collections::HashMap;
 
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::{PragmaBody, RefAct, Stmt};
 use turso_parser::token::TokenType as T;
 
@@ -201,7 +202,7 @@ impl Rebuild {
             return self.without_checks(connection, run);
         }
         match run(connection) {
-            Err(error) if error.code() == keys::VIOLATION && !connection.is_autocommit() => {
+            Err(error) if error.code() == ErrorCode::ForeignKey && !connection.is_autocommit() => {
                 self.has_gone_unchecked = true;
                 connection.spoil();
                 connection.with_actions_only(run)
@@ -283,7 +284,7 @@ impl Rebuild {
 
 fn left_behind(parent: &str) -> Error {
     Error::Sql {
-        code: keys::VIOLATION,
+        code: ErrorCode::ForeignKey,
         message: format!(
             "FOREIGN KEY constraint failed: rows would refer to rows of {parent} that do not exist. Delete or correct \
              them first. To keep them, send the migration as one script with PRAGMA foreign_keys = OFF before BEGIN"
@@ -301,7 +302,7 @@ fn violation(parent: &str, facts: &Facts) -> Error {
         return keys::violation();
     }
     Error::Sql {
-        code: keys::VIOLATION,
+        code: ErrorCode::ForeignKey,
         message: format!(
             "FOREIGN KEY constraint failed: under defer_foreign_keys, DROP TABLE applies no ON DELETE action; \
              delete the rows of {parent} before dropping it"

@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::adapter::Connection;
-use crate::cause::Cause;
 use crate::change::Seq;
 use crate::clock;
 use crate::compaction::report::Latest;
 use crate::error::{Error, Result};
+use crate::failure::Cause;
 use crate::fence::Fence;
 use crate::locking::manager::Locks;
 use crate::options::Options;

@@ -3,6 +3,8 @@
 //! It counts what clients can delete: neither free pages nor the change log. Only a database whose used pages exceed
 //! the limit is measured more closely.
 
+use tidegate_sql::ErrorCode;
+
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::log::logged::Sealed;
@@ -41,7 +43,7 @@ pub(super) fn check(
         return Ok(());
     }
     Err(Error::Sql {
-        code: "SQLITE_FULL",
+        code: ErrorCode::Full,
         message: format!(
             "the database would grow to {after} bytes, and its size limit is {limit}; nothing was changed. Delete \
              rows, drop a table, or raise the limit with `tidegate db set`"

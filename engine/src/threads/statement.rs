@@ -7,6 +7,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use crate::activity::{KILLED, TIME_LIMIT};
 use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
@@ -110,7 +112,7 @@ impl Statement {
         let names = named.iter().map(|(name, _)| name.as_str());
         match written.and_then(|it| it.first_without_value(positional.len(), names)) {
             Some(name) => Err(Error::Sql {
-                code: "SQLITE_RANGE",
+                code: ErrorCode::Range,
                 message: format!(
                     "no value for parameter {name}: the request has {} positional and {} named values; pass null for NULL",
                     positional.len(),
@@ -190,7 +192,7 @@ pub(super) fn supervised(
     connection.forget_large_statements();
     let stopped = statement.cancel.finish();
     outcome.map_err(|error| {
-        if error.code() == "SQLITE_INTERRUPT" {
+        if error.code() == ErrorCode::Interrupt {
             statement.cancel.note_interrupted(stopped);
         }
         explain(error, stopped, time_max, started.elapsed())
@@ -206,7 +208,7 @@ fn with_stored_functions(
     let first = statement.params.positional.first().filter(|_| may_call);
     match stored::with_results(first, work) {
         (Ok(_) | Err(Error::Sql { .. } | Error::TooLarge(_)), Some(message)) => Err(Error::Sql {
-            code: "SQLITE_CONSTRAINT",
+            code: ErrorCode::Constraint,
             message,
         }),
         (outcome, _) => outcome,
@@ -345,7 +347,7 @@ pub(crate) fn explain(
         None => return Error::Interrupted,
     };
     Error::Sql {
-        code: "SQLITE_INTERRUPT",
+        code: ErrorCode::Interrupt,
         message,
     }
 }

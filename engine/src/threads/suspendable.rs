@@ -22,13 +22,15 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use crate::adapter::recording::Recording;
 use crate::adapter::{Connection, Description};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Holder, LOCK_BYTES};
 use crate::locking::table::{Claim, Resource, Scope, TURN, YieldsTo};
-use crate::locking::{CONFLICT, Isolation, OnLocked};
+use crate::locking::{Isolation, OnLocked};
 use crate::result::ResultSet;
 use crate::statement_gate::Kind;
 use crate::threads::access::Pin;
@@ -331,7 +333,7 @@ impl<'a> Suspendable<'a> {
 
     fn replay_failed(&mut self, error: Error, settles: bool) -> Error {
         self.end();
-        let is_interrupt = error.code() == "SQLITE_INTERRUPT";
+        let is_interrupt = error.code() == ErrorCode::Interrupt;
         let is_transient = is_interrupt || matches!(error, Error::Overloaded(_));
         match error {
             _ if settles && is_transient => {
@@ -358,7 +360,7 @@ impl<'a> Suspendable<'a> {
         self.end();
         self.shared.locks.count("conflict");
         Error::TransactionGone {
-            code: CONFLICT,
+            code: ErrorCode::BusySnapshot,
             message: "another transaction has changed what this one read or wrote: run it again"
                 .into(),
         }

@@ -21,13 +21,15 @@ mod streamed;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use crate::activity::{Phase, WriteLockHold};
 use crate::adapter::{Connection, Description, table_exists};
 use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::gate::Pass;
-use crate::locking::{BEGIN_WHOLE, CONFLICT};
+use crate::locking::BEGIN_WHOLE;
 use crate::log::logged::Ledger;
 use crate::log::view::{begin_snapshot, read_head};
 use crate::names;
@@ -622,7 +624,7 @@ impl<'a> Transaction<'a> {
             Err(error) if error.is_schema_change() && !self.is_writing() => {
                 self.roll_back();
                 Err(Error::TransactionGone {
-                    code: CONFLICT,
+                    code: ErrorCode::BusySnapshot,
                     message: "its snapshot was lost to a schema change: run it again".into(),
                 })
             }
@@ -634,7 +636,7 @@ impl<'a> Transaction<'a> {
     fn write(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {
         if self.state.read_only {
             return Err(Error::Sql {
-                code: "SQLITE_READONLY",
+                code: ErrorCode::ReadOnlyStatement,
                 message: "this transaction was begun READONLY".into(),
             });
         }
@@ -697,7 +699,7 @@ impl<'a> Transaction<'a> {
         }
         self.roll_back();
         Err(Error::TransactionGone {
-            code: CONFLICT,
+            code: ErrorCode::BusySnapshot,
             message: "its snapshot could not be renewed: run it again".into(),
         })
     }
@@ -765,7 +767,7 @@ impl<'a> Transaction<'a> {
                 Error::TooLarge(_)
                     | Error::Refused { .. }
                     | Error::Sql {
-                        code: "SQLITE_ERROR",
+                        code: ErrorCode::Error,
                         ..
                     }
             );

@@ -7,6 +7,8 @@ use std::sync::{Arc, mpsc};
 
 use parking_lot::{Mutex, MutexGuard};
 
+use tidegate_sql::ErrorCode;
+
 use crate::activity::LocalTransaction;
 use crate::error::{Error, Result};
 use crate::locking::manager::Holder;
@@ -127,7 +129,7 @@ impl OpenTransaction {
     pub(crate) fn why_ended(&self) -> Error {
         let ended = self.link.lock_ended().clone();
         ended.unwrap_or_else(|| Error::TransactionGone {
-            code: "SQLITE_ABORT",
+            code: ErrorCode::Abort,
             message: "the transaction has ended".into(),
         })
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::{ResolveType, Stmt};
 
 use crate::adapter::{Bindings, Connection, Interval, recording, trace};
@@ -159,8 +160,8 @@ fn note_failure(
     };
     // The id of a row outlasts its rollback. After other errors the statement may be sent again, as if it had not run.
     if let Kind::Write(info) = &statement.inspected.kind
-        && (error.code().starts_with("SQLITE_CONSTRAINT")
-            || matches!(error.code(), "SQLITE_ERROR" | "SQLITE_MISMATCH"))
+        && (error.code().is_constraint()
+            || matches!(error.code(), ErrorCode::Error | ErrorCode::Mismatch))
         && !names::is_internal(&info.table)
         && facts.of_gate().search_table(&info.table).is_none()
     {
@@ -292,7 +293,7 @@ fn run_schema_statement(
         |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
     copied_views::check_drop(connection, schema, &parsed)?;
     let version = connection.schema_version()?;
-    crate::corrections::with_corrected_functions(connection, &parsed, |connection| {
+    crate::migrate::corrections::with_corrected_functions(connection, &parsed, |connection| {
         view_tables::around(connection, (schema, &parsed), run_own, |connection| {
             connection.supervise(Interval::Usual);
             if let Some(exact) =
@@ -447,14 +448,12 @@ fn run_logged(connection: &mut Connection, statement: &Statement, parsed: &Stmt)
 pub(crate) fn is_settled(error: &Error, connection: &Connection, statement: &Statement) -> bool {
     let outline = &statement.inspected.outline;
     match error {
-        Error::Sql { code, .. } if code.starts_with("SQLITE_CONSTRAINT") => {
-            match outline.resolution {
-                _ if connection.has_kept_rows() => true,
-                Some(ResolveType::Fail) => false,
-                Some(_) => *code != "SQLITE_CONSTRAINT",
-                None => true,
-            }
-        }
+        Error::Sql { code, .. } if code.is_constraint() => match outline.resolution {
+            _ if connection.has_kept_rows() => true,
+            Some(ResolveType::Fail) => false,
+            Some(_) => *code != ErrorCode::Constraint,
+            None => true,
+        },
         _ => false,
     }
 }

@@ -1,10 +1,9 @@
 //! How the engine enforces foreign keys.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::adapter::Connection;
 
 use crate::bed::{Bed, fails, integers, run, run_all, texts};
-
-const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
 fn enforcing(bed: &Bed, schema: &[&str]) -> Connection {
     let mut connection = bed.capturing();
@@ -22,7 +21,7 @@ fn a_violation_that_the_statement_removes_is_still_counted() {
     ];
     let mut connection = enforcing(&bed, &schema);
     for sql in ["DELETE FROM d", "DROP TABLE d"] {
-        assert_eq!(fails(&mut connection, sql).code(), VIOLATION);
+        assert_eq!(fails(&mut connection, sql).code(), ErrorCode::ForeignKey);
     }
 }
 
@@ -44,11 +43,11 @@ fn keys_switched_off_in_a_running_statement_keep_their_actions_and_lose_their_co
     connection.ignoring_counted_violations(|connection| {
         run(connection, "DELETE FROM p WHERE id = 1");
         let restricted = fails(connection, "DELETE FROM p WHERE id = 2");
-        assert_eq!(restricted.code(), VIOLATION);
+        assert_eq!(restricted.code(), ErrorCode::ForeignKey);
     });
     assert_eq!(integers(&mut connection, "SELECT id FROM c"), [3]);
     let afterwards = fails(&mut connection, "DELETE FROM p WHERE id = 3");
-    assert_eq!(afterwards.code(), VIOLATION);
+    assert_eq!(afterwards.code(), ErrorCode::ForeignKey);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::adapter::Connection;
-use tidegate_engine::statement_gate::{Limits, Plan, SchemaFacts, inspect, set_query_rewrites};
+use tidegate_engine::statement_gate::{Limits, Plan, SchemaFacts, inspect};
 
 use crate::bed::{Bed, rows, run_all};
 
@@ -231,9 +231,15 @@ fn a_correlated_aggregate_groups_the_whole_table() {
 #[test]
 fn the_rewrites_can_be_turned_off() {
     let sql = "SELECT * FROM large WHERE id = 7";
-    set_query_rewrites(false);
-    let (_, text) = both(sql, |_, sql| sql.to_owned());
-    set_query_rewrites(true);
+    let bed = Bed::new();
+    let mut connection = bed.plain();
+    run_all(&mut connection, &SCHEMA);
+    let facts = SchemaFacts::read(&mut connection).unwrap();
+    let limits = Limits {
+        query_rewrites: false,
+        ..Limits::default()
+    };
+    let text = inspect(sql, &facts, &limits).unwrap().sql;
     assert_eq!(text, sql);
 }
 

@@ -1,6 +1,7 @@
 //! Transactions, savepoints, and errors that end a transaction.
 
 use tidegate_engine::Error;
+use tidegate_engine::ErrorCode;
 
 use crate::bed::{Bed, fails, head, integers, logged, rows, run, run_all, transact};
 
@@ -205,7 +206,7 @@ fn a_commit_refused_by_a_deferred_key_leaves_the_transaction_open() {
         matches!(
             error,
             Error::Sql {
-                code: "SQLITE_CONSTRAINT_FOREIGNKEY",
+                code: ErrorCode::ForeignKey,
                 ..
             }
         ),

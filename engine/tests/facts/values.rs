@@ -1,5 +1,6 @@
 //! Values that must survive to the bit.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Value;
 
 use crate::bed::{Bed, fails, integers, rows, run, run_all, texts, transact};
@@ -239,7 +240,7 @@ fn an_upsert_fails_on_another_key_that_ignores_conflicts() {
         &mut c,
         "INSERT INTO t VALUES (1, 1), (2, 1) ON CONFLICT (id) DO NOTHING",
     );
-    assert_eq!(error.code(), "SQLITE_CONSTRAINT_UNIQUE");
+    assert_eq!(error.code(), ErrorCode::Unique);
 }
 
 /// Fact 77e. The adapter's remedy does not reach the trigger of a trigger.

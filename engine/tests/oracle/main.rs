@@ -32,7 +32,6 @@ use generator::{Case, Rng};
 use judge::{BY_INDEX, Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
-use tidegate_engine::statement_gate;
 use tidegate_testing::sizes::{expects_rare_cases, first_seed, repeat, sized};
 
 /// All answers to the usual schemas from this seed on are right. Other seeds can still find differences.
@@ -93,7 +92,6 @@ fn number(name: &str) -> Option<u64> {
 }
 
 fn ask(case: fn(u64) -> Case, fixed_seed: u64, count: u64) {
-    statement_gate::set_query_rewrites(number("TIDEGATE_ORACLE_AS_WRITTEN").is_none());
     if let Some(path) = std::env::var_os("TIDEGATE_ORACLE_SCRIPT") {
         let script = std::fs::read_to_string(path).expect("a file of SQL");
         return Judge::new().run(&script);

@@ -1,5 +1,6 @@
 //! Copies that feed copies, promotion, and batches cut wherever a reader happened to look.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::testing::{Primary, Replica, differences};
 use tidegate_engine::{Seq, Store};
 
@@ -177,7 +178,7 @@ fn an_adopted_file_cannot_be_fed_from_the_beginning() {
     let primary = Primary::open_epoch(store, "a", true, next).unwrap();
     let mut replica = Replica::open(&dir.path().join("b")).unwrap();
     let error = replica.follow(&primary.store).unwrap_err();
-    assert_eq!(error.code(), "TIDEGATE_NOT_READY", "{error}");
+    assert_eq!(error.code(), ErrorCode::NotReady, "{error}");
 }
 
 #[test]

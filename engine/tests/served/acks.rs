@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Engine, Error, Params, Result, ResultSet, Seq};
 
 use crate::support::{Node, code, eventually, integer, ok, promptly, run};
@@ -59,14 +60,14 @@ async fn a_write_is_refused_before_it_runs_while_too_few_replicas_are_attached()
         "BEGIN IMMEDIATE",
     ] {
         let outcome = run(&mut session, sql).await;
-        assert_eq!(code(&outcome), "TIDEGATE_NOT_ENOUGH_REPLICAS", "{sql}");
+        assert_eq!(code(&outcome), ErrorCode::NotEnoughReplicas, "{sql}");
         assert!(outcome.unwrap_err().is_retryable());
         assert!(session.is_autocommit());
     }
     ok(&mut session, "BEGIN").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
     let outcome = run(&mut session, "INSERT INTO t VALUES (2, 2)").await;
-    assert_eq!(code(&outcome), "TIDEGATE_NOT_ENOUGH_REPLICAS");
+    assert_eq!(code(&outcome), ErrorCode::NotEnoughReplicas);
     ok(&mut session, "ROLLBACK").await;
     assert_eq!(node.engine.head().borrow().seq, head, "nothing ran");
     attach(&node.engine, Seq::new(u64::MAX - 1));
@@ -81,7 +82,7 @@ async fn a_transaction_whose_replicas_left_is_rolled_back_at_its_commit() {
     ok(&mut session, "INSERT INTO t VALUES (1, 1)").await;
     node.engine.note_replicas(Vec::new());
     let outcome = run(&mut session, "COMMIT").await;
-    assert_eq!(code(&outcome), "TIDEGATE_NOT_ENOUGH_REPLICAS");
+    assert_eq!(code(&outcome), ErrorCode::NotEnoughReplicas);
     assert!(session.is_autocommit());
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
 }
@@ -147,7 +148,7 @@ async fn a_wait_that_ends_without_the_replica_is_indeterminate() {
     );
     attach(&node.engine, node.engine.head().borrow().seq);
     let outcome = run(&mut session, "INSERT INTO t VALUES (1, 1)").await;
-    assert!(code(&outcome).starts_with("SQLITE_CONSTRAINT"));
+    assert!(code(&outcome).is_constraint());
 }
 
 #[tokio::test]

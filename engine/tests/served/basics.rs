@@ -1,5 +1,6 @@
 //! One client, and many: what is acknowledged is there.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, Error, Params, Value};
 
@@ -184,7 +185,11 @@ async fn a_duplicate_has_the_code_of_its_kind_of_key() {
         ok(&mut session, &format!("CREATE TABLE T{at} {table}")).await;
         let twice = format!("INSERT INTO t{at} ({columns}) VALUES (1, 1), (1, 1)");
         let expected = format!("SQLITE_CONSTRAINT_{kind}");
-        assert_eq!(code(&run(&mut session, &twice).await), expected, "{table}");
+        assert_eq!(
+            code(&run(&mut session, &twice).await).as_str(),
+            expected,
+            "{table}"
+        );
     }
 }
 
@@ -201,7 +206,7 @@ async fn a_failing_statement_fails_alone() {
     let error = run(&mut session, "INSERT INTO t VALUES (2, 'a')")
         .await
         .unwrap_err();
-    assert_eq!(error.code(), "SQLITE_CONSTRAINT_UNIQUE");
+    assert_eq!(error.code(), ErrorCode::Unique);
     assert!(matches!(
         run(&mut session, "INSERT INTO nowhere VALUES (1)").await,
         Err(Error::Sql { .. })

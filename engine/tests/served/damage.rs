@@ -5,6 +5,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::damage::{self, Depth, Kind, Schedule, Scrub, Scrubbed};
 use tidegate_engine::snapshot::{Installer, Snapshot};
 use tidegate_engine::testing::patient_options;
@@ -116,7 +117,7 @@ async fn no_kind_of_damage_is_served_copied_or_spread() {
             if let Ok(engine) = running.map_or_else(|| site.open(), Ok) {
                 for sql in [ROWS, "UPDATE t SET n = 2 WHERE id = 70"] {
                     let error = run(&mut engine.session(), sql).await.unwrap_err();
-                    assert_eq!(error.code(), "SQLITE_CORRUPT", "{kind}: {error}");
+                    assert_eq!(error.code(), ErrorCode::Corrupt, "{kind}: {error}");
                 }
                 assert!(Snapshot::take(engine.store()).is_err(), "{kind}");
                 assert!(scrub(&engine).damaged_pages > 0, "{kind}");
@@ -225,7 +226,7 @@ async fn a_frame_that_changes_is_neither_served_nor_checkpointed_nor_built_upon(
     flip(&log, place(&log, "logged-24"));
     for sql in ["SELECT * FROM other", "UPDATE t SET n = 1"] {
         let error = run(&mut engine.session(), sql).await.unwrap_err();
-        assert_eq!(error.code(), "SQLITE_CORRUPT");
+        assert_eq!(error.code(), ErrorCode::Corrupt);
     }
     assert_eq!(scrub(&engine).damage.unwrap().kind, Kind::Frame);
     assert_eq!(integer(&mut engine.session(), ROWS).await, 100);

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Session;
-use tidegate_engine::locking::{
-    CONFLICT, DEADLOCK, Isolation, LOCK_NOWAIT, LOCK_TIMEOUT, LockCommand, LockMode, OnLocked,
-};
+use tidegate_engine::locking::{Isolation, LockCommand, LockMode, OnLocked};
 
 use crate::locks::{begun, command, concurrent, is_blocked, node, passes};
 use crate::support::{Sql, WithOptions, integer, locking_read, ok, run};
@@ -16,7 +15,7 @@ fn for_update(select: &str, on_locked: OnLocked) -> WithOptions {
     locking_read(select, LockMode::Exclusive, on_locked)
 }
 
-async fn failure(session: &mut Session, sql: &(impl Sql + ?Sized)) -> &'static str {
+async fn failure(session: &mut Session, sql: &(impl Sql + ?Sized)) -> ErrorCode {
     run(session, sql).await.unwrap_err().code()
 }
 
@@ -39,14 +38,14 @@ async fn a_pinned_transaction_ends_the_holders_of_its_rows_and_no_others() {
         if isolation != Isolation::Serial {
             assert_eq!(
                 failure(&mut pinned, &lock(1, OnLocked::Fail)).await,
-                LOCK_NOWAIT
+                ErrorCode::LockNowait
             );
         }
         ok(&mut pinned, &meets).await;
         ok(&mut pinned, "COMMIT").await;
         assert_eq!(
             failure(&mut holder, "COMMIT").await,
-            DEADLOCK,
+            ErrorCode::Deadlock,
             "{isolation:?}"
         );
         ok(&mut other, "COMMIT").await;
@@ -62,7 +61,10 @@ async fn an_ignored_insert_is_not_excused_by_the_row_that_has_taken_its_id() {
     passes(&node, "INSERT INTO t(name) VALUES ('b')").await;
     ok(&mut session, "INSERT INTO other VALUES (1)").await;
     passes(&node, "DELETE FROM t WHERE name = 'a'").await;
-    assert_eq!(failure(&mut session, "COMMIT").await, CONFLICT);
+    assert_eq!(
+        failure(&mut session, "COMMIT").await,
+        ErrorCode::BusySnapshot
+    );
 }
 
 #[tokio::test]
@@ -79,7 +81,7 @@ async fn under_the_lock_of_all_writes_nothing_is_committed() {
     command(&mut dump, LockCommand::LockWrites).await.unwrap();
     for session in &mut open {
         session.set_lock_timeout(Some(Duration::ZERO));
-        assert_eq!(failure(session, "COMMIT").await, LOCK_TIMEOUT);
+        assert_eq!(failure(session, "COMMIT").await, ErrorCode::LockTimeout);
     }
     command(&mut dump, LockCommand::UnlockTables).await.unwrap();
     for session in &mut open {
@@ -131,7 +133,10 @@ async fn a_locking_read_behind_an_undone_write_still_prevents_write_skew() {
             sessions.push(session);
         }
         ok(&mut sessions[0], "COMMIT").await;
-        assert_eq!(failure(&mut sessions[1], "COMMIT").await, CONFLICT);
+        assert_eq!(
+            failure(&mut sessions[1], "COMMIT").await,
+            ErrorCode::BusySnapshot
+        );
     }
 }
 

@@ -9,13 +9,13 @@ mod rng;
 use std::time::Duration;
 
 use rusqlite::types::ValueRef;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::store::Synchronous;
 use tidegate_engine::testing::Copies;
 use tidegate_engine::{Error, Session, Value};
 
 use crate::support::{Node, code, integer, ok, run};
 
-const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 const TREE: &str = "CREATE TABLE d(id INTEGER PRIMARY KEY, up REFERENCES d ON UPDATE CASCADE)
                     INSERT INTO d VALUES (1, NULL), (2, 1), (3, 2)";
 
@@ -80,7 +80,9 @@ impl Twins {
     ) -> Option<bool> {
         let orphans = || self.ask_sqlite("PRAGMA foreign_key_check").unwrap().len();
         match (&ours, &theirs) {
-            (Err(error), Ok(_)) if error.code() == VIOLATION && orphans() > 0 => return None,
+            (Err(error), Ok(_)) if error.code() == ErrorCode::ForeignKey && orphans() > 0 => {
+                return None;
+            }
             (Ok(_), Err(_)) if sql == "COMMIT" && orphans() == 0 => return None,
             _ => {}
         }
@@ -729,7 +731,10 @@ async fn in_a_group_each_statement_is_judged_by_itself() {
     ]);
     let outcomes = outcomes.await;
     assert_eq!(outcomes[2].as_ref().unwrap().changes, 3);
-    assert_eq!([1, 3, 4].map(|i| code(&outcomes[i])), [VIOLATION; 3]);
+    assert_eq!(
+        [1, 3, 4].map(|i| code(&outcomes[i])),
+        [ErrorCode::ForeignKey; 3]
+    );
     let sum = integer(&mut twins.session, "SELECT sum(id) FROM d").await;
     assert_eq!(sum, 21);
     twins.replica_is_equal();
@@ -750,12 +755,15 @@ async fn keys_hold_after_a_second_run_that_failed_or_ran_out_of_time() {
     ]) {
         ok(&mut session, sql).await;
     }
-    for (rows, error) in [("id = 1", "SQLITE_ERROR"), ("id > 1", "SQLITE_INTERRUPT")] {
+    for (rows, error) in [
+        ("id = 1", ErrorCode::Error),
+        ("id > 1", ErrorCode::Interrupt),
+    ] {
         let delete = format!("DELETE FROM p WHERE {rows}");
         assert_eq!(code(&run(&mut session, &delete).await), error);
         assert_eq!(integer(&mut session, "SELECT count(*) FROM d").await, 3);
         for sql in ["INSERT INTO d VALUES (7, 9)", "DELETE FROM d WHERE id = 1"] {
-            assert_eq!(code(&run(&mut session, sql).await), VIOLATION);
+            assert_eq!(code(&run(&mut session, sql).await), ErrorCode::ForeignKey);
         }
     }
 }
@@ -770,7 +778,7 @@ async fn a_statement_that_picks_other_rows_at_each_run_leaves_no_orphan() {
     for _ in 0..100 {
         ok(&mut session, pairs).await;
         let outcome = run(&mut session, "DELETE FROM d WHERE random() % 3 = 0").await;
-        assert!(outcome.is_ok() || code(&outcome) == VIOLATION);
+        assert!(outcome.is_ok() || code(&outcome) == ErrorCode::ForeignKey);
         let orphans = ok(&mut session, "PRAGMA foreign_key_check").await.rows;
         assert!(orphans.is_empty(), "{orphans:?}");
     }

@@ -1,5 +1,7 @@
 //! Group commit: each client sees what a transaction of its own would have shown.
 
+use tidegate_engine::ErrorCode;
+
 use crate::support::{Node, code, integer, ok};
 
 #[tokio::test]
@@ -37,9 +39,9 @@ async fn a_constraint_error_in_a_group_is_one_clients_alone() {
         ])
         .await;
     assert!(outcomes[0].is_ok() && outcomes[4].is_ok());
-    assert!(code(&outcomes[1]).starts_with("SQLITE_CONSTRAINT"));
-    assert_eq!(code(&outcomes[2]), "SQLITE_CONSTRAINT_NOTNULL");
-    assert_eq!(code(&outcomes[3]), "SQLITE_ERROR");
+    assert!(code(&outcomes[1]).is_constraint());
+    assert_eq!(code(&outcomes[2]), ErrorCode::NotNull);
+    assert_eq!(code(&outcomes[3]), ErrorCode::Error);
     let ids = ok(&mut session, "SELECT group_concat(id) FROM t").await;
     assert_eq!(ids.single().unwrap().as_text(), Some("1,3"));
     assert!(node.engine.stats().groups_rerun.is_empty());
@@ -61,14 +63,14 @@ async fn or_fail_keeps_its_rows_and_or_rollback_harms_nobody_else() {
         ])
         .await;
     assert!(outcomes[0].is_ok() && outcomes[3].is_ok());
-    assert!(code(&outcomes[1]).starts_with("SQLITE_CONSTRAINT"));
-    assert!(code(&outcomes[2]).starts_with("SQLITE_CONSTRAINT"));
+    assert!(code(&outcomes[1]).is_constraint());
+    assert!(code(&outcomes[2]).is_constraint());
     let ids = "SELECT group_concat(id) FROM (SELECT id FROM t ORDER BY id)";
     let ids = ok(&mut session, ids).await;
     assert_eq!(ids.single().unwrap().as_text(), Some("1,2,10,20,21"));
     // Alone it keeps its rows just the same.
     let alone = crate::support::run(&mut session, "INSERT OR FAIL INTO t VALUES (4), (10)").await;
-    assert!(code(&alone).starts_with("SQLITE_CONSTRAINT"));
+    assert!(code(&alone).is_constraint());
     assert_eq!(
         integer(&mut session, "SELECT count(*) FROM t WHERE id = 4").await,
         1
@@ -127,7 +129,7 @@ async fn a_deferred_foreign_key_is_not_excused_by_a_neighbour() {
             "INSERT INTO c VALUES (1)",
         ])
         .await;
-    assert_eq!(code(&outcomes[0]), "SQLITE_CONSTRAINT_FOREIGNKEY");
+    assert_eq!(code(&outcomes[0]), ErrorCode::ForeignKey);
     assert!(outcomes[1].is_ok() && outcomes[2].is_ok());
     assert_eq!(integer(&mut session, "SELECT count(*) FROM c").await, 1);
 }
@@ -153,7 +155,7 @@ async fn a_schema_change_in_the_queue_counts_for_those_behind_it() {
         .await;
     assert!(outcomes[..4].iter().all(Result::is_ok), "{outcomes:?}");
     // Judged again under the schema that it met: the engine would skip the trigger's update.
-    assert_eq!(code(&outcomes[4]), "TIDEGATE_REFUSED");
+    assert_eq!(code(&outcomes[4]), ErrorCode::Refused);
 }
 
 #[tokio::test]
@@ -186,12 +188,12 @@ async fn sessions_with_and_without_foreign_keys_write_side_by_side() {
     assert_eq!(integer(&mut strict, "PRAGMA foreign_keys").await, 1);
     ok(&mut lax, "INSERT INTO c VALUES (7)").await;
     let refused = crate::support::run(&mut strict, "INSERT INTO c VALUES (8)").await;
-    assert_eq!(code(&refused), "SQLITE_CONSTRAINT_FOREIGNKEY");
+    assert_eq!(code(&refused), ErrorCode::ForeignKey);
     // Inside a transaction the setting stays what it was.
     ok(&mut strict, "BEGIN").await;
     ok(&mut strict, "PRAGMA foreign_keys = OFF").await;
     assert_eq!(integer(&mut strict, "PRAGMA foreign_keys").await, 1);
     let refused = crate::support::run(&mut strict, "INSERT INTO c VALUES (8)").await;
-    assert_eq!(code(&refused), "SQLITE_CONSTRAINT_FOREIGNKEY");
+    assert_eq!(code(&refused), ErrorCode::ForeignKey);
     ok(&mut strict, "COMMIT").await;
 }

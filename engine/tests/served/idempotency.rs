@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Params, Result, ResultSet, Seq, Session, Value};
 
 use crate::support::{Node, code, integer, ok, run};
@@ -50,7 +51,7 @@ async fn a_key_is_refused_for_another_request_and_inside_transactions() {
     let (_node, mut session) = node().await;
     keyed(&mut session, "a", INSERT, 7).await.unwrap();
     let other = keyed(&mut session, "a", INSERT, 8).await;
-    assert_eq!(code(&other), "TIDEGATE_REFUSED");
+    assert_eq!(code(&other), ErrorCode::Refused);
     assert!(
         other
             .unwrap_err()
@@ -58,10 +59,10 @@ async fn a_key_is_refused_for_another_request_and_inside_transactions() {
             .contains("was used for another")
     );
     session.set_key(Some("b".into()));
-    assert_eq!(code(&run(&mut session, "BEGIN").await), "TIDEGATE_REFUSED");
+    assert_eq!(code(&run(&mut session, "BEGIN").await), ErrorCode::Refused);
     ok(&mut session, "BEGIN").await;
     let inside = keyed(&mut session, "b", INSERT, 9).await;
-    assert_eq!(code(&inside), "TIDEGATE_REFUSED");
+    assert_eq!(code(&inside), ErrorCode::Refused);
     ok(&mut session, "COMMIT").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 1);
 }
@@ -73,13 +74,13 @@ async fn a_write_that_failed_left_nothing_and_may_succeed_under_its_key() {
     // OR FAIL would keep the first row.
     let both = "INSERT OR FAIL INTO t(v) VALUES (1), (?)";
     let failed = keyed(&mut session, "a", both, 2).await;
-    assert_eq!(code(&failed), "SQLITE_CONSTRAINT_UNIQUE");
+    assert_eq!(code(&failed), ErrorCode::Unique);
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 1);
     ok(&mut session, "DELETE FROM t").await;
     assert!(!keyed(&mut session, "a", both, 2).await.unwrap().replayed);
     let large = "INSERT INTO t(v) VALUES (?) RETURNING zeroblob(70000)";
     let refused = keyed(&mut session, "b", large, 5).await;
-    assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
+    assert_eq!(code(&refused), ErrorCode::TooLarge);
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 2);
     assert_eq!(node.engine.stats().uncaptured_writes, 0);
 }
@@ -94,10 +95,10 @@ async fn a_write_in_doubt_is_answered_when_replicas_hold_it() {
     node.engine.note_replicas(vec![Seq::ZERO]);
     let mut session = node.session();
     let created = run(&mut session, "CREATE TABLE t(id INTEGER PRIMARY KEY, v)").await;
-    assert_eq!(code(&created), "TIDEGATE_INDETERMINATE");
+    assert_eq!(code(&created), ErrorCode::Indeterminate);
     for _ in 0..2 {
         let doubt = keyed(&mut session, "a", INSERT, 1).await;
-        assert_eq!(code(&doubt), "TIDEGATE_INDETERMINATE");
+        assert_eq!(code(&doubt), ErrorCode::Indeterminate);
     }
     node.engine
         .note_replicas(vec![node.engine.head().borrow().seq]);

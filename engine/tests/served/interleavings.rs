@@ -9,7 +9,8 @@
 use std::time::Duration;
 
 use rusqlite::types::Value as Sqlite;
-use tidegate_engine::locking::{CONFLICT, Extent, Isolation, LOCK_TIMEOUT, LockMode, OnLocked};
+use tidegate_engine::ErrorCode;
+use tidegate_engine::locking::{Extent, Isolation, LockMode, OnLocked};
 use tidegate_engine::{Error, Params, Session, StatementOptions, Value};
 use tidegate_testing::sizes::{count, seeds, sized};
 
@@ -203,8 +204,8 @@ async fn ask(
                 .map(|row| row.iter().map(for_sqlite).collect());
             Ok(Ok((rows.collect(), result.changes)))
         }
-        Err(Error::Sql { code, .. }) if code != LOCK_TIMEOUT => {
-            Ok(Err(code.starts_with("SQLITE_CONSTRAINT")))
+        Err(Error::Sql { code, .. }) if code != ErrorCode::LockTimeout => {
+            Ok(Err(code.is_constraint()))
         }
         Err(error) => Err(error),
     }
@@ -236,7 +237,7 @@ impl Transaction {
     async fn step(&mut self, session: &mut Session, statement: Statement, step: usize) -> bool {
         let answer = match ask(session, &statement).await {
             Ok(answer) => answer,
-            Err(error) if error.code() == LOCK_TIMEOUT => return true,
+            Err(error) if error.code() == ErrorCode::LockTimeout => return true,
             Err(error) => {
                 self.expect_conflict(&error);
                 ok(session, "ROLLBACK").await;
@@ -280,7 +281,7 @@ impl Transaction {
             None if self.has_written => {
                 panic!("a plain BEGIN failed after its first write: {error}")
             }
-            _ => assert_eq!(error.code(), CONFLICT, "{error}"),
+            _ => assert_eq!(error.code(), ErrorCode::BusySnapshot, "{error}"),
         }
     }
 
@@ -332,7 +333,7 @@ async fn interleave(
                 .await
                 {
                     Ok(_) => *open = Some(next),
-                    Err(error) => assert_eq!(error.code(), LOCK_TIMEOUT),
+                    Err(error) => assert_eq!(error.code(), ErrorCode::LockTimeout),
                 }
             }
             Some(mut transaction) => match choices.below(25) {

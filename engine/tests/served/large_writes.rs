@@ -1,5 +1,6 @@
 //! Tables that are cleared at once, and writes that outgrow the page cache.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::log::view::{ReadView, read_head};
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::testing::{Replica, differences};
@@ -146,7 +147,7 @@ async fn clearing_shares_a_group_with_statements_that_fail() {
     let surplus = Params::positional([Value::Null]);
     assert_eq!(
         code(&session.execute(DELETE, surplus, true).await),
-        "SQLITE_RANGE"
+        ErrorCode::Range
     );
     let dir = tempfile::tempdir().unwrap();
     let mut replica = Replica::open(dir.path()).unwrap();
@@ -196,7 +197,7 @@ async fn a_write_that_spills_borrows_cache_within_the_limit_of_a_transaction() {
     drop(view);
     assert_eq!(
         code(&run(&mut session, &insert(19)).await),
-        "TIDEGATE_TOO_LARGE"
+        ErrorCode::TooLarge
     );
     ok(&mut session, &insert(15)).await;
     assert_eq!(integer(&mut session, COUNT).await, 21 * 256);

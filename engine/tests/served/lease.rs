@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Lease, Role, Seq};
 
 use crate::support::{Node, code, eventually, integer, ok, run};
@@ -37,9 +38,9 @@ async fn without_a_lease_nothing_is_written_and_no_read_is_answered() {
         "SELECT count(*) FROM t",
         "BEGIN IMMEDIATE",
     ] {
-        assert_eq!(code(&run(&mut session, sql).await), "TIDEGATE_FENCED");
+        assert_eq!(code(&run(&mut session, sql).await), ErrorCode::Fenced);
     }
-    assert_eq!(code(&run(&mut open, "COMMIT").await), "TIDEGATE_FENCED");
+    assert_eq!(code(&run(&mut open, "COMMIT").await), ErrorCode::Fenced);
     assert_eq!(node.engine.head().borrow().seq, head);
     // Nobody took its place: it goes on.
     lease.set(soon());
@@ -59,7 +60,7 @@ async fn a_write_that_waits_for_its_replica_when_the_lease_ends_is_indeterminate
     let head = node.engine.head().borrow().seq;
     node.engine.note_replicas(vec![head]);
     let outcome = creating.await.unwrap();
-    assert_eq!(code(&outcome), "TIDEGATE_INDETERMINATE");
+    assert_eq!(code(&outcome), ErrorCode::Indeterminate);
 }
 
 #[tokio::test]
@@ -84,5 +85,5 @@ async fn a_read_that_runs_while_a_former_primary_closes_is_not_answered() {
     closing.await.unwrap();
     // Or the shutdown has stopped it, if it began in that very moment.
     let refused = code(&queued.await.unwrap());
-    assert!(["TIDEGATE_FENCED", "TIDEGATE_NOT_READY"].contains(&refused));
+    assert!([ErrorCode::Fenced, ErrorCode::NotReady].contains(&refused));
 }

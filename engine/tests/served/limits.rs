@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{Activity, Client};
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Cause, Error, Params, Result, ResultSet, Value};
@@ -20,8 +21,11 @@ async fn an_endless_read_is_stopped_at_its_time_limit() {
     let mut session = node.session();
     session.set_activity(Activity::new(Client::default()));
     let stopped = promptly("the limit", run(&mut session, ENDLESS)).await;
-    assert_eq!(code(&stopped), "SQLITE_INTERRUPT");
-    assert_eq!(session.cause_of(code(&stopped)), Some(Cause::TimeLimit));
+    assert_eq!(code(&stopped), ErrorCode::Interrupt);
+    assert_eq!(
+        session.failure(stopped.clone().unwrap_err()).cause,
+        Some(Cause::TimeLimit)
+    );
     assert!(stopped.unwrap_err().to_string().contains("time limit"));
     assert_eq!(integer(&mut session, "SELECT 1").await, 1);
 }
@@ -37,7 +41,7 @@ async fn an_endless_write_is_stopped_and_its_neighbours_are_not() {
     let good = "INSERT INTO t VALUES (1)";
     let outcomes = node.run_together(&[good, &endless, good]).await;
     assert!(outcomes[0].is_ok() && outcomes[2].is_ok(), "{outcomes:?}");
-    assert_eq!(code(&outcomes[1]), "SQLITE_INTERRUPT");
+    assert_eq!(code(&outcomes[1]), ErrorCode::Interrupt);
     assert_eq!(integer(&mut session, "SELECT sum(a) FROM t").await, 2);
 }
 
@@ -65,14 +69,14 @@ async fn a_result_that_is_too_large_is_an_error_and_its_write_is_undone() {
     ok(&mut session, "CREATE TABLE t(a)").await;
     let series = "SELECT randomblob(1000) FROM generate_series(1, 100)";
     let refused = run(&mut session, series).await;
-    assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
+    assert_eq!(code(&refused), ErrorCode::TooLarge);
     let returning = format!("INSERT INTO t {series} RETURNING a");
     let refused = run(&mut session, &returning).await;
-    assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
+    assert_eq!(code(&refused), ErrorCode::TooLarge);
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
     ok(&mut session, "BEGIN").await;
     let refused = run(&mut session, &returning).await;
-    assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
+    assert_eq!(code(&refused), ErrorCode::TooLarge);
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
     ok(&mut session, "COMMIT").await;
     // Rows that nobody wants cost nothing.
@@ -104,7 +108,7 @@ async fn a_full_write_queue_refuses_at_once_and_keeps_its_promises() {
     })
     .await;
     let refused = promptly("a refusal", run(&mut node.session(), "DELETE FROM t")).await;
-    assert_eq!(code(&refused), "TIDEGATE_OVERLOADED");
+    assert_eq!(code(&refused), ErrorCode::Overloaded);
     assert!(refused.unwrap_err().is_retryable());
     ok(&mut session, "COMMIT").await;
     for client in waiting {
@@ -124,9 +128,9 @@ async fn a_write_that_waits_too_long_is_told_so_and_not_executed() {
     ok(&mut session, "BEGIN IMMEDIATE").await;
     let mut other = node.session();
     let late = promptly("an answer", run(&mut other, "INSERT INTO t VALUES (1)")).await;
-    assert_eq!(code(&late), "TIDEGATE_OVERLOADED");
+    assert_eq!(code(&late), ErrorCode::Overloaded);
     let late = promptly("an answer", run(&mut other, "BEGIN IMMEDIATE")).await;
-    assert_eq!(code(&late), "TIDEGATE_OVERLOADED");
+    assert_eq!(code(&late), ErrorCode::Overloaded);
     ok(&mut session, "COMMIT").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
 }
@@ -140,7 +144,7 @@ async fn a_full_read_queue_refuses_at_once() {
     let mut clients = endless_reads(&node, 4);
     let refused = promptly("a refusal", clients.join_next()).await;
     let refused = refused.unwrap().unwrap();
-    assert_eq!(code(&refused), "TIDEGATE_OVERLOADED");
+    assert_eq!(code(&refused), ErrorCode::Overloaded);
     assert!(node.engine.stats().admission_rejected["read_queue"] > 0);
     clients.shutdown().await;
     eventually("the reads are stopped", || {
@@ -170,7 +174,7 @@ async fn a_read_is_refused_when_its_wait_is_over_and_not_when_a_reader_is_free()
     let mut clients = endless_reads(&node, 4);
     for _ in 0..3 {
         let refused = promptly("a refusal", clients.join_next()).await;
-        assert_eq!(code(&refused.unwrap().unwrap()), "TIDEGATE_OVERLOADED");
+        assert_eq!(code(&refused.unwrap().unwrap()), ErrorCode::Overloaded);
     }
     assert_eq!(node.engine.stats().admission_rejected["read_wait"], 3);
 }
@@ -226,12 +230,12 @@ async fn a_transaction_too_large_for_the_memory_is_undone_and_its_neighbours_are
     let good = "INSERT INTO t VALUES (1)";
     let outcomes = node.run_together(&[good, large, good]).await;
     assert!(outcomes[0].is_ok() && outcomes[2].is_ok(), "{outcomes:?}");
-    assert_eq!(code(&outcomes[1]), "TIDEGATE_TOO_LARGE");
+    assert_eq!(code(&outcomes[1]), ErrorCode::TooLarge);
     ok(&mut session, "BEGIN").await;
     run(&mut session, large).await.ok();
     run(&mut session, good).await.ok();
     let refused = run(&mut session, "COMMIT").await;
-    assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
+    assert_eq!(code(&refused), ErrorCode::TooLarge);
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 2);
 }
 
@@ -334,7 +338,7 @@ async fn functions_whose_size_is_checked_answer_as_the_engines_own() {
     assert_eq!(integer(&mut session, distinct).await, 10);
     for huge in ["repeat('x', 1e15)", "lpad('x', 1e15)"] {
         let refused = run(&mut session, &format!("SELECT {huge}")).await;
-        assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
+        assert_eq!(code(&refused), ErrorCode::TooLarge);
     }
 }
 

@@ -94,7 +94,7 @@ async fn a_statement_on_loan_that_ends_its_transaction_says_so_and_frees_the_wri
             }
         }
     });
-    assert!(code(&failed.await).starts_with("SQLITE_CONSTRAINT"));
+    assert!(code(&failed.await).is_constraint());
     assert!(session.is_autocommit());
     let mut other = node.session();
     promptly("a write", count(&mut other, 1)).await.unwrap();
@@ -109,7 +109,7 @@ async fn a_statement_on_loan_keeps_its_time_limit() {
     let endless = async |it: &mut Session| count(it, ENDLESS).await;
     let (_, stopped) = promptly("the limit", lent(&node, &mut session, endless)).await;
     assert_eq!(
-        session.cause_of(code(&stopped)),
+        session.failure(stopped.clone().unwrap_err()).cause,
         Some(Cause::TimeLimit),
         "{stopped:?}"
     );
@@ -154,7 +154,7 @@ fn an_endless_statement_on_loan_holds_up_no_socket_and_is_killed() {
             }
             let running = own.begin(COUNT, &|_| false);
             let stopped = count(&mut session, ENDLESS).await;
-            let cause = session.cause_of(code(&stopped));
+            let cause = session.failure(stopped.clone().unwrap_err()).cause;
             drop(running);
             run(&mut session, "ROLLBACK").await.ok();
             sender.send(cause).unwrap();

@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use tidegate_engine::locking::{
-    CONFLICT, DEADLOCK, Isolation, LOCK_NOWAIT, LOCK_TIMEOUT, LockCommand, LockMode, OnLocked,
-};
-use tidegate_engine::schema_position::SCHEMA_CHANGED;
+use tidegate_engine::ErrorCode;
+use tidegate_engine::locking::{Isolation, LockCommand, LockMode, OnLocked};
 use tidegate_engine::{Options, Result, ResultSet, Session, Value};
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -65,7 +63,7 @@ pub(crate) async fn is_blocked(node: &Node, sql: &str) -> bool {
     session.set_lock_timeout(Some(Duration::ZERO));
     let outcome = promptly(sql, run(&mut session, sql)).await;
     outcome
-        .inspect_err(|error| assert_eq!(error.code(), LOCK_TIMEOUT, "{error}"))
+        .inspect_err(|error| assert_eq!(error.code(), ErrorCode::LockTimeout, "{error}"))
         .is_err()
 }
 
@@ -126,7 +124,7 @@ async fn a_write_that_has_waited_runs_once_and_under_the_schema_of_that_moment()
     }
     ok(&mut serial, "ALTER TABLE t ADD b").await;
     ok(&mut serial, "COMMIT").await;
-    assert_eq!(code(&outdated.await.unwrap().0), SCHEMA_CHANGED);
+    assert_eq!(code(&outdated.await.unwrap().0), ErrorCode::SchemaChanged);
     for write in keyed {
         assert_eq!(write.await.unwrap().0.unwrap().changes, 3);
     }
@@ -159,7 +157,7 @@ async fn a_suspended_transaction_keeps_its_savepoint_and_its_deferred_keys() {
     let mut session = concurrent(&node, "INSERT INTO c VALUES (10)").await;
     assert_eq!(
         code(&run(&mut session, "COMMIT").await),
-        "SQLITE_CONSTRAINT_FOREIGNKEY"
+        ErrorCode::ForeignKey
     );
     passes(&node, "INSERT INTO t(id) VALUES (10)").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM c").await, 2);
@@ -248,7 +246,7 @@ async fn an_idle_transaction_is_rolled_back_only_by_one_who_waits_for_it() {
         let outcome = run(&mut reader, "INSERT INTO other VALUES (1)").await;
         assert_eq!(
             outcome.err().map(|error| error.code()),
-            (!is_still_true).then_some(CONFLICT)
+            (!is_still_true).then_some(ErrorCode::BusySnapshot)
         );
         ok(&mut reader, "ROLLBACK").await;
     }
@@ -256,7 +254,7 @@ async fn an_idle_transaction_is_rolled_back_only_by_one_who_waits_for_it() {
     passes(&node, "UPDATE t SET n = n + 1").await;
     assert_eq!(
         code(&run(&mut writer, "COMMIT").await),
-        "TIDEGATE_TXN_TIMEOUT"
+        ErrorCode::TransactionTimeout
     );
     assert_eq!(integer(&mut writer, "SELECT sum(n) FROM t").await, 9);
 }
@@ -280,7 +278,7 @@ async fn concurrent_transactions_wait_only_for_rows_and_unique_values_that_they_
     ok(&mut first, "COMMIT").await;
     let (updated, mut second) = second.await.unwrap();
     assert_eq!(updated.unwrap().changes, 1);
-    assert!(code(&twice.await.unwrap().0).starts_with("SQLITE_CONSTRAINT"));
+    assert!(code(&twice.await.unwrap().0).is_constraint());
     ok(&mut second, "COMMIT").await;
     assert_eq!(integer(&mut first, "SELECT sum(n) FROM t").await, 13);
 }
@@ -342,10 +340,10 @@ async fn a_deadlock_ends_the_younger_transaction_and_the_rest_of_it_is_refused()
     )
     .await;
     let (lost, mut younger) = younger.await.unwrap();
-    assert_eq!(code(&lost), DEADLOCK);
+    assert_eq!(code(&lost), ErrorCode::Deadlock);
     assert_eq!(
         code(&run(&mut younger, "DELETE FROM other").await),
-        DEADLOCK
+        ErrorCode::Deadlock
     );
     ok(&mut younger, "ROLLBACK").await;
     ok(&mut older, "COMMIT").await;
@@ -366,12 +364,12 @@ async fn locking_reads_wait_fail_or_skip() {
     let mut second = concurrent(&node, "INSERT INTO other VALUES (1)").await;
     assert_eq!(
         code(&run(&mut second, &next(OnLocked::Fail)).await),
-        LOCK_NOWAIT
+        ErrorCode::LockNowait
     );
     second.set_lock_timeout(Some(Duration::from_millis(20)));
     assert_eq!(
         code(&run(&mut second, &next(OnLocked::Wait)).await),
-        LOCK_TIMEOUT
+        ErrorCode::LockTimeout
     );
     let skipped = ok(&mut second, &next(OnLocked::Skip)).await;
     assert_eq!(
@@ -391,7 +389,7 @@ async fn locking_reads_wait_fail_or_skip() {
     assert!(is_blocked(&node, "INSERT INTO t(n) VALUES (1)").await);
     assert_eq!(
         code(&run(&mut one, &count(OnLocked::Skip)).await),
-        "TIDEGATE_REFUSED"
+        ErrorCode::Refused
     );
 }
 
@@ -427,7 +425,10 @@ async fn a_named_lock_has_one_holder_until_it_is_released_as_often_or_its_sessio
     eventually("both wait", || node.engine.lock_waits().len() == 2).await;
     // The youngest session loses, and with it goes its lock.
     assert_eq!(command(&mut first, get("c", LONG)).await.unwrap(), Some(1));
-    assert_eq!(third.await.unwrap().unwrap_err().code(), DEADLOCK);
+    assert_eq!(
+        third.await.unwrap().unwrap_err().code(),
+        ErrorCode::Deadlock
+    );
     drop(first);
     assert_eq!(second.await.unwrap().unwrap(), Some(1));
 }
@@ -457,7 +458,10 @@ async fn a_table_lock_waits_for_transactions_and_its_writes_commit_one_by_one() 
     assert_eq!(integer(&mut serial, "SELECT sum(n) FROM t").await, 6);
     assert!(is_blocked(&node, "DELETE FROM t").await && locker.holds_session_locks());
     let mut pinned = concurrent(&node, "CREATE TABLE new(a)").await;
-    assert_eq!(code(&run(&mut pinned, "DELETE FROM t").await), LOCK_TIMEOUT);
+    assert_eq!(
+        code(&run(&mut pinned, "DELETE FROM t").await),
+        ErrorCode::LockTimeout
+    );
     ok(&mut pinned, "COMMIT").await;
     command(&mut locker, LockCommand::UnlockTables)
         .await
@@ -482,7 +486,7 @@ async fn an_idle_session_loses_its_table_locks_to_a_waiter_and_cannot_go_on_with
         ok(&mut locker, "UPDATE t SET n = 1").await;
         passes(&node, "UPDATE t SET n = n + 1").await;
         for sql in ["UPDATE t SET n = 0", "SELECT 1", "BEGIN"] {
-            assert_eq!(code(&run(&mut locker, sql).await), LOCK_TIMEOUT);
+            assert_eq!(code(&run(&mut locker, sql).await), ErrorCode::LockTimeout);
         }
         let taken = command(&mut node.session(), get("kept", Duration::from_millis(60))).await;
         assert_eq!(taken.unwrap(), Some(0));
@@ -547,7 +551,10 @@ async fn transfers_of_all_kinds_at_once_keep_the_sum_and_lose_no_update() {
                     1 + (client + round + 1 + client % 2) % 3,
                 );
                 while let Err(error) = transfer(&mut session, kinds[client % 4], from, to).await {
-                    assert!(error.code() == DEADLOCK && client % 4 != 3, "{error}");
+                    assert!(
+                        error.code() == ErrorCode::Deadlock && client % 4 != 3,
+                        "{error}"
+                    );
                     ok(&mut session, "ROLLBACK").await;
                 }
                 ok(&mut session, "INSERT INTO other VALUES (0)").await;

@@ -1,7 +1,6 @@
 //! The choice of indexes follows the rows of a table, and a change of plan disturbs nothing that is under way.
 
 use tidegate_engine::locking::Isolation;
-use tidegate_engine::statement_gate::set_query_rewrites;
 use tidegate_engine::{Params, Session};
 
 use crate::locks::{begun, node};
@@ -13,7 +12,10 @@ const TABLE: &str = "CREATE TABLE post(id INTEGER PRIMARY KEY, a INT, b INT, up 
 const SEARCH: &str = "SELECT id FROM post WHERE a = 1 AND b = 1";
 
 async fn with_posts() -> (Node, Session) {
-    let node = node().await;
+    add_posts(node().await).await
+}
+
+async fn add_posts(node: Node) -> (Node, Session) {
     let mut session = node.session();
     session.execute_script(TABLE).await.unwrap();
     let found = "INSERT INTO post SELECT value, 1, 1, value, -value FROM generate_series(1, 3)";
@@ -176,8 +178,8 @@ async fn each_constraint_is_searched_under_the_name_that_the_engine_gave_it() {
 
 #[tokio::test]
 async fn without_rewrites_the_engine_chooses_alone() {
-    set_query_rewrites(false);
-    let (_node, mut session) = with_posts().await;
+    let node = crate::locks::node_with(|options| options.limits.query_rewrites = false).await;
+    let (_node, mut session) = add_posts(node).await;
     let mut rows = 0;
     for flag in ["a", "b"] {
         fill(&mut session, flag).await;

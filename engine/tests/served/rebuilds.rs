@@ -1,5 +1,6 @@
 //! Tables rebuilt as migration tools do it, within one transaction.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Error, Session};
 
 use crate::support::{Node, integer, run};
@@ -75,7 +76,7 @@ async fn keys_checked_at_commit_let_no_new_orphan_in() {
     assert_eq!(integer(&mut session, "PRAGMA defer_foreign_keys").await, 1);
     script(&mut session, "INSERT INTO posts VALUES (21, 78)").await;
     let refused = run(&mut session, "COMMIT").await.unwrap_err();
-    assert_eq!(refused.code(), "SQLITE_CONSTRAINT_FOREIGNKEY", "{refused}");
+    assert_eq!(refused.code(), ErrorCode::ForeignKey, "{refused}");
     // It is still open and can be fixed; the orphan from before is nobody's concern.
     script(
         &mut session,

@@ -1,11 +1,11 @@
 //! Parents that are dropped or rebuilt while foreign keys are on, as by a client that has lost its `PRAGMA foreign_keys = OFF`.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::{Result, Session, Value};
 
 use crate::support::{Node, code, integer, ok, run};
 
-const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 const OFF: &str = "PRAGMA foreign_keys = OFF";
 const ON: &str = "PRAGMA foreign_keys = ON";
 const ACTIONS: [&str; 3] = ["CASCADE", "SET NULL", "SET DEFAULT"];
@@ -65,7 +65,7 @@ async fn the_pragma_inside_a_transaction_spares_the_children_of_a_replaced_table
                 .unwrap();
             assert_eq!(children(&mut session).await, ALL, "{action}: {rebuild}");
             let orphan = send(&mut session, "BEGIN; INSERT INTO book VALUES (9, 'z')").await;
-            assert_eq!(orphan.unwrap_err().code(), VIOLATION);
+            assert_eq!(orphan.unwrap_err().code(), ErrorCode::ForeignKey);
             ok(&mut session, "ROLLBACK").await;
         }
     }
@@ -122,7 +122,7 @@ async fn a_rebuild_by_separate_statements_stops_before_its_drop() {
         for rebuild in ["DROP TABLE author", AUTHOR, THROUGH_COPY, RENAME_FIRST] {
             let (_node, mut session) = prepared(action).await;
             let error = send(&mut session, rebuild).await.expect_err(rebuild);
-            assert_eq!(error.code(), VIOLATION);
+            assert_eq!(error.code(), ErrorCode::ForeignKey);
             assert!(error.to_string().contains(OFF), "{error}");
             assert_eq!(children(&mut session).await, ALL, "{action}: {rebuild}");
         }
@@ -265,7 +265,10 @@ async fn a_spared_rebuild_keeps_old_orphans_and_makes_no_new_ones() {
         send(&mut session, &format!("BEGIN; {OFF}; {rebuild}"))
             .await
             .unwrap();
-        assert_eq!(code(&run(&mut session, "COMMIT").await), VIOLATION);
+        assert_eq!(
+            code(&run(&mut session, "COMMIT").await),
+            ErrorCode::ForeignKey
+        );
         assert!(session.is_autocommit());
     }
     assert_eq!(integer(&mut session, "SELECT count(*) FROM book").await, 4);
@@ -312,7 +315,7 @@ async fn what_can_be_run_can_be_described_and_that_changes_nothing() {
         let inside = session.describe(sql).await.expect(sql);
         assert_eq!(
             code(&run(&mut session, "INSERT INTO page VALUES (9)").await),
-            VIOLATION,
+            ErrorCode::ForeignKey,
             "{sql}"
         );
         let columns = ok(&mut session, sql).await.columns.len();
@@ -323,6 +326,6 @@ async fn what_can_be_run_can_be_described_and_that_changes_nothing() {
         );
         ok(&mut session, "ROLLBACK").await;
         let orphan = send(&mut node.session(), "BEGIN; INSERT INTO page VALUES (9)").await;
-        assert_eq!(orphan.expect_err(sql).code(), VIOLATION);
+        assert_eq!(orphan.expect_err(sql).code(), ErrorCode::ForeignKey);
     }
 }

@@ -1,6 +1,7 @@
 //! Replays that share a commit, and replays of a part of the journal.
 
-use tidegate_engine::locking::{CONFLICT, Isolation};
+use tidegate_engine::ErrorCode;
+use tidegate_engine::locking::Isolation;
 use tidegate_engine::{Result, ResultSet, Session};
 
 use crate::locks::{LONG, begun, concurrent, node, node_with, passes};
@@ -68,7 +69,7 @@ async fn a_member_whose_replay_differs_fails_alone() {
     let last = concurrent(&node, "UPDATE t SET n = n + 300 WHERE id = 3").await;
     let outcomes = commit_together(&node, vec![first, reader, last]).await;
     assert!(outcomes[0].is_ok() && outcomes[2].is_ok());
-    assert_eq!(code(&outcomes[1]), CONFLICT);
+    assert_eq!(code(&outcomes[1]), ErrorCode::BusySnapshot);
     assert_eq!(
         integer(&mut node.session(), "SELECT sum(n) FROM t").await,
         301
@@ -86,7 +87,7 @@ async fn a_deferred_orphan_is_not_excused_by_the_parent_of_a_later_commit() {
     let orphan = concurrent(&node, "INSERT INTO child VALUES (9)").await;
     let parent = concurrent(&node, "INSERT INTO t(id) VALUES (9)").await;
     let outcomes = commit_together(&node, vec![orphan, parent]).await;
-    assert_eq!(code(&outcomes[0]), "SQLITE_CONSTRAINT_FOREIGNKEY");
+    assert_eq!(code(&outcomes[0]), ErrorCode::ForeignKey);
     assert!(outcomes[1].is_ok());
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::log::openings::openings;
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{
@@ -80,7 +81,7 @@ async fn a_replica_answers_reads_from_what_was_applied_and_refuses_writes() {
     ] {
         assert_eq!(
             code(&run(&mut session, sql).await),
-            "TIDEGATE_READ_ONLY",
+            ErrorCode::ReadOnly,
             "{sql}"
         );
     }
@@ -195,13 +196,13 @@ async fn a_fenced_node_commits_nothing_and_goes_on_reading() {
     ] {
         assert_eq!(
             code(&run(&mut session, sql).await),
-            "TIDEGATE_FENCED",
+            ErrorCode::Fenced,
             "{sql}"
         );
     }
     assert_eq!(integer(&mut reading, "SELECT count(*) FROM t").await, 0);
     let first_write = run(&mut reading, "INSERT INTO t VALUES (3)").await;
-    assert_eq!(code(&first_write), "TIDEGATE_FENCED");
+    assert_eq!(code(&first_write), ErrorCode::Fenced);
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
 
     node.engine.lift_fence();
@@ -219,7 +220,7 @@ async fn a_node_that_winds_down_lets_transactions_end_and_nothing_begin() {
         .wind_down("n2 takes over", Duration::from_secs(600));
     // A write behind a refused BEGIN would be half a transaction.
     for sql in ["BEGIN", "SAVEPOINT s", "INSERT INTO t VALUES (1)"] {
-        assert_eq!(code(&run(&mut late, sql).await), "TIDEGATE_FENCED", "{sql}");
+        assert_eq!(code(&run(&mut late, sql).await), ErrorCode::Fenced, "{sql}");
     }
     assert!(node.engine.has_work_under_way());
     ok(&mut early, "INSERT INTO t VALUES (2)").await;
@@ -239,12 +240,12 @@ async fn a_node_that_may_not_begin_to_lead_says_why() {
     let mut session = engine.session();
     assert_eq!(
         code(&run(&mut session, "CREATE TABLE t(a)").await),
-        "TIDEGATE_READ_ONLY"
+        ErrorCode::ReadOnly
     );
     engine.fence("n1 and n2 both opened epoch 2");
     assert_eq!(
         code(&run(&mut session, "CREATE TABLE t(a)").await),
-        "TIDEGATE_FENCED"
+        ErrorCode::Fenced
     );
     assert_eq!(
         integer(

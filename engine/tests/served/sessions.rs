@@ -1,5 +1,6 @@
 //! What belongs to a session survives sharing connections with others.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Params, Value};
 
 use crate::support::{Node, code, integer, ok, run};
@@ -95,12 +96,12 @@ async fn one_clients_parameters_are_never_anothers() {
     session.execute(insert, both, false).await.unwrap();
     let one = Params::positional([Value::from("x")]);
     let refused = session.execute(insert, one, false).await;
-    assert_eq!(code(&refused), "SQLITE_RANGE");
+    assert_eq!(code(&refused), ErrorCode::Range);
     let found = ok(&mut session, "SELECT a, b FROM t WHERE a = 'x'").await;
     assert!(found.rows.is_empty());
     let three = Params::positional([1.into(), 2.into(), 3.into()]);
     let refused = session.execute(insert, three, false).await;
-    assert_eq!(code(&refused), "SQLITE_RANGE");
+    assert_eq!(code(&refused), ErrorCode::Range);
 }
 
 #[tokio::test]
@@ -120,7 +121,7 @@ async fn parameters_are_found_by_name_with_and_without_prefix() {
         named: vec![("nobody".into(), Value::Null)],
     };
     let refused = session.execute(sql, params, true).await;
-    assert_eq!(code(&refused), "SQLITE_RANGE");
+    assert_eq!(code(&refused), ErrorCode::Range);
 }
 
 #[tokio::test]
@@ -178,7 +179,11 @@ async fn ending_what_was_not_begun_is_an_error() {
     let node = Node::start();
     let mut session = node.session();
     for sql in ["COMMIT", "END", "ROLLBACK", "RELEASE s", "ROLLBACK TO s"] {
-        assert_eq!(code(&run(&mut session, sql).await), "SQLITE_ERROR", "{sql}");
+        assert_eq!(
+            code(&run(&mut session, sql).await),
+            ErrorCode::Error,
+            "{sql}"
+        );
     }
     assert!(ok(&mut session, " -- nothing\n").await.rows.is_empty());
 }

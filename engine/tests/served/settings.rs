@@ -82,8 +82,6 @@ async fn uses_index_on(session: &mut Session) -> char {
 
 #[tokio::test]
 async fn imported_statistics_can_be_read_and_stop_counting_when_they_are_dropped() {
-    // They count only where the engine chooses the index.
-    tidegate_engine::statement_gate::set_query_rewrites(false);
     let dir = tempfile::tempdir().unwrap();
     let (file, data) = (dir.path().join("file.db"), dir.path().join("data"));
     let sql = "CREATE TABLE t (a, b, c); CREATE INDEX t_a ON t (a); CREATE INDEX t_b ON t (b);
@@ -93,7 +91,10 @@ async fn imported_statistics_can_be_read_and_stop_counting_when_they_are_dropped
     sqlite.execute_batch(sql).unwrap();
     drop(sqlite);
     assert!(adopt::import(&file, &data).unwrap().is_acceptable());
-    let engine = Engine::open(patient_options(data)).unwrap();
+    let mut options = patient_options(data);
+    // They count only where the engine chooses the index.
+    options.limits.query_rewrites = false;
+    let engine = Engine::open(options).unwrap();
     engine.start_primary("n1", "test").unwrap();
     let mut session = engine.session();
     let count = "SELECT count(*) FROM sqlite_stat1";

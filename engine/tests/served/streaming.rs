@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::statement_options::Piece;
 use tidegate_engine::{Lease, Session, StatementOptions};
 
@@ -42,7 +43,7 @@ async fn no_piece_of_a_result_leaves_after_the_lease() {
     assert!(!ok(&mut session, &next()).await.rows.is_empty());
     lease.end();
     for _ in 0..2 {
-        assert_eq!(code(&run(&mut session, &next()).await), "TIDEGATE_FENCED");
+        assert_eq!(code(&run(&mut session, &next()).await), ErrorCode::Fenced);
     }
 }
 
@@ -53,7 +54,7 @@ async fn an_abandoned_result_leaves_its_snapshot_and_never_ends_well() {
     let mut session = streaming(&node).await;
     ok(&mut node.session(), "INSERT INTO t VALUES (1)").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
-    assert_eq!(code(&run(&mut session, &next()).await), "TIDEGATE_REFUSED");
+    assert_eq!(code(&run(&mut session, &next()).await), ErrorCode::Refused);
 }
 
 #[tokio::test]
@@ -62,7 +63,7 @@ async fn the_holder_of_the_write_lock_does_not_stream() {
     let mut session = node.session();
     ok(&mut session, "BEGIN IMMEDIATE").await;
     let refused = run(&mut session, &endless()).await;
-    assert_eq!(code(&refused), "TIDEGATE_REFUSED");
+    assert_eq!(code(&refused), ErrorCode::Refused);
     ok(&mut session, "COMMIT").await;
 }
 
@@ -72,7 +73,7 @@ async fn streamed_results_leave_transactions_to_others_and_end_with_their_sessio
     let (first, mut second) = (streaming(&node).await, node.session());
     ok(&mut second, "BEGIN READONLY").await;
     let refused = run(&mut second, &endless()).await;
-    assert_eq!(code(&refused), "TIDEGATE_OVERLOADED");
+    assert_eq!(code(&refused), ErrorCode::Overloaded);
     drop(first);
     let gate = node.engine.store().gate();
     eventually("the snapshot ends", || gate.inside() == 0).await;

@@ -130,7 +130,7 @@ pub async fn promptly<T>(what: &str, future: impl Future<Output = T>) -> T {
 }
 
 /// The code of an outcome that must be an error.
-pub fn code(outcome: &Result<ResultSet>) -> &'static str {
+pub fn code(outcome: &Result<ResultSet>) -> tidegate_engine::ErrorCode {
     match outcome {
         Ok(result) => panic!("expected an error, got {result:?}"),
         Err(error) => error.code(),

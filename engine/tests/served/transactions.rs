@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Error, Session};
 
 use crate::support::{Node, code, eventually, integer, ok, promptly, run};
@@ -26,7 +27,7 @@ async fn an_idle_holder_of_the_write_lock_is_rolled_back_and_told_so() {
         matches!(late, Err(Error::TransactionTimeout(_))),
         "{late:?}"
     );
-    assert_eq!(code(&late), "TIDEGATE_TXN_TIMEOUT");
+    assert_eq!(code(&late), ErrorCode::TransactionTimeout);
     assert!(session.is_autocommit());
     let rows = ok(&mut session, "SELECT a FROM t").await.rows;
     assert_eq!(rows, vec![vec![2.into()]]);
@@ -52,7 +53,7 @@ async fn a_transaction_that_is_open_too_long_while_others_wait_is_rolled_back_ev
     assert!(matches!(error, Error::TransactionTimeout(_)), "{error}");
     // The client does not know yet, and sends the rest: it must not run outside of the transaction.
     let rest = run(&mut session, "INSERT INTO t VALUES (2)").await;
-    assert_eq!(code(&rest), "TIDEGATE_TXN_TIMEOUT");
+    assert_eq!(code(&rest), ErrorCode::TransactionTimeout);
     assert!(!session.is_autocommit());
     ok(&mut session, "ROLLBACK").await;
     assert!(session.is_autocommit());
@@ -100,7 +101,7 @@ async fn a_transaction_that_a_savepoint_began_is_ended_by_its_release_also_when_
     }
     for rest in ["SELECT 1", "ROLLBACK TO s", "RELEASE s"] {
         let refused = run(&mut session, rest).await;
-        assert_eq!(code(&refused), "TIDEGATE_TXN_TIMEOUT", "{rest}");
+        assert_eq!(code(&refused), ErrorCode::TransactionTimeout, "{rest}");
     }
     assert!(session.is_autocommit());
     waiting.await.expect("it is its turn");
@@ -114,7 +115,7 @@ async fn a_transaction_that_a_savepoint_began_is_ended_by_its_release_also_when_
     }
     for rest in ["RELEASE s", "INSERT INTO t VALUES (2)", "RELEASE s"] {
         let refused = run(&mut session, rest).await;
-        assert_eq!(code(&refused), "TIDEGATE_TXN_TIMEOUT", "{rest}");
+        assert_eq!(code(&refused), ErrorCode::TransactionTimeout, "{rest}");
     }
     ok(&mut session, "ROLLBACK").await;
     waiting.await.expect("it is its turn");
@@ -244,9 +245,9 @@ async fn a_failed_statement_leaves_the_transaction_open() {
     ok(&mut session, "BEGIN").await;
     ok(&mut session, "INSERT INTO t VALUES (1)").await;
     let twice = run(&mut session, "INSERT INTO t VALUES (2), (1)").await;
-    assert!(code(&twice).starts_with("SQLITE_CONSTRAINT"), "{twice:?}");
+    assert!(code(&twice).is_constraint(), "{twice:?}");
     let twice = run(&mut session, "INSERT INTO t VALUES (3), (1) RETURNING a").await;
-    assert!(code(&twice).starts_with("SQLITE_CONSTRAINT"), "{twice:?}");
+    assert!(code(&twice).is_constraint(), "{twice:?}");
     ok(&mut session, "INSERT INTO t VALUES (4)").await;
     ok(&mut session, "COMMIT").await;
     assert_eq!(integer(&mut session, "SELECT sum(a) FROM t").await, 5);
@@ -262,7 +263,7 @@ async fn a_deferred_foreign_key_refuses_commit_and_can_be_corrected() {
     ok(&mut session, "BEGIN").await;
     ok(&mut session, "INSERT INTO c VALUES (1)").await;
     let refused = run(&mut session, "COMMIT").await;
-    assert_eq!(code(&refused), "SQLITE_CONSTRAINT_FOREIGNKEY");
+    assert_eq!(code(&refused), ErrorCode::ForeignKey);
     assert!(!session.is_autocommit());
     ok(&mut session, "INSERT INTO p VALUES (1)").await;
     ok(&mut session, "COMMIT").await;
@@ -290,7 +291,7 @@ async fn a_savepoint_outside_a_transaction_opens_one_and_its_release_commits() {
     assert_eq!(released.position, Some(node.engine.head().borrow().seq));
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 1);
     let unknown = run(&mut session, "RELEASE outer").await;
-    assert_eq!(code(&unknown), "SQLITE_ERROR");
+    assert_eq!(code(&unknown), ErrorCode::Error);
 }
 
 #[tokio::test]
@@ -301,7 +302,7 @@ async fn a_readonly_transaction_reads_one_snapshot_and_refuses_writes() {
     ok(&mut session, "BEGIN TRANSACTION READONLY").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
     let refused = run(&mut session, "INSERT INTO t VALUES (1)").await;
-    assert_eq!(code(&refused), "SQLITE_READONLY");
+    assert_eq!(code(&refused), ErrorCode::ReadOnlyStatement);
     ok(&mut node.session(), "INSERT INTO t VALUES (2)").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM t").await, 0);
     ok(&mut session, "COMMIT").await;
@@ -368,7 +369,7 @@ async fn too_many_open_transactions_are_refused_at_once() {
     }
     let mut third = node.session();
     let refused = promptly("a refusal", run(&mut third, "BEGIN")).await;
-    assert_eq!(code(&refused), "TIDEGATE_OVERLOADED");
+    assert_eq!(code(&refused), ErrorCode::Overloaded);
     assert!(third.is_autocommit());
     drop(open);
     eventually("there is capacity again", || {

@@ -1,5 +1,6 @@
 //! Undoing writes that have outgrown the page cache, or the memory for their journal.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Error, Session, Value, memory};
 use tidegate_testing::sizes::{expects_rare_cases, first_seed, sized};
 
@@ -129,10 +130,7 @@ async fn a_backfill_may_be_larger_than_the_memory() {
     memory::set_limit(160 << 20);
     let (_node, mut session) = filled(250 << 20, 45_000).await;
     let failing = "UPDATE t SET n = CASE WHEN id < 45000 THEN 5 END";
-    assert_eq!(
-        code(&run(&mut session, failing).await),
-        "SQLITE_CONSTRAINT_NOTNULL"
-    );
+    assert_eq!(code(&run(&mut session, failing).await), ErrorCode::NotNull);
     ok(&mut session, "UPDATE t SET n = n + 1").await;
     let endless = "INSERT INTO copy SELECT a.n, a.pad FROM t a, t b";
     let refusal = run(&mut session, endless).await.unwrap_err().to_string();

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::testing::patient_options;
 use tidegate_engine::{Engine, Error, Params, Session, Value};
 use tokio::runtime::Runtime;
@@ -767,10 +768,7 @@ fn texts_in_double_quotes_are_texts_in_checks_and_indexes() {
         "UPDATE b SET s = 'bad'",
     ] {
         let error = both.ask(refused, &[]).unwrap_err();
-        assert!(
-            error.code().starts_with("SQLITE_CONSTRAINT_CHECK"),
-            "{refused}: {error}"
-        );
+        assert!(error.code() == ErrorCode::Check, "{refused}: {error}");
     }
 }
 
@@ -780,7 +778,7 @@ fn null_in_a_generated_column_violates_not_null() {
         Both::with("CREATE TABLE t (a, g AS (a + 1) NOT NULL); INSERT INTO t VALUES (1)");
     for sql in ["INSERT INTO t VALUES (NULL)", "UPDATE t SET a = NULL"] {
         let error = both.ask(sql, &[]).unwrap_err();
-        assert_eq!(error.code(), "SQLITE_CONSTRAINT_NOTNULL", "{sql}: {error}");
+        assert_eq!(error.code(), ErrorCode::NotNull, "{sql}: {error}");
     }
 }
 

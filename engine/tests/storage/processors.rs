@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::checks::integrity;
 use tidegate_engine::snapshot::Snapshot;
 use tidegate_engine::testing::patient_options;
@@ -110,11 +111,7 @@ fn rows_that_collide_on_this_machine_are_kept_and_their_table_takes_writes() {
         let mut run = |sql: &str| connection.query_all(sql, &[]);
         run("INSERT INTO t (v, w, name, tag) VALUES (4, 4, 'c', NULL)").unwrap();
         let third = run("INSERT INTO t (v, w, name, tag) VALUES (1, 5, NULL, NULL)");
-        assert_eq!(
-            third.unwrap_err().code(),
-            "SQLITE_CONSTRAINT_UNIQUE",
-            "{key}"
-        );
+        assert_eq!(third.unwrap_err().code(), ErrorCode::Unique, "{key}");
         if names_rows {
             run("UPDATE t SET name = upper(name)").unwrap();
             assert_eq!(

@@ -916,6 +916,34 @@ pub struct SessionRequest {
     /// What the client may do for whom this is asked.
     #[prost(enumeration = "SessionRights", tag = "10")]
     pub rights: i32,
+    /// With SessionExecute: the statement was derived from the schema at this position of the log.
+    /// If the schema has changed since, it is not run, and the error is TIDEGATE_SCHEMA_CHANGED.
+    #[prost(uint64, optional, tag = "11")]
+    pub schema_read_at: ::core::option::Option<u64>,
+    /// For whom the call is made.
+    #[prost(message, optional, tag = "40")]
+    pub client: ::core::option::Option<SessionClient>,
+    /// Carried out before the call, which is an empty SessionExecute.
+    #[prost(message, optional, tag = "41")]
+    pub kill: ::core::option::Option<SessionKill>,
+    /// How long the call may wait for locks. Without it the primary's own limit applies.
+    #[prost(uint64, optional, tag = "50")]
+    pub lock_timeout_ms: ::core::option::Option<u64>,
+    /// The same for locks on whole tables. Without it `lock_timeout_ms` applies.
+    #[prost(uint64, optional, tag = "51")]
+    pub table_lock_timeout_ms: ::core::option::Option<u64>,
+    /// With SessionOpen: asks a primary of 0.5.0 for `epoch` in the reply.
+    #[prost(bool, tag = "60")]
+    pub wants_epoch: bool,
+    /// The level of freshness of the call, as a client writes it. Without it, any.
+    #[prost(string, optional, tag = "70")]
+    pub freshness: ::core::option::Option<::prost::alloc::string::String>,
+    /// With SessionOpen: asks a primary of 0.5.0 for the `cause` of every failure.
+    #[prost(bool, tag = "80")]
+    pub wants_causes: bool,
+    /// The reply to this call is to carry `rows_scanned`.
+    #[prost(bool, tag = "90")]
+    pub wants_rows_scanned: bool,
     #[prost(oneof = "session_request::Kind", tags = "2, 3, 4, 5, 6, 7, 8, 9")]
     pub kind: ::core::option::Option<session_request::Kind>,
 }
@@ -945,66 +973,6 @@ pub mod session_request {
         #[prost(message, tag = "9")]
         Batch(super::SessionBatch),
     }
-}
-/// Further fields of SessionRequest, numbered from 11. The two messages are encoded one after the
-/// other and sent in SessionParts, however small they are. A primary ignores the fields that it
-/// does not know.
-#[non_exhaustive]
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct SessionRequestExtension {
-    /// With SessionExecute: the statement was derived from the schema at this position of the log.
-    /// If the schema has changed since, it is not run, and the error is TIDEGATE_SCHEMA_CHANGED.
-    /// A primary that does not know this field runs it.
-    #[prost(uint64, optional, tag = "11")]
-    pub schema_read_at: ::core::option::Option<u64>,
-    /// For whom the call is made.
-    #[prost(message, optional, tag = "40")]
-    pub client: ::core::option::Option<SessionClient>,
-    /// Carried out before the call, which is an empty SessionExecute.
-    #[prost(message, optional, tag = "41")]
-    pub kill: ::core::option::Option<SessionKill>,
-    /// How long the call may wait for locks. Without it the primary's own limit applies.
-    #[prost(uint64, optional, tag = "50")]
-    pub lock_timeout_ms: ::core::option::Option<u64>,
-    /// The same for locks on whole tables. Without it `lock_timeout_ms` applies.
-    #[prost(uint64, optional, tag = "51")]
-    pub table_lock_timeout_ms: ::core::option::Option<u64>,
-    /// With SessionOpen: asks for `epoch` in the reply.
-    #[prost(bool, tag = "60")]
-    pub wants_epoch: bool,
-    /// The level of freshness of the call, as a client writes it. Without it, any.
-    #[prost(string, optional, tag = "70")]
-    pub freshness: ::core::option::Option<::prost::alloc::string::String>,
-    /// With SessionOpen: every reply that reports a failure is to carry its `cause`.
-    #[prost(bool, tag = "80")]
-    pub wants_causes: bool,
-    /// The reply to this call is to carry `rows_scanned`.
-    #[prost(bool, tag = "90")]
-    pub wants_rows_scanned: bool,
-}
-/// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
-/// to a replica whose request asked for it: other callers expect a small reply in one piece.
-#[non_exhaustive]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct SessionReplyExtension {
-    /// The request's `kill` was understood.
-    #[prost(bool, tag = "40")]
-    pub took_kill: bool,
-    /// With SessionOpened: the epoch of every position in this session.
-    #[prost(uint64, optional, tag = "60")]
-    pub epoch: ::core::option::Option<u64>,
-    /// With `epoch`: the `freshness` of a call is honoured.
-    #[prost(bool, tag = "70")]
-    pub keeps_freshness: bool,
-    /// With a SessionError. Releases up to 0.3.0 do not send it.
-    #[prost(enumeration = "SessionCause", optional, tag = "80")]
-    pub cause: ::core::option::Option<i32>,
-    /// The rows that the engine has visited for the call. Releases up to 0.3.0 do not send it.
-    #[prost(uint64, optional, tag = "90")]
-    pub rows_scanned: ::core::option::Option<u64>,
-    /// With a SessionError: the result could not be held whole, but could be streamed. Releases up to 0.4.0 do not send it.
-    #[prost(bool, optional, tag = "100")]
-    pub result_not_held: ::core::option::Option<bool>,
 }
 /// The client behind a forwarded call, for the primary's list of running statements.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1060,6 +1028,24 @@ pub struct SessionReply {
     /// Position at which everything this session did is committed; 0 inside a transaction.
     #[prost(uint64, tag = "3")]
     pub position: u64,
+    /// For a replica of 0.5.0: a request's `kill` is understood.
+    #[prost(bool, tag = "40")]
+    pub took_kill: bool,
+    /// With SessionOpened: the epoch of every position in this session.
+    #[prost(uint64, optional, tag = "60")]
+    pub epoch: ::core::option::Option<u64>,
+    /// For a replica of 0.5.0: the `freshness` of a call is honoured.
+    #[prost(bool, tag = "70")]
+    pub keeps_freshness: bool,
+    /// With a SessionError.
+    #[prost(enumeration = "SessionCause", optional, tag = "80")]
+    pub cause: ::core::option::Option<i32>,
+    /// The rows that the engine has visited for the call.
+    #[prost(uint64, optional, tag = "90")]
+    pub rows_scanned: ::core::option::Option<u64>,
+    /// With a SessionError: the result could not be held whole, but could be streamed.
+    #[prost(bool, optional, tag = "100")]
+    pub result_not_held: ::core::option::Option<bool>,
     #[prost(oneof = "session_reply::Kind", tags = "4, 5, 6, 7, 8, 9, 10")]
     pub kind: ::core::option::Option<session_reply::Kind>,
 }
@@ -1091,7 +1077,7 @@ pub mod session_reply {
     }
 }
 /// Consecutive bytes of an encoded SessionRequest, SessionReply or RejoinRequest of more than
-/// 256 KiB, or with an extension.
+/// 256 KiB. Release 0.5.0 reads the fields from number 11 on only from parts, so it gets parts of any size.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionPart {
     /// At most 256 KiB.

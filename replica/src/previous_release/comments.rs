@@ -8,6 +8,7 @@
 
 use std::fmt::Write;
 
+use tidegate_engine::Failure;
 use tidegate_engine::activity::Protocol;
 use tidegate_engine::functions::errors::Code;
 use tidegate_engine::functions::report::{Counts, Report};
@@ -18,7 +19,7 @@ use tidegate_engine::statement_options::{
 use tidegate_engine::{Column, Error, ResultSet, StatementOptions};
 use tidegate_proto::peer::v1 as pb;
 
-use crate::wire::{Answer, Call, Failure};
+use crate::wire::{Answer, Call};
 
 /// Each of these is a whole text.
 const NEXT: &str = "/*tidegate:next*/";
@@ -350,6 +351,7 @@ fn numbers<const N: usize>(text: &mut &str) -> Option<[u64; N]> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tidegate_engine::ErrorCode;
 
     /// Returns the options that a primary takes from the text of a client with this protocol.
     fn options_in(sql: &str, protocol: Option<Protocol>) -> StatementOptions {
@@ -414,6 +416,6 @@ mod tests {
         let mut options = StatementOptions::default().with_foreign_keys(Some(true));
         options.plan.switches.recursive_triggers = true;
         let error = commented("DELETE FROM t", &options).unwrap_err();
-        assert_eq!(error.code(), "TIDEGATE_REFUSED");
+        assert_eq!(error.code(), ErrorCode::Refused);
     }
 }

@@ -7,6 +7,9 @@
 //!
 //! A query stays open for as long as glibc would wait for it, but holds nothing up: after a moment the next server, and
 //! the next search domain, are asked as well. So a slow server is heard, and a silent one costs little.
+//!
+//! `hickory-resolver` 0.26 asks for the search domains one after the other. In the test
+//! `a_slow_server_is_heard_behind_any_search_list` it would wait out its whole timeout at the silent one.
 
 mod files;
 mod message;

@@ -189,5 +189,6 @@ fn end(
 }
 
 fn failed(session: &Session, error: &tidegate_engine::Error) -> Outcome {
-    Outcome::of_failure(error.code(), session.cause_of(error.code()))
+    let failure = session.failure(error.clone());
+    Outcome::of_failure(failure.code, failure.cause)
 }

@@ -10,7 +10,7 @@ use prost::Message;
 use tidegate_engine::memory::{Reservation, cost_of_rows};
 use tidegate_engine::protocol::{Members, Protocol};
 use tidegate_engine::session::SessionState;
-use tidegate_engine::{Cause, Rights};
+use tidegate_engine::{Failure, Rights};
 use tidegate_proto::PART_BYTES_MAX;
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
@@ -19,13 +19,12 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Code, Streaming};
 
-use super::causes;
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::parts::{self, Joiner};
 use crate::previous_release::{self, UNANNOUNCED, comments};
 use crate::settings::Settings;
-use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall};
+use crate::wire::{Answer, Call, SessionAnswer, SessionCall, Terms};
 
 /// An answer waits this long for memory, and looks this often. It outlasts the 10 s after which a client that has
 /// stopped reading loses its result.
@@ -43,11 +42,7 @@ pub struct RemoteSession {
     node: String,
     protocol: Protocol,
     rights: Rights,
-    /// Of the next call.
-    extension: pb::SessionRequestExtension,
-    opened_extension: pb::SessionReplyExtension,
-    /// Of the last answer.
-    reply_extension: pb::SessionReplyExtension,
+    epoch: Option<u64>,
     /// The other side has said that it has answered all that it took.
     was_dismissed: bool,
     /// Of the answer that arrives, or of the last one.
@@ -91,17 +86,6 @@ impl RemoteSession {
         node: &str,
         settings: &Settings,
     ) -> Result<Self, OpenError> {
-        Self::open_with(client, cluster, node, settings, Default::default()).await
-    }
-
-    /// Like [`RemoteSession::open`], with further fields of the request.
-    pub async fn open_with(
-        client: &mut ReplicationClient<Channel>,
-        cluster: &str,
-        node: &str,
-        settings: &Settings,
-        extension: pb::SessionRequestExtension,
-    ) -> Result<Self, OpenError> {
         let generation = settings.generation();
         let (requests, queued) = mpsc::channel(settings.messages_queued_max);
         let call = Call::Open {
@@ -112,8 +96,10 @@ impl RemoteSession {
             state: None,
             rights: Rights::default(),
             call,
+            terms: Terms::default(),
         };
-        for message in parts::cut_extended(open.encode(), &extension) {
+        // The other side's protocol is not known yet.
+        for message in parts::cut_as(open.encode(), previous_release::wants_parts(UNANNOUNCED)) {
             let too_large = |_| OpenError::Unreached(Error::protocol("SessionOpen is too large"));
             requests.try_send(message).map_err(too_large)?;
         }
@@ -128,9 +114,7 @@ impl RemoteSession {
             settings: *settings,
             generation,
             was_dismissed: false,
-            extension: Default::default(),
-            opened_extension: Default::default(),
-            reply_extension: Default::default(),
+            epoch: None,
             memory: Reservation::default(),
             lacked_memory: false,
             rights: Rights::default(),
@@ -141,9 +125,8 @@ impl RemoteSession {
             .map_err(OpenError::Unreached)?
             .answer
         {
-            Answer::Opened { node, .. } => {
-                session.node = node;
-                session.opened_extension = std::mem::take(&mut session.reply_extension);
+            Answer::Opened { node, epoch } => {
+                (session.node, session.epoch) = (node, epoch);
                 Ok(session)
             }
             Answer::Failed(failure) => Err(OpenError::Refused(failure)),
@@ -156,7 +139,7 @@ impl RemoteSession {
 
     /// Returns why the other side is too old to run a call, if it is.
     pub fn refusal(&self, members: &Members) -> Option<String> {
-        let shown = previous_release::of_primary(self.protocol, &self.opened_extension);
+        let shown = previous_release::of_primary(self.protocol, self.epoch);
         let described = || members.refusal(&self.node).filter(|_| shown == UNANNOUNCED);
         shown.refusal(&self.node).or_else(described)
     }
@@ -171,29 +154,9 @@ impl RemoteSession {
         self.rights = rights;
     }
 
-    /// The next statement runs only if the schema has not changed behind this position.
-    pub fn expect_schema(&mut self, read_at: Option<u64>) {
-        self.extension.schema_read_at = read_at;
-    }
-
-    /// Further fields of the next call. They are cleared when it is sent.
-    pub fn extension_mut(&mut self) -> &mut pb::SessionRequestExtension {
-        &mut self.extension
-    }
-
-    /// Further fields of the answer to the opening.
-    pub fn opened_extension(&self) -> &pb::SessionReplyExtension {
-        &self.opened_extension
-    }
-
-    /// Further fields of the last answer.
-    pub fn reply_extension(&self) -> &pb::SessionReplyExtension {
-        &self.reply_extension
-    }
-
-    /// The cause of the failure that the last answer reports, if it has one.
-    pub fn cause(&self) -> Option<Cause> {
-        causes::read(&self.reply_extension)
+    /// Returns the epoch of every position in this session.
+    pub fn epoch(&self) -> Option<u64> {
+        self.epoch
     }
 
     /// False when another one should be opened for the next client, see [`Settings::generation`].
@@ -223,9 +186,9 @@ impl RemoteSession {
         &mut self,
         state: Option<SessionState>,
         mut call: Call,
+        terms: Terms,
         deadline: Duration,
     ) -> Result<SessionAnswer, CallError> {
-        let extension = std::mem::take(&mut self.extension);
         if self.protocol() < Protocol::V6 {
             comments::write_options(&mut call).map_err(CallError::Refused)?;
         }
@@ -234,16 +197,17 @@ impl RemoteSession {
             state,
             rights,
             call,
+            terms,
         };
         let request = request.encode();
         let (bytes, max) = (
-            request.encoded_len() + extension.encoded_len(),
+            request.encoded_len(),
             self.settings.session_request_bytes_max,
         );
         if bytes > max {
             return Err(CallError::TooLarge(bytes, max));
         }
-        for message in parts::cut_extended(request, &extension) {
+        for message in parts::cut_as(request, previous_release::wants_parts(self.protocol)) {
             let sent = self.requests.send(message);
             let sent = tokio::time::timeout(self.settings.send_deadline, sent).await;
             // Without its last part a call is not carried out.
@@ -271,8 +235,7 @@ impl RemoteSession {
                 self.was_dismissed = status.code() == Code::Aborted;
             })?;
             let message = message.ok_or_else(|| Error::network("the primary ended the session"))?;
-            if let Some((whole, extension)) = self.joiner.push_extended(message)? {
-                self.reply_extension = extension;
+            if let Some(whole) = self.joiner.push(message)? {
                 let mut answer = SessionAnswer::decode(whole)?;
                 if self.protocol() < Protocol::V6 {
                     comments::read_reports(&mut answer.answer);

@@ -5,15 +5,15 @@
 //! A statement whose replica is gone is stopped.
 
 use std::sync::Arc;
-use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::Activity;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::meta;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::protocol::Protocol;
 use tidegate_engine::request_cost::{self, of_sql, of_values};
-use tidegate_engine::{Engine, Freshness, Params, Role, Seq, Session, Value};
+use tidegate_engine::{Engine, Failure, Params, Role, Seq, Session, Value};
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::session_request::Kind;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
@@ -21,23 +21,19 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Status, Streaming};
 
 use super::activity::Served;
-use super::causes;
 use super::parking::{PARK_AFTER, Parked, Reopen};
 use crate::blocking::blocking;
 use crate::error::Result;
 use crate::ids::NodeId;
 use crate::parts::{self, Joiner};
-use crate::previous_release::NOT_TAKEN;
 use crate::previous_release::comments::Translator;
+use crate::previous_release::{self, NOT_TAKEN};
 use crate::settings::Settings;
 use crate::source::caller::Caller;
-use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall, Step};
+use crate::wire::{Answer, Call, SessionAnswer, SessionCall, Step};
 
 /// When the results of a batch have so many bytes, what is left of it is asked for again.
 const BATCH_ANSWER_BYTES: usize = 1 << 20;
-
-/// A call with its further fields.
-type Asked = (SessionCall, pb::SessionRequestExtension);
 
 /// A stream that asks to be a session.
 pub(crate) struct IncomingSession {
@@ -58,27 +54,21 @@ pub(crate) struct IncomingSession {
 impl IncomingSession {
     pub(crate) async fn run(mut self) {
         let mut joiner = Joiner::new(self.settings.session_request_bytes_max);
-        let Some((SessionCall { call, .. }, asked)) = self.receive(&mut joiner, None, true).await
-        else {
+        let Some(first) = self.receive(&mut joiner, None, true).await else {
             return;
         };
-        let (mut session, mut served, _permit) = match self.open(call).await {
+        let (mut session, mut served, _permit) = match self.open(first.call).await {
             Ok(opened) => opened,
             Err(failure) => {
-                self.send(refusal(failure), &Default::default()).await;
+                self.send(refusal(failure)).await;
                 return;
             }
         };
         let hello = Answer::Opened {
             node: self.node.to_string(),
-            batches: true,
-            rights: true,
+            epoch: Some(session.epoch()),
         };
-        let hello = self.answer(&session, None, hello);
-        let mut told = pb::SessionReplyExtension::default();
-        told.epoch = asked.wants_epoch.then(|| session.epoch());
-        told.keeps_freshness = asked.wants_epoch;
-        if !self.send(hello, &told).await {
+        if !self.send(self.answer(&session, None, hello)).await {
             return;
         }
         let mut comments = (self.caller.protocol() < Protocol::V6).then(Translator::default);
@@ -94,26 +84,20 @@ impl IncomingSession {
                 }
                 holder => self.receive(&mut joiner, holder, true).await,
             };
-            let Some((mut request, extension)) = next else {
+            let Some(mut request) = next else {
                 return;
             };
+            let terms = std::mem::take(&mut request.terms);
             if let Some(comments) = &mut comments {
-                comments.read_options(&mut request.call, extension.client.as_ref());
+                comments.read_options(&mut request.call, terms.client.as_ref());
             }
-            session.expect_schema(extension.schema_read_at);
-            // A level that this version does not know is taken for the strictest.
-            let level = extension
-                .freshness
-                .map(|text| text.parse().unwrap_or(Freshness::Linearizable));
-            session.set_freshness(level.unwrap_or_default());
-            session.set_lock_timeout(extension.lock_timeout_ms.map(Duration::from_millis));
-            session
-                .set_table_lock_timeout(extension.table_lock_timeout_ms.map(Duration::from_millis));
-            served.serve(&mut session, extension.client, request.rights);
-            let mut reply = pb::SessionReplyExtension::default();
-            if let Some(kill) = &extension.kill {
+            session.expect_schema(terms.schema_read_at);
+            session.set_freshness(terms.freshness);
+            session.set_lock_timeout(terms.lock_timeout);
+            session.set_table_lock_timeout(terms.table_lock_timeout);
+            served.serve(&mut session, terms.client, request.rights);
+            if let Some(kill) = &terms.kill {
                 served.kill(kill);
-                reply.took_kill = true;
             }
             let scanned = session.rows_scanned();
             let gone = self.outbound.clone();
@@ -126,17 +110,14 @@ impl IncomingSession {
             let Some((position, mut answer)) = answer else {
                 return;
             };
-            reply.rows_scanned = extension
-                .wants_rows_scanned
-                .then_some(session.rows_scanned() - scanned);
-            if asked.wants_causes {
-                causes::attach(&session, &answer, &mut reply);
-            }
             if let Some(comments) = &mut comments {
                 comments.write_reports(&mut answer);
             }
-            let answer = self.answer(&session, position, answer);
-            if !self.send(answer, &reply).await {
+            let mut answer = self.answer(&session, position, answer);
+            answer.rows_scanned = terms
+                .wants_rows_scanned
+                .then(|| session.rows_scanned() - scanned);
+            if !self.send(answer).await {
                 return;
             }
         }
@@ -148,7 +129,7 @@ impl IncomingSession {
         joiner: &mut Joiner,
         holder: Activity,
         mut session: Session,
-    ) -> Option<(Session, Asked)> {
+    ) -> Option<(Session, SessionCall)> {
         let mut parked = loop {
             let soon = self.receive(joiner, Some(holder.clone()), true);
             if let Ok(next) = tokio::time::timeout(PARK_AFTER, soon).await {
@@ -193,13 +174,13 @@ impl IncomingSession {
         self.outbound.try_send(Err(Status::aborted(NOT_TAKEN))).ok();
     }
 
-    /// The next call, with its further fields; `None` when the stream is to end, as when `holder` is killed.
+    /// The next call; `None` when the stream is to end, as when `holder` is killed.
     async fn receive(
         &mut self,
         joiner: &mut Joiner,
         holder: Option<Activity>,
         holds_engine: bool,
-    ) -> Option<Asked> {
+    ) -> Option<SessionCall> {
         loop {
             let killed = async {
                 holder.as_ref()?.terminated().await;
@@ -229,13 +210,13 @@ impl IncomingSession {
                 self.dismiss();
                 return None;
             };
-            let decoded = joiner.push_extended(message).and_then(|whole| {
-                let whole = whole.map(|(mut whole, extension)| {
+            let decoded = joiner.push(message).and_then(|whole| {
+                let whole = whole.map(|mut whole| {
                     // An emptied statement may not be valid. A script gets the same answer.
                     if joiner.is_refused() && !matches!(whole.kind, Some(Kind::Batch(_))) {
                         whole.kind = Some(Kind::Script(pb::SessionScript::default()));
                     }
-                    Ok((SessionCall::decode(whole)?, extension))
+                    SessionCall::decode(whole)
                 });
                 whole.transpose()
             });
@@ -255,29 +236,29 @@ impl IncomingSession {
     async fn open(&self, call: Call) -> Result<(Session, Served, OwnedSemaphorePermit), Failure> {
         let Call::Open { cluster, node } = call else {
             let message = "the first message of a session must be SessionOpen";
-            return Err(Failure::new("TIDEGATE_MALFORMED", message, false));
+            return Err(Failure::new(ErrorCode::Malformed, message));
         };
         if let Err(status) = self.caller.check(&node) {
-            return Err(Failure::new("TIDEGATE_REFUSED", status.message(), false));
+            return Err(Failure::new(ErrorCode::Refused, status.message()));
         }
         let permit = self.permits.clone().try_acquire_owned();
         let permit = permit.map_err(|_| {
             let message = format!("{} has reached its limit of forwarded sessions", self.node);
-            Failure::new("TIDEGATE_OVERLOADED", message, true)
+            Failure::new(ErrorCode::Overloaded, message)
         })?;
         let engine = self.engine.borrow().clone();
         let engine = engine.ok_or_else(|| {
             let message = format!("{} has no database open at the moment", self.node);
-            Failure::new("TIDEGATE_NOT_READY", message, true)
+            Failure::new(ErrorCode::NotReady, message)
         })?;
         if engine.role() != Role::Primary {
             let message = format!("{} does not accept writes", self.node);
-            return Err(Failure::new("TIDEGATE_NOT_READY", message, true));
+            return Err(Failure::new(ErrorCode::NotReady, message));
         }
         let ours = cluster_of(engine.clone()).await?;
         if ours != cluster {
             let message = format!("{} belongs to another cluster ({ours})", self.node);
-            return Err(Failure::new("TIDEGATE_REFUSED", message, false));
+            return Err(Failure::new(ErrorCode::Refused, message));
         }
         Ok((engine.session(), Served::new(&node), permit))
     }
@@ -293,11 +274,17 @@ impl IncomingSession {
             state: session.state(),
             position: at.or_else(|| head().filter(|_| is_autocommit)),
             answer,
+            rows_scanned: None,
         }
     }
 
-    async fn send(&self, answer: SessionAnswer, extension: &pb::SessionReplyExtension) -> bool {
-        for message in parts::cut_extended(answer.encode(), extension) {
+    async fn send(&self, answer: SessionAnswer) -> bool {
+        let mut reply = answer.encode();
+        let is_parted = previous_release::wants_parts(self.caller.protocol());
+        if is_parted {
+            previous_release::confirm_terms(&mut reply);
+        }
+        for message in parts::cut_as(reply, is_parted) {
             let sent = self.outbound.send(Ok(message));
             let sent = tokio::time::timeout(self.settings.send_deadline, sent).await;
             if !matches!(sent, Ok(Ok(()))) {
@@ -366,7 +353,7 @@ async fn serve(
             let position = results.last().and_then(|commit| commit.position);
             Ok((
                 position,
-                Answer::Results(results, failure.map(Failure::from)),
+                Answer::Results(results, failure.map(|error| session.failure(error))),
             ))
         }
         Call::Batch(steps) => Ok((None, run_all(session, served, steps, memory).await)),
@@ -381,7 +368,7 @@ async fn serve(
         Call::Open { .. } | Call::Close => return None,
     };
     // After an error the head stands for what was committed before it.
-    Some(outcome.unwrap_or_else(|error| (None, Answer::Failed(error.into()))))
+    Some(outcome.unwrap_or_else(|error| (None, Answer::Failed(session.failure(error)))))
 }
 
 /// Returns the memory that a call takes while it runs.
@@ -433,7 +420,7 @@ async fn run_all(
                 memory.merge(session.take_result_memory());
                 results.push(result);
             }
-            Err(error) => return Answer::Results(results, Some(error.into())),
+            Err(error) => return Answer::Results(results, Some(session.failure(error))),
         }
     }
     Answer::Results(results, None)
@@ -445,6 +432,7 @@ fn refusal(failure: Failure) -> SessionAnswer {
         state: Default::default(),
         position: None,
         answer: Answer::Failed(failure),
+        rows_scanned: None,
     }
 }
 

@@ -26,7 +26,7 @@ pub use compare::{CheckReply, NAME_BYTES_MAX, check_result};
 pub use describe::{Description, FollowerDescription, ProofDescription};
 pub use handshake::{Accepted, Greeting, Hello, Refused};
 pub use rejoin::RejoinAsk;
-pub use session::{Answer, Call, Failure, SessionAnswer, SessionCall, Step};
+pub use session::{Answer, Call, SessionAnswer, SessionCall, Step, Terms};
 pub use stream::{
     FromFollower, FromSource, SourceClock, ack, batch_part, follower_heartbeat, pass_request,
     repair_order,

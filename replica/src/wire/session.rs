@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::functions::{error_text, stored::Stop};
 use tidegate_engine::result::{Column, Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
-use tidegate_engine::{Error as EngineError, Rights, Seq, StatementOptions, Value};
+use tidegate_engine::{Cause, Failure, Freshness, Rights, Seq, StatementOptions, Value};
 use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::session_reply::Kind as ReplyKind;
 use tidegate_proto::peer::v1::session_request::Kind as RequestKind;
@@ -81,6 +82,22 @@ pub struct SessionCall {
     pub rights: Rights,
     /// What is asked.
     pub call: Call,
+    pub terms: Terms,
+}
+
+/// What holds for one call, beside what it runs.
+#[derive(Debug, Clone, Default)]
+pub struct Terms {
+    /// The statement runs only if the schema has not changed behind this position.
+    pub schema_read_at: Option<u64>,
+    /// The primary lists the call under this client.
+    pub client: Option<pb::SessionClient>,
+    /// The primary carries this out before the call.
+    pub kill: Option<pb::SessionKill>,
+    pub lock_timeout: Option<Duration>,
+    pub table_lock_timeout: Option<Duration>,
+    pub freshness: Freshness,
+    pub wants_rows_scanned: bool,
 }
 
 /// What a session answers.
@@ -88,12 +105,10 @@ pub struct SessionCall {
 pub enum Answer {
     /// It is open.
     Opened {
-        /// The node's name.
+        /// This is the name of the primary.
         node: String,
-        /// It takes batches.
-        batches: bool,
-        /// It keeps to the rights of a call.
-        rights: bool,
+        /// Every position of the session is in this epoch.
+        epoch: Option<u64>,
     },
     /// A statement's result.
     Result(ResultSet),
@@ -107,17 +122,6 @@ pub enum Answer {
     Failed(Failure),
 }
 
-/// An error as clients see it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Failure {
-    /// A stable word.
-    pub code: String,
-    /// A sentence for people.
-    pub message: String,
-    /// The same call may succeed later.
-    pub retryable: bool,
-}
-
 /// An answer with what the session is like afterwards.
 #[derive(Debug, Clone)]
 pub struct SessionAnswer {
@@ -129,6 +133,8 @@ pub struct SessionAnswer {
     pub position: Option<Seq>,
     /// The answer.
     pub answer: Answer,
+    /// The engine has visited so many rows for a call that asked for the number.
+    pub rows_scanned: Option<u64>,
 }
 
 impl SessionCall {
@@ -167,10 +173,21 @@ impl SessionCall {
             Call::Describe(sql) => RequestKind::Describe(pb::SessionDescribe { sql }),
             Call::Close => RequestKind::Close(pb::SessionClose {}),
         };
+        let (terms, millis) = (self.terms, |limit: Duration| limit.as_millis() as u64);
+        let is_open = matches!(kind, RequestKind::Open(_));
         pb::SessionRequest {
             state: self.state.map(put_state),
             rights: put_rights(self.rights).into(),
             kind: Some(kind),
+            schema_read_at: terms.schema_read_at,
+            client: terms.client,
+            kill: terms.kill,
+            lock_timeout_ms: terms.lock_timeout.map(millis),
+            table_lock_timeout_ms: terms.table_lock_timeout.map(millis),
+            freshness: (!terms.freshness.is_any()).then(|| terms.freshness.to_string()),
+            wants_rows_scanned: terms.wants_rows_scanned,
+            wants_epoch: is_open,
+            wants_causes: is_open,
         }
     }
 
@@ -201,6 +218,18 @@ impl SessionCall {
             state: request.state.map(take_state),
             rights: take_rights(request.rights),
             call,
+            terms: Terms {
+                schema_read_at: request.schema_read_at,
+                client: request.client,
+                kill: request.kill,
+                lock_timeout: request.lock_timeout_ms.map(Duration::from_millis),
+                table_lock_timeout: request.table_lock_timeout_ms.map(Duration::from_millis),
+                // A level that this version does not know is taken for the strictest.
+                freshness: (request.freshness).map_or(Freshness::Any, |text| {
+                    text.parse().unwrap_or(Freshness::Linearizable)
+                }),
+                wants_rows_scanned: request.wants_rows_scanned,
+            },
         })
     }
 }
@@ -208,15 +237,18 @@ impl SessionCall {
 impl SessionAnswer {
     /// For the wire.
     pub fn encode(self) -> pb::SessionReply {
+        let (epoch, cause) = match &self.answer {
+            Answer::Opened { epoch, .. } => (*epoch, None),
+            Answer::Failed(failure) | Answer::Results(_, Some(failure)) => {
+                (None, Some(failure.cause))
+            }
+            _ => (None, None),
+        };
         let kind = match self.answer {
-            Answer::Opened {
-                node,
-                batches,
-                rights,
-            } => ReplyKind::Opened(pb::SessionOpened {
+            Answer::Opened { node, .. } => ReplyKind::Opened(pb::SessionOpened {
                 node_id: node,
-                batches,
-                rights,
+                batches: true,
+                rights: true,
             }),
             Answer::Result(result) => ReplyKind::Result(put_result(result)),
             Answer::Results(results, failure) => ReplyKind::Results(pb::SessionResults {
@@ -232,6 +264,11 @@ impl SessionAnswer {
             state: Some(put_state(self.state)),
             position: self.position.map_or(0, Seq::get),
             kind: Some(kind),
+            epoch,
+            cause: cause.map(|cause| put_cause(cause).into()),
+            result_not_held: cause.map(|cause| cause == Some(Cause::ResultNotHeld)),
+            rows_scanned: self.rows_scanned,
+            ..Default::default()
         }
     }
 
@@ -239,11 +276,17 @@ impl SessionAnswer {
     pub fn decode(reply: pb::SessionReply) -> Result<Self> {
         let position = seq("position", reply.position)?;
         let position = (position > Seq::default()).then_some(position);
+        let cause = take_cause(&reply);
+        let take_failure = |error: pb::SessionError| Failure {
+            code: ErrorCode::received(&error.code),
+            message: error.message,
+            retryable: error.retryable,
+            cause,
+        };
         let answer = match reply.kind {
             Some(ReplyKind::Opened(opened)) => Answer::Opened {
                 node: opened.node_id,
-                batches: opened.batches,
-                rights: opened.rights,
+                epoch: reply.epoch,
             },
             Some(ReplyKind::Result(result)) => Answer::Result(ResultSet {
                 position,
@@ -266,24 +309,8 @@ impl SessionAnswer {
             state: reply.state.map(take_state).unwrap_or_default(),
             position,
             answer,
+            rows_scanned: reply.rows_scanned,
         })
-    }
-}
-
-impl Failure {
-    /// With a code of its own.
-    pub fn new(code: &str, message: impl Into<String>, retryable: bool) -> Self {
-        Self {
-            code: code.to_owned(),
-            message: message.into(),
-            retryable,
-        }
-    }
-}
-
-impl From<EngineError> for Failure {
-    fn from(error: EngineError) -> Self {
-        Self::new(error.code(), error.to_string(), error.is_retryable())
     }
 }
 
@@ -334,17 +361,27 @@ fn put_failure(failure: Failure) -> pb::SessionError {
         None => put_text(&failure.message),
     };
     pb::SessionError {
-        code: failure.code,
+        code: failure.code.to_string(),
         message,
         retryable: failure.retryable,
     }
 }
 
-fn take_failure(error: pb::SessionError) -> Failure {
-    Failure {
-        code: error.code,
-        message: error.message,
-        retryable: error.retryable,
+fn put_cause(cause: Option<Cause>) -> pb::SessionCause {
+    match cause {
+        Some(Cause::Handover) => pb::SessionCause::Handover,
+        Some(Cause::Killed) => pb::SessionCause::Killed,
+        Some(Cause::TimeLimit) => pb::SessionCause::TimeLimit,
+        Some(Cause::ResultNotHeld) | None => pb::SessionCause::Unspecified,
+    }
+}
+
+fn take_cause(reply: &pb::SessionReply) -> Option<Cause> {
+    match reply.cause() {
+        pb::SessionCause::Handover => Some(Cause::Handover),
+        pb::SessionCause::Killed => Some(Cause::Killed),
+        pb::SessionCause::TimeLimit => Some(Cause::TimeLimit),
+        _ => reply.result_not_held().then_some(Cause::ResultNotHeld),
     }
 }
 
@@ -499,6 +536,7 @@ mod tests {
         let call = SessionCall {
             state: None,
             rights: Rights::Write,
+            terms: Terms::default(),
             call: Call::Execute {
                 sql: "SELECT ?".into(),
                 options: StatementOptions::default(),
@@ -522,6 +560,7 @@ mod tests {
             is_autocommit: true,
             state: SessionState::default(),
             position: Some(Seq::new(7)),
+            rows_scanned: None,
             answer: Answer::Result(ResultSet {
                 rows: vec![values.clone()],
                 ..ResultSet::default()

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use lru::LruCache;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -17,7 +18,7 @@ use super::tokens::{self, Hash};
 use super::{Role, Scope};
 use crate::enforcement::Enforcement;
 use crate::expiry;
-use crate::reload::{Reloadable, Renew, read};
+use crate::reload::{Reloadable, Renew, read_text};
 
 /// Signatures that are not checked again; then all are forgotten.
 const REMEMBERED_MAX: usize = 10_000;
@@ -91,11 +92,10 @@ struct Known {
 }
 
 /// The keys that sign JWTs.
-#[derive(Default)]
 struct Signers {
     keys: Keys,
     /// Signed tokens that were found good, each with its `iat`.
-    remembered: Mutex<HashMap<Hash, (Holder, Option<i64>)>>,
+    remembered: Mutex<LruCache<Hash, (Holder, Option<i64>)>>,
 }
 
 struct Holder {
@@ -173,11 +173,20 @@ impl Known {
     }
 }
 
+impl Default for Signers {
+    fn default() -> Self {
+        Self {
+            keys: Keys::default(),
+            remembered: Mutex::new(LruCache::unbounded()),
+        }
+    }
+}
+
 impl Signers {
     fn parse(text: &str) -> Result<Self, String> {
         Ok(Self {
             keys: Keys::parse(text)?,
-            remembered: Mutex::default(),
+            ..Self::default()
         })
     }
 
@@ -201,7 +210,7 @@ impl Signers {
         };
         remembered = self.remembered.lock();
         if remembered.len() >= REMEMBERED_MAX {
-            remembered.clear();
+            remembered.pop_lru();
         }
         let holder = Holder {
             who: who.clone(),
@@ -209,7 +218,7 @@ impl Signers {
             ends,
         };
         let issued = issued_at(credential);
-        remembered.insert(hash, (holder, issued));
+        remembered.put(hash, (holder, issued));
         Ok((who, scope, issued))
     }
 }
@@ -461,7 +470,7 @@ fn load<T: Default>(
     let Some(path) = path else {
         return Ok(Reloadable::new(String::new(), T::default()));
     };
-    let text = text(path)?;
+    let text = read_text(path)?;
     let made = parse(&text).map_err(|why| format!("{}: {why}", path.display()))?;
     Ok(Reloadable::new(text, made))
 }
@@ -469,10 +478,6 @@ fn load<T: Default>(
 fn reload<T>(loaded: &Reloadable<String, T>, path: Option<&Path>, parse: Parser<T>) {
     if let Some(path) = path {
         let make = |text: &String| parse(text).map_err(|why| format!("{}: {why}", path.display()));
-        loaded.renew("tokens", || text(path), make);
+        loaded.renew("tokens", || read_text(path), make);
     }
-}
-
-fn text(path: &Path) -> Result<String, String> {
-    String::from_utf8(read(path)?).map_err(|_| format!("{} is not UTF-8 text", path.display()))
 }

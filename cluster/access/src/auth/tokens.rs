@@ -72,7 +72,7 @@ pub fn parse(text: &str) -> Result<Vec<Entry>, String> {
 /// All entries of a file, each with its databases.
 pub fn parse_scoped(text: &str) -> Result<Vec<(Entry, Scope)>, String> {
     let (mut entries, mut names, mut hashes) = (Vec::new(), HashSet::new(), HashSet::new());
-    for (index, line) in crate::files::without_bom(text).lines().enumerate() {
+    for (index, line) in text.lines().enumerate() {
         let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
             continue;

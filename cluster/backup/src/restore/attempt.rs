@@ -218,7 +218,7 @@ impl<'a> Attempt<'a> {
 fn is_of_contents(error: &EngineError) -> bool {
     use EngineError::{Corrupt, Diverging, Panicked, Sql};
     matches!(error, Corrupt(_) | Diverging(_) | Panicked(_) | Sql { .. })
-        || error.code().starts_with("SQLITE_CONSTRAINT")
+        || error.code().is_constraint()
 }
 
 /// It may have been exchanged since the way was planned.

@@ -143,9 +143,13 @@ impl Webhook {
         headers.insert(SEQUENCE, sequence.into());
         let answer = self
             .http
-            .ask_with(&self.path, Some(body.to_owned()), &headers);
+            .exchange(&self.path, Some(body.to_owned().into()), &headers);
         let why = match timeout(ANSWER_MAX, answer).await {
-            Ok(Ok(answer)) if answer.status().is_success() => return Ok(()),
+            Ok(Ok(answer)) if answer.status().is_success() => {
+                // The connection is used again only after the body.
+                timeout(ANSWER_MAX, answer.bytes()).await.ok();
+                return Ok(());
+            }
             Ok(Ok(answer)) => {
                 let status = answer.status().as_u16();
                 let asked = answer

@@ -12,6 +12,8 @@ use clap::Args;
 use encoding_rs::Encoding;
 use serde_json::{Value, json};
 
+use tidegate_engine::ErrorCode;
+
 use super::sweep::{PATIENCE, PAUSE, Sweep};
 use super::{Via, judge};
 use crate::address::Node;
@@ -140,8 +142,8 @@ async fn send(node: &Node, body: &Value) -> Result<Value, Failure> {
             Ok((_, answer))
                 if answer["retryable"] == true
                     || matches!(
-                        answer["code"].as_str(),
-                        Some("TIDEGATE_INDETERMINATE" | "STREAM_LOST")
+                        answer["code"].as_str().and_then(ErrorCode::named),
+                        Some(ErrorCode::Indeterminate | ErrorCode::StreamLost)
                     ) =>
             {
                 answer["message"].as_str().unwrap_or_default().to_owned()

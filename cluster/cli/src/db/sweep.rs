@@ -11,6 +11,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use serde_json::{Value, json};
 use tidegate_databases::Name;
+use tidegate_engine::ErrorCode;
 use tidegate_shell::meter::Meter;
 
 use crate::address::Node;
@@ -160,7 +161,9 @@ fn live(list: &Value) -> BTreeMap<&str, Listed> {
 /// Asks the name's own shard, because in the middle of a move no list has a database as live.
 async fn is_gone(node: &Node, name: &str) -> bool {
     let answer = node.get(&format!("{LIST}/migrations?name={name}")).await;
-    answer.is_ok_and(|(status, text)| status != 200 && text.contains("TIDEGATE_UNKNOWN_DATABASE"))
+    answer.is_ok_and(|(status, text)| {
+        status != 200 && text.contains(ErrorCode::UnknownDatabase.as_str())
+    })
 }
 
 impl Sweep {

@@ -123,6 +123,7 @@ fn add_alarms(cluster: &Cluster, found: &mut Findings) {
                 "tls_cert" => (Check::Expiry, Level::Critical, "TidegateCertificateEnds"),
                 "failover" => (Check::Failover, Level::Critical, "TidegateNoFailover"),
                 "damage" => (Check::Nodes, Level::Critical, "TidegateDamaged"),
+                "early_tables" => (Check::Nodes, Level::Warning, "Early MySQL tables"),
                 _ => (Check::Nodes, Level::Critical, "Alerts"),
             };
             if check == found.check {

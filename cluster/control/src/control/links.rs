@@ -15,17 +15,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tidegate_node::seen::Sightings;
-use tidegate_proto::MESSAGE_BYTES_MAX;
-use tidegate_proto::peer::v1 as pb;
-use tidegate_proto::peer::v1::control_client::ControlClient;
+use tidegate_replica::Error;
 use tidegate_replica::channels::{Cached, Channels};
+use tidegate_replica::questions::{Body, Method};
 use tidegate_replica::settings::Settings;
-use tidegate_replica::{Error, dial};
 use tokio::sync::watch;
-use tonic::transport::Channel;
 
 use super::wire::{Consensus, Looked, Question, Word};
 
@@ -42,15 +38,6 @@ pub struct Links {
     /// These tell which peers are too old to be asked.
     sightings: watch::Receiver<Sightings>,
     round_trips: Mutex<BTreeMap<String, Duration>>,
-}
-
-/// A body that belongs to one of the three calls.
-pub trait Body: Serialize {
-    /// Sends it.
-    fn send(
-        client: ControlClient<Channel>,
-        message: pb::ControlMessage,
-    ) -> impl Future<Output = Result<pb::ControlMessage, tonic::Status>> + Send;
 }
 
 impl Links {
@@ -88,7 +75,7 @@ impl Links {
             looked
         });
         let Ok(looked) = tokio::time::timeout(deadline, asking).await else {
-            self.channels.forget(url, &cached);
+            self.channels.forget(&cached);
             return None;
         };
         looked.ok().flatten()
@@ -120,49 +107,19 @@ impl Links {
         if let Some(why) = (self.sightings.borrow().peer(url)).and_then(|it| it.refusal()) {
             return Err(Error::network(why));
         }
-        let message = pb::ControlMessage {
-            body: serde_json::to_vec(body).map_err(Error::network)?,
-            node: self.node.clone(),
-        };
-        let cached = self.channel(url)?;
-        let client = ControlClient::new(cached.channel())
-            .max_decoding_message_size(MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(MESSAGE_BYTES_MAX);
-        let answer = B::send(client, message);
-        let Ok(answer) = tokio::time::timeout(self.extended(url, deadline), answer).await else {
-            self.channels.forget(url, &cached);
-            return Err(Error::network(format!("{url} did not answer in time")));
-        };
-        let answer = answer?;
-        serde_json::from_slice(&answer.body)
-            .map_err(|error| Error::protocol(format!("unexpected response from {url}: {error}")))
+        let (cached, deadline) = (self.channel(url)?, self.extended(url, deadline));
+        self.channels.ask(&cached, &self.node, body, deadline).await
     }
 }
 
 impl Body for Consensus {
-    async fn send(
-        mut client: ControlClient<Channel>,
-        message: pb::ControlMessage,
-    ) -> Result<pb::ControlMessage, tonic::Status> {
-        let answer = client.consensus(dial::request(message)).await?;
-        Ok(answer.into_inner())
-    }
+    const METHOD: Method = Method::Consensus;
 }
 
 impl Body for Word {
-    async fn send(
-        mut client: ControlClient<Channel>,
-        message: pb::ControlMessage,
-    ) -> Result<pb::ControlMessage, tonic::Status> {
-        Ok(client.lease(dial::request(message)).await?.into_inner())
-    }
+    const METHOD: Method = Method::Lease;
 }
 
 impl Body for Question {
-    async fn send(
-        mut client: ControlClient<Channel>,
-        message: pb::ControlMessage,
-    ) -> Result<pb::ControlMessage, tonic::Status> {
-        Ok(client.ask(dial::request(message)).await?.into_inner())
-    }
+    const METHOD: Method = Method::Control;
 }

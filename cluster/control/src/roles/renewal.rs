@@ -1,10 +1,11 @@
-//! What a primary does about the schema objects of earlier releases. Nothing waits for it.
+//! Runs the migrations that a primary takes beside its clients. Nothing waits for it.
 
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Corrected, Engine, Error};
+use tidegate_engine::migrate::{MIGRATIONS, Migration, Rebuild, Run, Work};
+use tidegate_engine::{Engine, Error};
 use tidegate_node::seen::Sightings;
 use tidegate_node::status::StatusReceiver;
 use tokio::sync::watch;
@@ -14,43 +15,6 @@ use tokio_util::sync::CancellationToken;
 const PERIOD: Duration = Duration::from_millis(500);
 /// A failed rebuild has held the write lock. The pause before the next is so many times as long.
 const PAUSE_FACTOR: u32 = 100;
-
-type Work<T> = fn(&Engine) -> Result<T, Error>;
-
-/// A rebuild of indexes that the primary replicates.
-struct Step {
-    /// What it is due for.
-    due: Work<Vec<String>>,
-    /// It waits until every member has this node's collation data.
-    awaits_members: bool,
-    take: Work<Corrected>,
-    /// What the log says before and behind the names that it is due for, and once it is taken.
-    words: [&'static str; 3],
-}
-
-/// ADR 300 and ADR 312.
-const STEPS: [Step; 2] = [
-    Step {
-        due: Engine::held_functions,
-        awaits_members: false,
-        take: Engine::correct_functions,
-        words: [
-            "the functions",
-            "keep the results of version 0.2.0",
-            "indexes now use the corrected functions",
-        ],
-    },
-    Step {
-        due: Engine::outdated_keys,
-        awaits_members: true,
-        take: Engine::renew_keys,
-        words: [
-            "the indexes",
-            "are not rebuilt yet",
-            "indexes now use this version's collation data",
-        ],
-    },
-];
 
 /// The work of one term as primary.
 pub struct Renewal {
@@ -73,8 +37,11 @@ impl Renewal {
         note: impl Fn(i64),
         stop: CancellationToken,
     ) -> Result<(), Infallible> {
-        let is_repaired = noted.is_some() || self.repair(&stop).await;
-        let mut steps = STEPS.map(|step| (step, noted, String::new()));
+        let is_repaired = noted.is_some() || self.repair(|_| true, &stop).await;
+        let mut steps = Vec::from_iter(MIGRATIONS.iter().filter_map(|it| match &it.run {
+            Run::WhenDue(rebuild) => Some(((it.name, rebuild), noted, String::new())),
+            _ => None,
+        }));
         let mut changes = self.engine.schema_changes();
         while !stop.is_cancelled() {
             changes.mark_unchanged();
@@ -84,7 +51,7 @@ impl Renewal {
                 if *settled == Some(version) {
                     continue;
                 }
-                match self.take(step, &mut pause).await {
+                match self.take(*step, &mut pause, &stop).await {
                     Ok(()) => *settled = Some(version),
                     Err(why) if why == *said || !self.leads() => {}
                     Err(why) => {
@@ -108,25 +75,29 @@ impl Renewal {
         Ok(())
     }
 
-    /// Renews what needs no other member. Returns whether all of it has succeeded.
-    async fn repair(&self, stop: &CancellationToken) -> bool {
-        let words = self.blocking(Engine::drop_foreign_words).await;
-        if let Err(error) = &words
-            && self.leads()
-        {
-            tracing::warn!(%error, "the FULLTEXT indexes of another build could not be dropped");
+    /// Runs the chosen ones of the migrations that need no other member. Returns whether all have succeeded.
+    async fn repair(&self, is_chosen: fn(&Run) -> bool, stop: &CancellationToken) -> bool {
+        let mut is_repaired = true;
+        for Migration { name, run } in MIGRATIONS.iter().filter(|it| is_chosen(&it.run)) {
+            let outcome = match run {
+                _ if stop.is_cancelled() => return false,
+                Run::InTerm(work) => self.blocking(*work).await,
+                Run::ByStatements(work) => {
+                    let outcome = stop.run_until_cancelled(work(self.engine.clone())).await;
+                    outcome.unwrap_or(Err(Error::Closed))
+                }
+                _ => continue,
+            };
+            is_repaired &= outcome.is_ok();
+            match outcome {
+                Err(Error::Closed | Error::Fenced(_)) => {}
+                Err(error) if self.leads() => {
+                    tracing::warn!(%error, "{name} could not be repaired; the next start tries again");
+                }
+                _ => {}
+            }
         }
-        let triggers = stop.run_until_cancelled(self.renew_triggers()).await;
-        if stop.is_cancelled() {
-            return false;
-        }
-        let tables = self.blocking(Engine::renew_tables).await;
-        if let Err(error) = &tables
-            && self.leads()
-        {
-            tracing::warn!(%error, "tables stored by an earlier version could not be checked; the next start tries again");
-        }
-        words.is_ok() && triggers == Some(true) && tables.is_ok()
+        is_repaired
     }
 
     /// Work that a change of role interrupts has not failed: the next primary does it.
@@ -135,34 +106,25 @@ impl Renewal {
             && self.engine.own_fence().check().is_ok()
     }
 
-    /// Returns whether that has succeeded.
-    async fn renew_triggers(&self) -> bool {
-        let renewed = self.engine.renew_triggers().await;
-        match &renewed {
-            Ok(names) if names.is_empty() => {}
-            Ok(names) => {
-                tracing::info!(triggers = %names.join(", "), "triggers stored by an earlier version were recreated");
-            }
-            Err(tidegate_engine::Error::Closed | tidegate_engine::Error::Fenced(_)) => {}
-            Err(_) if !self.leads() => {}
-            Err(error) => {
-                tracing::warn!(%error, "triggers stored by an earlier version could not be recreated; the next start tries again");
-            }
-        }
-        renewed.is_ok()
-    }
-
     /// Takes a step if it is due, or says what it waits for.
-    async fn take(&self, step: &Step, pause: &mut Duration) -> Result<(), String> {
-        let due = self.blocking(step.due).await?.join(", ");
+    async fn take(
+        &self,
+        (name, step): (&str, &Rebuild),
+        pause: &mut Duration,
+        stop: &CancellationToken,
+    ) -> Result<(), String> {
+        let failed = |error: Error| format!("{name} could not be examined: {error}");
+        let due = self.blocking(step.due).await.map_err(failed)?.join(", ");
         if due.is_empty() {
             return Ok(());
         }
-        let [before, behind, taken] = step.words;
-        let stays = |why| format!("{before} {due} {behind}: {why}");
+        let stays = |why: String| format!("{name} are not rebuilt yet ({due}): {why}");
         let mut older = Vec::new();
         if step.awaits_members {
-            older = self.blocking(Engine::members_with_other_keys).await?;
+            older = self
+                .blocking(Engine::members_with_other_keys)
+                .await
+                .map_err(failed)?;
             older.extend(self.unseen_peers());
         }
         older.sort();
@@ -174,15 +136,15 @@ impl Renewal {
         let began = Instant::now();
         let corrected = self.blocking(step.take).await;
         let corrected = corrected.inspect_err(|_| *pause = began.elapsed() * PAUSE_FACTOR);
-        let corrected = corrected.map_err(stays)?;
+        let corrected = corrected.map_err(|error| stays(error.to_string()))?;
         let rebuilt = corrected.rebuilt.join(", ");
-        tracing::info!(due, rebuilt, "{taken}");
+        tracing::info!(due, rebuilt, "rebuilt {name}");
         for duplicates in corrected.duplicates {
             tracing::warn!("{duplicates}");
         }
-        // The target of an upsert must be spelled as its index now is.
         if !rebuilt.is_empty() {
-            self.renew_triggers().await;
+            self.repair(|run| matches!(run, Run::ByStatements(_)), stop)
+                .await;
         }
         Ok(())
     }
@@ -208,9 +170,9 @@ impl Renewal {
         expected
     }
 
-    async fn blocking<T: Send + 'static>(&self, work: Work<T>) -> Result<T, String> {
+    async fn blocking<T: Send + 'static>(&self, work: Work<T>) -> Result<T, Error> {
         let engine = self.engine.clone();
         let done = tokio::task::spawn_blocking(move || work(&engine)).await;
-        (done.map_err(|error| error.to_string())?).map_err(|error| error.to_string())
+        done.unwrap_or_else(|error| Err(Error::Panicked(error.to_string())))
     }
 }

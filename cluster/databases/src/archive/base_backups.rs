@@ -11,6 +11,7 @@ use tidegate_backup::archive::Archive;
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::renewal;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::underway;
@@ -164,7 +165,7 @@ async fn find(folder: &Folder, mark: Mark, is_new: bool) -> Result<Option<Value>
 
 fn failed(why: impl std::fmt::Display) -> WireError {
     WireError::new(
-        "TIDEGATE_NOT_READY",
+        ErrorCode::NotReady,
         format!("the base backup is not complete: {why}. Check the alarm `backup`"),
     )
 }

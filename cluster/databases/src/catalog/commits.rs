@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::log::openings;
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
@@ -91,7 +92,7 @@ impl Catalog {
     ) -> Result<Vec<Entry>> {
         let few = |_| {
             WireError::new(
-                "TIDEGATE_NOT_ENOUGH_REPLICAS",
+                ErrorCode::NotEnoughReplicas,
                 "too few replicas hold the catalog (cluster.ack); nothing was changed. Try again when they are back",
             )
         };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use super::Databases;
@@ -39,7 +40,7 @@ impl Databases {
     pub async fn set_access(&self, name: Name, access: &str) -> Result<Value> {
         let access = serde_json::from_value(Value::from(access)).map_err(|_| {
             WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 "`access` must be `full`, `read_only` or `none`",
             )
         })?;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use tidegate_access::auth::Who;
 use tidegate_access::auth::tenants::{Directory, Key};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use super::Databases;
@@ -23,7 +24,7 @@ impl Databases {
     pub fn check_jwt(&self, who: &Who) -> Result<()> {
         if self.parts().config.databases.restrict_jwts && who.is_like_jwt() {
             let why = "a JWT may neither create nor drop databases (databases.restrict_jwts): use an admin's token";
-            return Err(WireError::new("TIDEGATE_FORBIDDEN", why));
+            return Err(WireError::new(ErrorCode::Forbidden, why));
         }
         Ok(())
     }

@@ -7,7 +7,6 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use tidegate_engine::Result;
-use tidegate_engine::disk::sync_dir;
 
 use crate::model::name::{Name, random};
 use crate::model::usage::{Book, Cursor, Shares};
@@ -81,13 +80,10 @@ impl UsageFile {
     }
 
     fn rewrite(&self) -> Result<usize> {
-        let staged = self.path.with_extension("usage-new");
-        let mut file = File::create(&staged)?;
-        writeln!(file, "{}", json!([self.node, self.source]))?;
-        let lines = self.append(&file, Cursor::default())?;
-        std::fs::rename(&staged, &self.path)?;
-        sync_dir(&self.path.with_file_name(""))?;
-        Ok(lines)
+        tidegate_engine::disk::replace(&self.path, |file| {
+            writeln!(file, "{}", json!([self.node, self.source]))?;
+            self.append(file, Cursor::default())
+        })
     }
 
     fn append(&self, file: &File, mut after: Cursor) -> Result<usize> {

@@ -1,5 +1,6 @@
 //! A dropped database keeps its files for a while, and can be brought back.
 
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use super::Lifecycle;
@@ -35,7 +36,7 @@ impl Lifecycle {
                 });
             let gone = || {
                 WireError::new(
-                    "TIDEGATE_UNKNOWN_DATABASE",
+                    ErrorCode::UnknownDatabase,
                     format!(
                         "no dropped database named `{name}` is kept: restore it from the archive, with --at"
                     ),

@@ -9,6 +9,7 @@ use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::plan::{Plan, Target};
 use tidegate_backup::{Error, destination, restore};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::progress::{Progress, Step};
@@ -233,7 +234,7 @@ impl Lifecycle {
             .as_deref()
             .map(At::parse)
             .transpose()
-            .map_err(|why| WireError::new("TIDEGATE_MALFORMED", why))?;
+            .map_err(|why| WireError::new(ErrorCode::Malformed, why))?;
         let config = self
             .host
             .parts()

@@ -1,5 +1,6 @@
 //! The settings of a database belong to its name, and outlast a drop.
 
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use super::Lifecycle;
@@ -81,7 +82,7 @@ pub(super) fn inherited_limit(view: &View, name: &Name, asked: Option<u64>) -> R
 pub(super) fn check_limit(bytes: Option<u64>) -> Result<()> {
     match bytes.is_some_and(|bytes| bytes < SIZE_LIMIT_MIN) {
         true => Err(WireError::new(
-            "TIDEGATE_MALFORMED",
+            ErrorCode::Malformed,
             format!("a size limit must be at least {} KiB", SIZE_LIMIT_MIN >> 10),
         )),
         false => Ok(()),

@@ -1,6 +1,7 @@
 //! A suspension belongs to a name, so it also holds for the next database of that name.
 
 use serde_json::{Value, json};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::metering::SUSPENDED;
 use tidegate_front::error::WireError;
 
@@ -62,7 +63,7 @@ impl Lifecycle {
     /// A fork would give a suspended tenant a copy without the suspension.
     pub(crate) fn check_forkable(&self, name: &Name) -> Result<()> {
         match access_of(&self.host.view(), name) {
-            Access::None => Err(WireError::new("TIDEGATE_FORBIDDEN", SUSPENDED)),
+            Access::None => Err(WireError::new(ErrorCode::Forbidden, SUSPENDED)),
             Access::Full | Access::ReadOnly => Ok(()),
         }
     }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::disk::require_space;
 use tidegate_front::error::WireError;
 
@@ -39,7 +40,7 @@ impl Uploads {
         let mut upload = match offset {
             0 if self.0.lock().len() >= UPLOADS_MAX => {
                 return Err(WireError::new(
-                    "TIDEGATE_OVERLOADED",
+                    ErrorCode::Overloaded,
                     format!("{UPLOADS_MAX} files are being uploaded; try again"),
                 ));
             }

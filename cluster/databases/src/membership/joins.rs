@@ -1,5 +1,6 @@
 //! A cluster joins as a new shard, or in the place of a lost one.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::clock;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings;
@@ -274,7 +275,7 @@ fn is_empty(view: &View) -> bool {
 
 pub(super) fn unfinished(what: &str, why: &str) -> tidegate_front::error::WireError {
     tidegate_front::error::WireError::new(
-        "TIDEGATE_INDETERMINATE",
+        ErrorCode::Indeterminate,
         format!("{what} yet: {why}. Run the command again"),
     )
 }

@@ -8,7 +8,7 @@ use super::Membership;
 use crate::archive::offline::Archived;
 use crate::model::account::Account;
 use crate::model::entry::Entry;
-use crate::model::error::{Result, is_unknown_call};
+use crate::model::error::Result;
 use crate::model::name::Name;
 use crate::model::records::ROWS_MAX;
 use crate::model::term::Term;
@@ -56,15 +56,9 @@ impl Membership {
 
     async fn restrictions_at(&self, route: &Route, names: &[Name]) -> Result<Vec<(Name, Account)>> {
         let call = Call::Restrictions(names.to_vec());
-        match self
-            .routing
+        self.routing
             .call_at::<Vec<(Name, Account)>>(route, call, COMMIT_MAX)
             .await
-        {
-            // A release that does not know the call has no accounts.
-            Err(error) if is_unknown_call(&error) => Ok(Vec::new()),
-            answer => answer,
-        }
     }
 
     /// Answers with this shard's accounts of these names, without their tokens.

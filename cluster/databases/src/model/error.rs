@@ -5,6 +5,7 @@
 
 use std::fmt::Display;
 
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_node::mounted::Unavailable;
 use tidegate_replica::previous_release::BEING_CREATED;
@@ -12,10 +13,6 @@ use tidegate_replica::previous_release::BEING_CREATED;
 use super::name::{Id, Name};
 
 pub(crate) type Result<T, E = WireError> = std::result::Result<T, E>;
-
-/// Between nodes only: the caller should look for the primary again.
-pub(crate) const NOT_LEADING: &str = "NOT_LEADING";
-pub(crate) const NOT_READY: &str = "TIDEGATE_NOT_READY";
 
 /// An error, or a result, that can be prepared for a client.
 pub(crate) trait ForClient {
@@ -25,7 +22,7 @@ pub(crate) trait ForClient {
 
 impl ForClient for WireError {
     fn for_client(mut self) -> Self {
-        self.message += advice(&self.code);
+        self.message += advice(self.code);
         self
     }
 }
@@ -43,23 +40,23 @@ impl<T, E: ForClient> ForClient for Result<T, E> {
     }
 }
 
-fn advice(code: &str) -> &'static str {
+fn advice(code: ErrorCode) -> &'static str {
     match code {
-        NOT_READY => ". Nothing was run; try again",
+        ErrorCode::NotReady => ". Nothing was run; try again",
         _ => "",
     }
 }
 
 pub(crate) fn not_ready(why: impl Display) -> Unavailable {
     Unavailable {
-        code: NOT_READY,
+        code: ErrorCode::NotReady,
         message: why.to_string(),
     }
 }
 
 pub(crate) fn unknown(name: impl Display) -> Unavailable {
     Unavailable {
-        code: "TIDEGATE_UNKNOWN_DATABASE",
+        code: ErrorCode::UnknownDatabase,
         message: format!("database `{name}` does not exist: see `tidegate db list`"),
     }
 }
@@ -91,7 +88,7 @@ pub(crate) fn ways_out_at(id: Id, name: &str, has_replicas: bool, at: Option<&st
 }
 
 pub(crate) fn refused(why: impl Into<String>) -> WireError {
-    WireError::new("TIDEGATE_REFUSED", why)
+    WireError::new(ErrorCode::Refused, why)
 }
 
 pub(crate) fn not_enabled() -> WireError {
@@ -100,7 +97,7 @@ pub(crate) fn not_enabled() -> WireError {
 
 pub(crate) fn in_doubt(why: impl Display) -> WireError {
     WireError::new(
-        "TIDEGATE_INDETERMINATE",
+        ErrorCode::Indeterminate,
         format!("{why}: the change may or may not take effect. Check `tidegate db list`"),
     )
 }
@@ -115,14 +112,14 @@ pub(crate) fn being_created(name: &Name) -> WireError {
 
 pub(crate) fn exists(name: impl Display) -> WireError {
     WireError::new(
-        "TIDEGATE_DATABASE_EXISTS",
+        ErrorCode::DatabaseExists,
         format!("database `{name}` already exists: drop it first, or choose another name"),
     )
 }
 
 pub(crate) fn too_many() -> WireError {
     WireError::new(
-        "TIDEGATE_OVERLOADED",
+        ErrorCode::Overloaded,
         "too many databases are being created. Nothing was changed; try again",
     )
 }
@@ -137,9 +134,4 @@ pub(crate) fn full(shard: &Name, max: usize) -> tidegate_front::error::WireError
     refused(format!(
         "shard {shard} has reached its limit of {max} databases (databases.max): choose another"
     ))
-}
-
-/// Returns whether the other node runs a release that does not know the question.
-pub(crate) fn is_unknown_call(error: &WireError) -> bool {
-    error.code == "TIDEGATE_REFUSED" && error.message.ends_with("upgrade it")
 }

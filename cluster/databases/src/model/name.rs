@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_replica::ids::ClusterId;
 
@@ -36,7 +37,7 @@ pub struct Id([u8; 16]);
 impl Name {
     /// Checks and folds it.
     pub fn parse(text: &str) -> Result<Self, WireError> {
-        let invalid = |why: String| Err(WireError::new("TIDEGATE_MALFORMED", why));
+        let invalid = |why: String| Err(WireError::new(ErrorCode::Malformed, why));
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
         if !(1..=NAME_BYTES_MAX).contains(&text.len()) || !text.bytes().all(is_allowed) {
             let shown: String = text.chars().take(NAME_BYTES_MAX + 1).collect();

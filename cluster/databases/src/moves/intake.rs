@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Options, Store};
 use tidegate_feed::Retention;
@@ -61,7 +62,7 @@ impl Moves {
             }
             if copies.len() >= COPYING_MAX && !copies.contains_key(&id) {
                 return Err(WireError::new(
-                    "TIDEGATE_OVERLOADED",
+                    ErrorCode::Overloaded,
                     format!("{node} is copying {COPYING_MAX} other databases"),
                 ));
             }

@@ -15,13 +15,14 @@ mod upload;
 use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::lifecycle::Lifecycle;
 use crate::membership::Membership;
-use crate::model::error::{NOT_LEADING, Result, in_doubt, not_enabled};
+use crate::model::error::{Result, in_doubt, not_enabled};
 use crate::model::term::Term;
 use crate::moves::Moves;
 use crate::peers::messages::{ANSWER_MAX, Done, ORDER_MAX, Order, Question};
@@ -69,7 +70,7 @@ impl Orders {
                 }
             };
             match outcome {
-                Err(error) if error.code == NOT_LEADING => patience.bear(error).await?,
+                Err(error) if error.code == ErrorCode::NotLeading => patience.bear(error).await?,
                 outcome => return outcome,
             }
         }
@@ -110,11 +111,16 @@ impl Orders {
             .filter(|term| {
                 self.host.leads() && term.leading.iter().all(|it| it.fence.check().is_ok())
             })
-            .ok_or_else(|| WireError::new(NOT_LEADING, "no primary takes changes at the moment"))
+            .ok_or_else(|| {
+                WireError::new(
+                    ErrorCode::NotLeading,
+                    "no primary takes changes at the moment",
+                )
+            })
     }
 
     /// On the primary. It goes on if the caller goes away.
-    /// Unless it `is_dispatched`, it may be for another shard. [`NOT_LEADING`] means that it has not begun.
+    /// Unless it `is_dispatched`, it may be for another shard. [`ErrorCode::NotLeading`] means that it has not begun.
     pub(crate) async fn carry_out(
         self: &Arc<Self>,
         order: Order,

@@ -1,6 +1,7 @@
 //! A sign-up creates a database and its first token in one commit.
 
 use serde_json::{Value, json};
+use tidegate_engine::ErrorCode;
 
 use super::Orders;
 use crate::lifecycle::Extras;
@@ -11,8 +12,6 @@ use crate::model::term::Term;
 use crate::model::view::View;
 use crate::peers::tenant_orders::Signup;
 
-const EXISTS: &str = "TIDEGATE_DATABASE_EXISTS";
-
 impl Orders {
     /// Takes the name to the shard with most room. A name in use stays, because the sign-up may be a repeated one.
     pub(super) async fn place_signup(&self, name: &Name, signup: &Signup) -> Result<Name> {
@@ -21,7 +20,9 @@ impl Orders {
             .place_new(name, signup.template.as_ref(), None)
             .await
         {
-            Err(error) if error.code == EXISTS => Ok(self.routing.home_of(name).await?.home.shard),
+            Err(error) if error.code == ErrorCode::DatabaseExists => {
+                Ok(self.routing.home_of(name).await?.home.shard)
+            }
             placed => placed,
         }
     }
@@ -63,7 +64,7 @@ impl Orders {
         };
         let database = match created {
             Ok(done) => done.database,
-            Err(error) if error.code == EXISTS => {
+            Err(error) if error.code == ErrorCode::DatabaseExists => {
                 let repeated = |view: &View| {
                     let has_key = view
                         .accounts

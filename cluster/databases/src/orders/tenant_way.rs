@@ -4,8 +4,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use tidegate_engine::ErrorCode;
+
 use super::Orders;
-use crate::model::error::{NOT_LEADING, Result, in_doubt, not_enabled};
+use crate::model::error::{Result, in_doubt, not_enabled};
 use crate::model::name::Name;
 use crate::model::term::Term;
 use crate::peers::messages::Question;
@@ -30,7 +32,7 @@ impl Orders {
                 }
             };
             match outcome {
-                Err(error) if error.code == NOT_LEADING => patience.bear(error).await?,
+                Err(error) if error.code == ErrorCode::NotLeading => patience.bear(error).await?,
                 outcome => return outcome,
             }
         }

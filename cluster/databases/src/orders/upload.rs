@@ -6,6 +6,7 @@ use axum::body::{Body, HttpBody};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::StreamExt;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::disk::require_space;
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
@@ -24,7 +25,7 @@ impl Orders {
     /// Creates a database of the file in `body`. Check the caller's rights first.
     pub(crate) async fn import(self: &Arc<Self>, name: Name, body: Body) -> Result<Done> {
         let malformed =
-            |why: &str| WireError::new("TIDEGATE_MALFORMED", format!("{why}. Nothing was changed"));
+            |why: &str| WireError::new(ErrorCode::Malformed, format!("{why}. Nothing was changed"));
         self.await_primary(&mut Patience::default()).await?;
         if self.catalog.shard().is_some() || self.host.parts().config.cluster.is_witness {
             self.order(Order::Shards(ShardOrder::Place(name.clone())))

@@ -13,24 +13,26 @@ pub(crate) mod usage_calls;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_node::status::StatusReceiver;
-use tidegate_proto::MESSAGE_BYTES_MAX;
-use tidegate_proto::peer::v1::ControlMessage;
-use tidegate_proto::peer::v1::databases_client::DatabasesClient;
 use tidegate_replica::channels::Channels;
-use tidegate_replica::dial;
 use tidegate_replica::previous_release::Supported;
+use tidegate_replica::questions::{Body, Method};
 use tidegate_replica::settings::Settings;
 
 use self::messages::{ANSWER_MAX, Envelope, Question, Reply};
-use crate::model::error::{Result, not_ready, refused};
+use crate::model::error::{Result, not_ready};
 use crate::model::ledger::Mirror;
 
 /// Connections by peer address.
 pub(crate) struct Peers {
     status: StatusReceiver,
     channels: Channels,
+}
+
+impl Body for Envelope {
+    const METHOD: Method = Method::Databases;
 }
 
 impl Peers {
@@ -73,43 +75,18 @@ impl Peers {
         deadline: Duration,
     ) -> Result<Result<T>, String> {
         let node = self.status.borrow().node.clone();
-        let body = serde_json::to_vec(&Envelope {
+        let envelope = Envelope {
             cluster,
             question,
             adds_advice: Supported,
-        })
-        .map_err(|error| error.to_string())?;
-        let cached = self.channels.get(url).map_err(|error| error.to_string())?;
-        let mut client =
-            DatabasesClient::new(cached.channel()).max_decoding_message_size(MESSAGE_BYTES_MAX);
-        let why = match tokio::time::timeout(
-            deadline,
-            client.ask(dial::request(ControlMessage { body, node })),
-        )
-        .await
-        {
-            Ok(Ok(answer)) => {
-                let reply: Reply<T> = serde_json::from_slice(&answer.get_ref().body)
-                    .map_err(|error| format!("unexpected response from {url}: {error}"))?;
-                return Ok(reply.map_err(|(code, message, retryable)| WireError {
-                    message,
-                    code: code.into(),
-                    retryable,
-                }));
-            }
-            Ok(Err(status))
-                if status.code() == tonic::Code::InvalidArgument
-                    && status.message().starts_with("unknown variant") =>
-            {
-                return Ok(Err(refused(format!(
-                    "the node at {url} runs a release without this operation: upgrade it"
-                ))));
-            }
-            Ok(Err(status)) => format!("{url}: {}", status.message()),
-            Err(_) => format!("{url} did not answer in time"),
         };
-        self.channels.forget(url, &cached);
-        Err(why)
+        let cached = self.channels.get(url).map_err(|error| error.to_string())?;
+        let reply = self.channels.ask(&cached, &node, &envelope, deadline).await;
+        let reply: Reply<T> = reply.map_err(|error| format!("{url}: {error}"))?;
+        Ok(reply.map_err(|(code, message, retryable)| WireError {
+            retryable,
+            ..WireError::new(ErrorCode::received(&code), message)
+        }))
     }
 
     /// The whole inventory of a node.

@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::retry::{Repeat, Retry, Setback};
 use tidegate_replica::previous_release::is_being_created;
 
-use crate::model::error::{NOT_LEADING, NOT_READY, Result, not_ready};
+use crate::model::error::{Result, not_ready};
 
 /// A client waits so long for a database to open.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -35,7 +36,7 @@ pub(crate) async fn follow_name<T, F: Future<Output = Result<T>>>(
     };
     loop {
         match attempt().await {
-            Err(error) if error.code == NOT_READY && began.elapsed() < limit(&error) => {
+            Err(error) if error.code == ErrorCode::NotReady && began.elapsed() < limit(&error) => {
                 patience.bear(error).await?
             }
             outcome => return outcome,
@@ -46,10 +47,10 @@ pub(crate) async fn follow_name<T, F: Future<Output = Result<T>>>(
 impl Patience {
     /// Pauses before another attempt, or gives the error back. Only for an attempt that has certainly changed nothing.
     pub async fn bear(&mut self, mut error: WireError) -> Result<()> {
-        if error.code == NOT_LEADING {
+        if error.code == ErrorCode::NotLeading {
             error = not_ready(error.message).into();
         }
-        let pause = self.0.after(Setback::of(&error.code), Instant::now());
+        let pause = self.0.after(Setback::of(error.code), Instant::now());
         tokio::time::sleep(pause.ok_or(error)?).await;
         Ok(())
     }

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use super::Replication;
@@ -52,7 +53,7 @@ impl Replication {
                 || Instant::now() > deadline
             {
                 return Err(WireError::new(
-                    "TIDEGATE_NOT_ENOUGH_REPLICAS",
+                    ErrorCode::NotEnoughReplicas,
                     format!(
                         "the replica {node} did not copy the database, so nothing was changed: see its log, and try again"
                     ),

@@ -6,7 +6,7 @@ use tidegate_access::auth::tenants::{Directory, Keyring, Lookup};
 
 use super::Routing;
 use crate::model::account::Seal;
-use crate::model::error::{Result, is_unknown_call, not_ready};
+use crate::model::error::{Result, not_ready};
 use crate::model::name::Name;
 use crate::peers::messages::ANSWER_MAX;
 use crate::peers::shard_messages::Call;
@@ -54,14 +54,8 @@ impl Routing {
             true => self.route_to_primary()?,
             false => self.route_to(&self.search(&name).await?.home.shard).await?,
         };
-        match self
-            .call_at::<Keyring>(&route, Call::Keyring(name), ANSWER_MAX)
+        self.call_at::<Keyring>(&route, Call::Keyring(name), ANSWER_MAX)
             .await
-        {
-            // A release that does not know the call has no accounts.
-            Err(error) if is_unknown_call(&error) => Ok(Keyring::default()),
-            answer => answer,
-        }
     }
 
     /// Answers on the primary of the name's home, while that has its lease.

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
+
 use super::Routing;
 use super::primaries::{COMMIT_MAX, Route};
 use crate::model::error::{Result, exists, full, not_ready, refused, unknown};
@@ -148,7 +150,7 @@ impl Routing {
         let capacity: Capacity = self.call(shard, Call::Capacity, ANSWER_MAX).await?;
         match &capacity.problem {
             Some(why) => Err(tidegate_front::error::WireError::new(
-                "TIDEGATE_NOT_READY",
+                ErrorCode::NotReady,
                 why,
             )),
             None if capacity.databases >= capacity.databases_max => {

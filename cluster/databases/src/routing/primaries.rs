@@ -5,8 +5,10 @@ use std::time::Duration;
 use futures_util::future::{join_all, select_ok};
 use serde::de::DeserializeOwned;
 
+use tidegate_engine::ErrorCode;
+
 use super::Routing;
-use crate::model::error::{NOT_LEADING, Result, in_doubt, not_ready};
+use crate::model::error::{Result, in_doubt, not_ready};
 use crate::model::map::Shard;
 use crate::model::name::Name;
 use crate::model::rules;
@@ -162,7 +164,7 @@ impl Routing {
                 .await
                 .map_err(|why| in_doubt(format!("shard {shard}: {why}")))?
             {
-                Err(error) if error.code == NOT_LEADING => patience.bear(error).await?,
+                Err(error) if error.code == ErrorCode::NotLeading => patience.bear(error).await?,
                 outcome => return outcome,
             }
         }
@@ -181,7 +183,7 @@ impl Routing {
             .call_in(route.cluster.clone(), &route.url, question, deadline)
             .await;
         match outcome {
-            Ok(Err(error)) if error.code == NOT_LEADING => {
+            Ok(Err(error)) if error.code == ErrorCode::NotLeading => {
                 self.distrust(route);
                 Ok(Err(not_ready(format!(
                     "shard {} is changing its primary",

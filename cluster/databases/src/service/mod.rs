@@ -11,6 +11,7 @@ use axum::body::Body;
 use axum::extract::{Path, Request};
 use axum::response::Response;
 use http_body_util::BodyExt;
+use tidegate_engine::ErrorCode;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::databases_server::{self, DatabasesServer};
@@ -25,7 +26,7 @@ use crate::catalog::Catalog;
 use crate::host::Host;
 use crate::lifecycle::Lifecycle;
 use crate::membership::Membership;
-use crate::model::error::{NOT_LEADING, Result, not_ready, refused, unknown};
+use crate::model::error::{Result, not_ready, refused, unknown};
 use crate::model::name::Id;
 use crate::moves::Moves;
 use crate::orders::Orders;
@@ -144,7 +145,7 @@ impl Service {
                 question,
                 Question::Shards(_) | Question::Obey(_) | Question::ObeyTenant(..)
             ) {
-                error.code = NOT_LEADING.into();
+                error.code = ErrorCode::NotLeading;
             }
             return Err(error);
         }
@@ -224,7 +225,7 @@ impl databases_server::Databases for Service {
             .map_err(|error| Status::invalid_argument(error.to_string()))?;
         let body = self.answer(node, envelope).await.unwrap_or_else(|error| {
             to_json(&Reply::<()>::Err((
-                error.code.into_owned(),
+                error.code.to_string(),
                 error.message,
                 error.retryable,
             )))

@@ -1,9 +1,10 @@
 //! Answers to the calls about shards.
 
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 
 use super::Service;
-use crate::model::error::{NOT_LEADING, Result};
+use crate::model::error::Result;
 use crate::model::rules;
 use crate::peers::messages::encode;
 use crate::peers::shard_messages::Call;
@@ -20,9 +21,10 @@ impl Service {
                 self.routing.pause_requests(id, pauses).await;
                 Ok(encode(()))
             }
-            _ if !self.host.leads() => {
-                Err(WireError::new(NOT_LEADING, "this node is not the primary"))
-            }
+            _ if !self.host.leads() => Err(WireError::new(
+                ErrorCode::NotLeading,
+                "this node is not the primary",
+            )),
             Call::Leads => Ok(encode(())),
             // These answers are hints, which a shard that cannot commit may give too.
             Call::Locate(name) => self.routing.located(&name).await.map(encode),

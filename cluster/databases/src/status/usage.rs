@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tokio::time::{sleep, timeout};
 
 use super::Reports;
 use crate::host::meters::access_of;
 use crate::model::account::Access;
-use crate::model::error::{NOT_LEADING, Result, not_enabled, not_ready, unknown};
+use crate::model::error::{Result, not_enabled, not_ready, unknown};
 use crate::model::name::{Id, Name};
 use crate::model::usage::{Cursor, PAGE_NAMES, Shares};
 use crate::peers::messages::{ANSWER_MAX, Question, encode};
@@ -52,9 +53,10 @@ impl Reports {
                     .with_usage(move |_, book| encode(book.page(after, None)))
                     .await
             }
-            _ if !self.host.leads() => {
-                Err(WireError::new(NOT_LEADING, "this node is not the primary"))
-            }
+            _ if !self.host.leads() => Err(WireError::new(
+                ErrorCode::NotLeading,
+                "this node is not the primary",
+            )),
             UsageCall::Counts(after, shard) => {
                 let page = self.host.with_usage(move |host, book| {
                     let view = host.view();

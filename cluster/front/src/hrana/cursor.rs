@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
 use axum::http::{HeaderValue, Response, header};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Seq;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::result::ResultSet;
@@ -329,7 +330,7 @@ impl Producer {
     async fn break_off(self, piece: Bytes) {
         let mut last = Vec::from(piece);
         let error = WireError::new(
-            "TIDEGATE_INDETERMINATE",
+            ErrorCode::Indeterminate,
             "this node closed its database before everything was read. Statements whose end was not reported may \
              or may not have taken effect",
         );

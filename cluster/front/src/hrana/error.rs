@@ -1,9 +1,11 @@
-//! Errors as this protocol writes them. The codes are in [`crate::error`].
+//! Errors as this protocol writes them.
+
+use tidegate_engine::ErrorCode;
 
 use super::request::Malformed;
 use super::value::write_string;
 
-pub use crate::error::{CODES, Code, WireError, codes_markdown};
+pub use crate::error::WireError;
 
 impl WireError {
     /// Writes the object that stands inside results: `{"message":…,"code":…}`.
@@ -24,18 +26,18 @@ impl WireError {
     fn write_rest(&self, out: &mut Vec<u8>) {
         write_string(out, &self.message);
         out.extend_from_slice(br#","code":"#);
-        let is_constraint = self.code.starts_with("SQLITE_CONSTRAINT_");
+        let is_constraint = self.code.is_constraint() && self.code != ErrorCode::Constraint;
         write_string(
             out,
             if is_constraint {
-                "SQLITE_CONSTRAINT"
+                ErrorCode::Constraint.as_str()
             } else {
-                &self.code
+                self.code.as_str()
             },
         );
         if is_constraint {
             out.extend_from_slice(br#","extended_code":"#);
-            write_string(out, &self.code);
+            write_string(out, self.code.as_str());
         }
         out.extend_from_slice(br#","retryable":"#);
         out.extend_from_slice(if self.retryable { b"true}" } else { b"false}" });
@@ -44,7 +46,7 @@ impl WireError {
 
 impl From<Malformed> for WireError {
     fn from(error: Malformed) -> Self {
-        Self::new("TIDEGATE_MALFORMED", error.to_string())
+        Self::new(ErrorCode::Malformed, error.to_string())
     }
 }
 
@@ -54,7 +56,7 @@ mod tests {
 
     #[test]
     fn a_failed_request_says_its_text_under_both_names() {
-        let error = WireError::new("STREAM_EXPIRED", "gone \"for good\"");
+        let error = WireError::new(ErrorCode::StreamExpired, "gone \"for good\"");
         let body = String::from_utf8(error.body()).expect("UTF-8");
         let expected = r#"{"error":"gone \"for good\"","message":"gone \"for good\"","code":"STREAM_EXPIRED","retryable":true}"#;
         assert_eq!((body.as_str(), error.status()), (expected, 410));
@@ -62,7 +64,7 @@ mod tests {
 
     #[test]
     fn constraint_errors_carry_their_extended_code() {
-        let error = WireError::new("SQLITE_CONSTRAINT_UNIQUE", "no");
+        let error = WireError::new(ErrorCode::Unique, "no");
         let mut out = Vec::new();
         error.write(&mut out);
         let text = String::from_utf8(out).expect("UTF-8");

@@ -6,6 +6,8 @@
 
 use std::collections::HashMap;
 
+use tidegate_engine::ErrorCode;
+
 use super::baton::was_in_transaction;
 use super::request::{Batch, CursorRequest, Leaves, Pipeline, Request, Sql};
 use crate::error::WireError;
@@ -27,7 +29,7 @@ pub(super) fn rolled_back() -> WireError {
         "{CAUSE}. An open transaction was rolled back and none of its statements took effect. Open a new stream and \
          run the transaction again"
     );
-    WireError::new("STREAM_LOST", message)
+    WireError::new(ErrorCode::StreamLost, message)
 }
 
 pub(super) fn unrecorded() -> WireError {
@@ -35,7 +37,7 @@ pub(super) fn unrecorded() -> WireError {
         "{CAUSE}. This request was not run now, but if it was sent before, it may have committed. Open a new stream, \
          and check before you run the transaction again"
     );
-    WireError::new("TIDEGATE_INDETERMINATE", message)
+    WireError::new(ErrorCode::Indeterminate, message)
 }
 
 /// Turns [`unrecorded`] into [`rolled_back`] if the requests cannot commit. Other errors pass unchanged.

@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::extract::{Request as HttpRequest, State};
 use axum::http::Response;
 use tidegate_access::auth::Who;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Seq;
 
 use super::request::{Pipeline, Request};
@@ -195,7 +196,7 @@ async fn answer_begin(stream: &mut Stream, mut requests: Vec<Request>, reply: &m
     stream.answer(requests.remove(0), reply).await;
     if !stream.is_autocommit() {
         let error = WireError::new(
-            "TIDEGATE_REFUSED",
+            ErrorCode::Refused,
             "the request begins a transaction and closes its stream, so each later write would commit alone. The \
              transaction was rolled back. With the `libsql` client, send BEGIN before the first SAVEPOINT. With \
              `@libsql/client`, use `transaction()` or `batch()`",
@@ -228,7 +229,7 @@ async fn answer_release(
 /// Fails such a request, and its transaction. The stream stays open, or the rest of the transaction would commit alone.
 async fn refuse_close(stream: &mut Stream, reply: &mut Reply) {
     let error = WireError::new(
-        "TIDEGATE_REFUSED",
+        ErrorCode::Refused,
         "the transaction could never commit, because a request in it closes the stream. The `libsql` client does that with a \
          statement that was prepared before BEGIN: prepare it inside the transaction, and send BEGIN with `exec` or `run`. None of the transaction's \
          statements took effect; end it with ROLLBACK",

@@ -26,6 +26,7 @@ mod pending;
 
 use std::collections::BTreeMap;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::{Rights, Value};
@@ -195,7 +196,7 @@ impl Push {
                 == 0
         {
             let message = "another request has applied this push meanwhile: push again";
-            return Err(WireError::new("SQLITE_BUSY_SNAPSHOT", message));
+            return Err(WireError::new(ErrorCode::BusySnapshot, message));
         }
         Ok(())
     }

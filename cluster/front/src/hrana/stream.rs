@@ -3,10 +3,12 @@
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 use std::time::Instant;
 
 use axum::body::Bytes;
 use tidegate_access::auth::Who;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{Activity, Client, Protocol};
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES, claims};
@@ -109,7 +111,7 @@ impl Reply {
             return Ok(());
         }
         Err(WireError::new(
-            "TIDEGATE_TOO_LARGE",
+            ErrorCode::TooLarge,
             format!(
                 "the reply already holds more than {} bytes: send fewer statements at a time. \
                  This one was not run",
@@ -128,7 +130,7 @@ impl StoredSql {
         self.close(id);
         if self.texts.len() >= STORED_SQL_MAX || self.bytes + sql.len() > STORED_SQL_BYTES_MAX {
             return Err(WireError::new(
-                "TIDEGATE_TOO_LARGE",
+                ErrorCode::TooLarge,
                 format!(
                     "a stream stores at most {STORED_SQL_MAX} texts and {STORED_SQL_BYTES_MAX} \
                      bytes: close some first"
@@ -164,7 +166,7 @@ impl StoredSql {
         match sql {
             Sql::Text(text) => Ok(text),
             Sql::Stored(id) => self.texts.get(id).ok_or_else(|| {
-                WireError::new("SQLITE_ERROR", format!("no SQL text is stored as {id}"))
+                WireError::new(ErrorCode::Error, format!("no SQL text is stored as {id}"))
             }),
         }
     }
@@ -190,15 +192,17 @@ impl Stream {
     }
 
     /// Lists it among the node's sessions, unless it is listed already.
-    pub(crate) fn list(&mut self, who: &Who, address: Option<IpAddr>) {
+    pub(crate) fn list(&mut self, who: &Who, address: Option<IpAddr>, slow_from: Duration) {
         if !self.session.has_activity() {
-            self.session.set_activity(Activity::new(Client {
+            let activity = Activity::new(Client {
                 protocol: Protocol::Hrana,
                 address: address.map(|address| address.to_canonical()),
                 token: who.name.clone(),
                 rights: who.role.rights(),
                 origin: None,
-            }));
+            });
+            activity.set_slow_threshold(slow_from);
+            self.session.set_activity(activity);
         }
     }
 
@@ -327,7 +331,7 @@ impl Stream {
         let sql = self.stored.resolve(&statement.sql)?;
         if self.forgot_values && asks_for_values(sql) {
             return Err(WireError::new(
-                "STREAM_LOST",
+                ErrorCode::StreamLost,
                 "the values of `last_insert_rowid()` and `changes()` are lost: this node was restarted, or the \
                  stream began on another node. The statement's own response contained both",
             ));

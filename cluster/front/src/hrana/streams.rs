@@ -11,6 +11,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
 
@@ -140,7 +141,7 @@ impl Streams {
             Reading::Empty(values) => Ok(Found::Values(values)),
             Reading::Lost => self.take_ticket(self.outlasting(who, baton, epoch)?, who),
             Reading::Elsewhere => Err(WireError::new(
-                "STREAM_NOT_FOUND",
+                ErrorCode::StreamNotFound,
                 "this baton belongs to another node: send all requests of a stream to the node \
                  that opened it (see `base_url`)",
             )),
@@ -198,7 +199,7 @@ impl Streams {
             evicted = shelf.evict();
             if evicted.is_none() {
                 return Err(WireError::new(
-                    "TIDEGATE_OVERLOADED",
+                    ErrorCode::Overloaded,
                     format!("{} streams are open and none can be evicted", self.max),
                 ));
             }
@@ -345,7 +346,7 @@ impl Streams {
             Some(Slot::Busy) => {
                 shelf.slots.insert(ticket, Slot::Busy);
                 Err(WireError::new(
-                    "STREAM_NOT_FOUND",
+                    ErrorCode::StreamNotFound,
                     "another request is running on this stream: wait for its answer",
                 ))
             }
@@ -370,7 +371,7 @@ impl Streams {
              again",
             self.idle
         );
-        WireError::new("STREAM_EXPIRED", message)
+        WireError::new(ErrorCode::StreamExpired, message)
     }
 }
 
@@ -426,7 +427,7 @@ impl Shelf {
 
 fn not_found() -> WireError {
     WireError::new(
-        "STREAM_NOT_FOUND",
+        ErrorCode::StreamNotFound,
         "no such stream: only the newest baton is valid, and only for one request",
     )
 }

@@ -26,6 +26,7 @@ use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 use std::borrow::Cow;
 use tidegate_access::auth::{Principal, Who};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::parsing::aside;
 use tidegate_engine::request_cost::SCAN_SPEEDUP;
 use tidegate_engine::{Freshness, Rights};
@@ -457,7 +458,7 @@ impl Connection {
         if self.cursors.contains_key(&cursor) || self.cursors.values().any(|of| *of == stream) {
             let message =
                 format!("cursor {cursor}, or another of stream {stream}, is open: close it first");
-            return Err(WireError::new("TIDEGATE_MALFORMED", message).into());
+            return Err(WireError::new(ErrorCode::Malformed, message).into());
         }
         let mut batch = wire.into_batch()?;
         for step in &mut batch.steps {
@@ -508,11 +509,11 @@ impl Connection {
         let max = self.frontend.config.websocket_streams_max;
         if self.streams.len() >= max {
             let message = format!("a connection has at most {max} streams");
-            return Err(WireError::new("TIDEGATE_OVERLOADED", message).into());
+            return Err(WireError::new(ErrorCode::Overloaded, message).into());
         }
         let (queue, work) = mpsc::channel(OUTSTANDING_MAX);
         let mut opened = self.frontend.stream_now(who)?;
-        opened.list(who, self.caller.address());
+        opened.list(who, self.caller.address(), self.frontend.slow_statement);
         let task = StreamTask::new(
             opened,
             self.frontend.engine.clone(),
@@ -536,7 +537,7 @@ impl Connection {
             Some(queue) => Ok(Some((queue.clone(), kind))),
             None => {
                 let message = format!("stream {stream} is not open on this connection");
-                Err(WireError::new("STREAM_NOT_FOUND", message).into())
+                Err(WireError::new(ErrorCode::StreamNotFound, message).into())
             }
         }
     }
@@ -586,7 +587,7 @@ async fn say_goodbye(mut socket: WebSocket) {
 
 fn lost() -> WireError {
     WireError::new(
-        "STREAM_LOST",
+        ErrorCode::StreamLost,
         "the stream has ended because this node closed its database, to change its role or to install a snapshot, \
          or had no memory for an earlier request; an open transaction was rolled back. Open a new stream and run it again",
     )
@@ -597,7 +598,10 @@ fn needed(id: Option<i32>, name: &str) -> Result<i32, Malformed> {
 }
 
 fn no_cursor(cursor: i32) -> WireError {
-    WireError::new("STREAM_NOT_FOUND", format!("cursor {cursor} is not open"))
+    WireError::new(
+        ErrorCode::StreamNotFound,
+        format!("cursor {cursor} is not open"),
+    )
 }
 
 /// The answer to `hello`.

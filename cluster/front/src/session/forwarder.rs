@@ -5,24 +5,25 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::protocol::Members;
 use tidegate_engine::{Freshness, Params, Role, Seq};
 use tidegate_node::config::{ClusterConfig, Mode, Transactions};
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
+use tidegate_proto::peer::v1::SessionKill;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
-use tidegate_proto::peer::v1::{SessionKill, SessionRequestExtension};
 use tidegate_replica::dial;
 use tidegate_replica::follower::SourceAddress;
 use tidegate_replica::sessions::remote_session::{CallError, OpenError, RemoteSession};
 use tidegate_replica::settings::Settings;
-use tidegate_replica::wire::Call;
+use tidegate_replica::wire::{Call, Terms};
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
 use super::handover::Gap;
+use super::not_ready;
 use super::samples::Samples;
-use super::{not_ready, wire};
 use crate::error::WireError;
 use crate::position::Position;
 
@@ -169,9 +170,9 @@ impl Forwarder {
             .is_some_and(|head| head.epoch >= epoch && head.seq >= position)
     }
 
-    /// The epoch of a session's answers. A primary of an earlier version does not tell it.
+    /// The epoch of a session's answers.
     pub(super) fn epoch_of(&self, session: &RemoteSession) -> u64 {
-        let told = session.opened_extension().epoch;
+        let told = session.epoch();
         told.unwrap_or_else(|| self.status.borrow().epoch)
     }
 
@@ -219,7 +220,7 @@ impl Forwarder {
         let engine = self.engine.get();
         let members = engine.map_or_else(Members::unknown, |it| it.members().clone());
         let refusal = session.refusal(&members);
-        refusal.map_or(Ok(()), |why| Err(WireError::new("TIDEGATE_REFUSED", why)))
+        refusal.map_or(Ok(()), |why| Err(WireError::new(ErrorCode::Refused, why)))
     }
 
     async fn open_new(&self, url: &str) -> Result<RemoteSession, WireError> {
@@ -229,15 +230,10 @@ impl Forwarder {
             return Err(not_ready("this node has not copied the primary's data yet"));
         }
         let mut client = self.client(url).await?;
-        let mut asked = SessionRequestExtension::default();
-        asked.wants_epoch = true;
-        asked.wants_causes = true;
-        let opened =
-            RemoteSession::open_with(&mut client, &cluster, &self.node, &self.settings, asked)
-                .await;
+        let opened = RemoteSession::open(&mut client, &cluster, &self.node, &self.settings).await;
         match opened {
             Ok(session) => self.check_release(&session).map(|()| session),
-            Err(OpenError::Refused(failure)) => Err(wire(failure)),
+            Err(OpenError::Refused(failure)) => Err(failure.into()),
             Err(OpenError::Unreached(error)) => {
                 // The next one resolves the name anew.
                 *self.client.lock().await = None;
@@ -262,7 +258,10 @@ impl Forwarder {
     /// Has the primary kill what it runs for a session of this node.
     pub(crate) async fn kill(&self, kill: SessionKill) -> Result<(), String> {
         let (of, mut remote) = self.open().await.map_err(|error| error.message)?;
-        remote.extension_mut().kill = Some(kill);
+        let terms = Terms {
+            kill: Some(kill),
+            ..Terms::default()
+        };
         let nothing = Call::Execute {
             sql: String::new(),
             options: Default::default(),
@@ -270,7 +269,9 @@ impl Forwarder {
             wants_rows: false,
             key: None,
         };
-        let answer = remote.ask(None, nothing, self.limits.open_deadline).await;
+        let answer = remote
+            .ask(None, nothing, terms, self.limits.open_deadline)
+            .await;
         answer.map_err(|error| error.to_string())?;
         self.keep(of, remote);
         Ok(())

@@ -5,6 +5,7 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Freshness;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
 
@@ -96,7 +97,7 @@ impl Session {
                         "this transaction began with freshness `{}`, so it cannot read with `{level}`: choose the level before BEGIN",
                         self.wish.at_begin
                     );
-                    return Err(WireError::new("TIDEGATE_REFUSED", message));
+                    return Err(WireError::new(ErrorCode::Refused, message));
                 }
                 // The gate may have refused it for want of a new table.
                 (

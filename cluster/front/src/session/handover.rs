@@ -7,9 +7,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
-use tidegate_engine::{Cause, Engine, StatementOptions};
+use tidegate_engine::{Engine, StatementOptions};
 use tidegate_node::status::Role;
 
 use super::local::Local;
@@ -114,7 +115,7 @@ impl Session {
     /// That of the primary that has its transaction, or else of this node's copy. `None` if it is not known.
     pub(crate) fn epoch(&self) -> Option<u64> {
         match &self.forwarded {
-            Forwarded::Open(open) => open.1.opened_extension().epoch,
+            Forwarded::Open(open) => open.1.epoch(),
             Forwarded::None => self.local.peek().ok().map(|local| local.epoch()),
             Forwarded::Lost => None,
         }
@@ -155,7 +156,7 @@ impl Session {
                     .await,
                 again,
             ) {
-                (Err(error), Some(again)) if self.awaits_takeover(&error) && self.let_go() => {
+                (Err(error), Some(again)) if error.awaits_takeover() && self.let_go() => {
                     let since = *since.get_or_insert_with(Instant::now);
                     if !Box::pin(self.wait(since)).await {
                         break Err(error);
@@ -170,11 +171,6 @@ impl Session {
             None => self.end(running, outcome.as_ref().map(Outcome::of_result)),
         }
         outcome
-    }
-
-    /// True if the error of the last call says that nothing was done, for a reason that ends with a takeover.
-    pub fn awaits_takeover(&self, error: &WireError) -> bool {
-        is_of_takeover(&error.code, self.cause)
     }
 
     /// True when it is worth another try.
@@ -193,7 +189,7 @@ impl Session {
     /// Its client is told of this error. What it has sent after a refused BEGIN, or in a transaction that has ended
     /// with it, must not wait for the next primary and run there by itself.
     pub(crate) fn note_told(&mut self, error: &WireError) {
-        if error.retryable || error.code == "TIDEGATE_INDETERMINATE" {
+        if error.retryable || error.code == ErrorCode::Indeterminate {
             self.pin();
         }
     }
@@ -207,15 +203,6 @@ impl Session {
         self.pinned.is_none_or(|at| at.elapsed() > WAIT_MAX)
             && self.is_autocommit()
             && self.forwarder.as_ref().is_some_and(|way| way.is_patient())
-    }
-}
-
-/// True if an error of this code and cause says that nothing was done, for a reason that ends with a takeover.
-pub fn is_of_takeover(code: &str, cause: Option<Cause>) -> bool {
-    match code {
-        "TIDEGATE_NOT_READY" | "TIDEGATE_NOT_ENOUGH_REPLICAS" => true,
-        "TIDEGATE_FENCED" => cause == Some(Cause::Handover),
-        _ => false,
     }
 }
 
@@ -237,18 +224,6 @@ mod tests {
             let noted = Gap::noting(gap, epoch, start + Duration::from_millis(ms));
             assert_eq!((noted.began - start).as_secs(), began, "at {ms}");
             gap = Some(noted);
-        }
-    }
-
-    #[test]
-    fn what_may_have_been_done_is_not_tried_again() {
-        for (code, cause, is_tried) in [
-            ("TIDEGATE_FENCED", Some(Cause::Handover), true),
-            ("TIDEGATE_FENCED", None, false),
-            ("TIDEGATE_INDETERMINATE", Some(Cause::Handover), false),
-            ("STREAM_LOST", Some(Cause::Handover), false),
-        ] {
-            assert_eq!(is_of_takeover(code, cause), is_tried, "{code}");
         }
     }
 }

@@ -6,8 +6,9 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Value;
-use tidegate_engine::locking::{LOCK_TIMEOUT, LockCommand};
+use tidegate_engine::locking::LockCommand;
 use tidegate_engine::session::ParkedLocks;
 use tidegate_node::capacity::Descriptor;
 use tidegate_node::mounted::EngineSlot;
@@ -160,7 +161,7 @@ impl Session {
             let has_expired = command == LockCommand::UnlockTables
                 && answer
                     .as_ref()
-                    .is_err_and(|error| error.code == LOCK_TIMEOUT);
+                    .is_err_and(|error| error.code == ErrorCode::LockTimeout);
             let done = answer.as_ref().ok().copied();
             self.note_lock(command, done.or(has_expired.then_some(None)));
         }
@@ -198,7 +199,7 @@ impl Session {
 /// Nothing was run.
 pub(super) fn lost() -> WireError {
     WireError::new(
-        "TIDEGATE_NOT_READY",
+        ErrorCode::NotReady,
         "the connection to the primary was lost, and this session's locks with it. Nothing was run; connect again",
     )
 }

@@ -4,6 +4,7 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::exits::Purpose;
 use tidegate_node::exits;
 use tidegate_node::status::{NodeStatus, State};
@@ -24,7 +25,7 @@ impl Forwarder {
             let status = self.status.borrow();
             if is_removed(&status) {
                 WireError::new(
-                    "TIDEGATE_NOT_READY",
+                    ErrorCode::NotReady,
                     format!(
                         "{} is not a member of the cluster: it was removed, or has not been added yet. Nothing was \
                          run; connect to another node",
@@ -33,7 +34,7 @@ impl Forwarder {
                 )
             } else if status.state != State::Ready && self.hides_edit(&status) {
                 return Err(WireError::new(
-                    "TIDEGATE_NOT_READY",
+                    ErrorCode::NotReady,
                     "another program has changed this node's database. Nothing was run; see `tidegate status`",
                 ));
             } else if has_no_data(&status) || self.awaits_first_batch(&status) {
@@ -97,7 +98,7 @@ impl Session {
             Some(way) if self.is_autocommit() => way.require_database().and_then(|()| {
                 match self.began_empty && way.has_databases() {
                     true => Err(WireError::new(
-                        "STREAM_LOST",
+                        ErrorCode::StreamLost,
                         "this node has joined its cluster since the stream began. Nothing was run; open a new stream",
                     )),
                     false => Ok(()),

@@ -4,6 +4,7 @@
 
 use std::pin::Pin;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{Outcome, Running};
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::Kind;
@@ -34,19 +35,18 @@ impl Session {
     ) -> Result<ResultSet, WireError> {
         let again = (params.size_bytes() <= PARAMS_BYTES_MAX).then(|| params.clone());
         let was_outside = self.is_autocommit();
-        self.cause = None;
         let whole = self
             .execute_for_schema(sql, options, params, true, read_at)
             .await;
         match (whole, again) {
             (Err(error), Some(params))
-                if self.cause == Some(Cause::ResultNotHeld)
+                if error.cause == Some(Cause::ResultNotHeld)
                     && was_outside == self.is_autocommit()
                     && options.locks.is_none()
                     && matches!(self.local.classify(sql), Ok(Kind::Read)) =>
             {
                 match Box::pin(self.first_rows(sql, options, params, read_at)).await {
-                    Err(refusal) if refusal.code == "TIDEGATE_REFUSED" => Err(error),
+                    Err(refusal) if refusal.code == ErrorCode::Refused => Err(error),
                     first => first,
                 }
             }
@@ -70,7 +70,7 @@ impl Session {
         let streamed = self.streamed.take().filter(|_| !self.is_autocommit());
         let mut streamed = streamed.ok_or_else(|| {
             let message = "the result is incomplete, because another request has ended it";
-            WireError::new("SQLITE_ABORT", message)
+            WireError::new(ErrorCode::Abort, message)
         })?;
         let next = asking_for(Piece::Next, StatementOptions::NONE);
         let piece = self.execute_with("", &next, Params::default(), true).await;
@@ -132,12 +132,11 @@ impl Session {
         first
     }
 
-    /// The cause of the result's error outlasts the end of its transaction.
     async fn leave(&mut self, streamed: &Streamed) {
         if streamed.has_own_transaction {
-            let kept = (self.cause, self.schema_read_at.take());
+            let kept = self.schema_read_at.take();
             self.roll_back().await;
-            (self.cause, self.schema_read_at) = kept;
+            self.schema_read_at = kept;
         }
     }
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::Kind;
@@ -45,7 +46,7 @@ impl Tables {
     fn claim(way: Option<&Forwarder>) -> Result<Self, WireError> {
         let nonce = getrandom::u64().map_err(|error| {
             WireError::new(
-                "SQLITE_ERROR",
+                ErrorCode::Error,
                 format!("cannot generate random numbers: {error}"),
             )
         })?;
@@ -104,7 +105,7 @@ impl Session {
             .await;
         match &outcome {
             // A member runs an earlier release. Within a transaction the engine has a way of its own for that.
-            Err(error) if is_first && error.code == "TIDEGATE_REFUSED" && !self.is_autocommit() => {
+            Err(error) if is_first && error.code == ErrorCode::Refused && !self.is_autocommit() => {
                 self.temporary = None;
                 self.execute_with(sql, options, params, wants_rows).await
             }
@@ -159,7 +160,7 @@ impl Session {
             let message = format!(
                 "a stream has at most {OBJECTS_MAX} TEMP tables and indexes: drop some first"
             );
-            return Err(WireError::new("TIDEGATE_TOO_LARGE", message));
+            return Err(WireError::new(ErrorCode::TooLarge, message));
         }
         let resolved = parsing::aside(sql.len(), || tables.own.resolve(sql))?;
         let prefix = tables.own.prefix.clone();

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{Activity, Outcome, Running};
 use tidegate_engine::result::ResultSet;
 
@@ -31,10 +32,7 @@ impl Session {
 
     pub(super) fn end(&self, running: Option<Running>, outcome: Result<Outcome, &WireError>) {
         if let Some(running) = running {
-            running.end(
-                outcome.unwrap_or_else(|error| self.outcome_of(error)),
-                !self.is_autocommit(),
-            );
+            running.end(outcome.unwrap_or_else(outcome_of), !self.is_autocommit());
         }
     }
 
@@ -54,7 +52,7 @@ impl Session {
             Err(error) => (
                 sql.as_str(),
                 began.elapsed().saturating_sub(known),
-                self.outcome_of(error),
+                outcome_of(error),
             ),
         });
         running.end_as(
@@ -68,15 +66,15 @@ impl Session {
     pub(super) fn note_returned(&self, error: Option<&WireError>) {
         if let Some(activity) = &self.activity {
             let is_open = matches!(self.forwarded, Forwarded::Open(_));
-            let was_interrupted = error.is_some_and(|error| error.code == "SQLITE_INTERRUPT");
+            let was_interrupted = error.is_some_and(|error| error.code == ErrorCode::Interrupt);
             activity.note_returned(is_open, was_interrupted);
             if was_interrupted {
-                activity.note_interruption(self.cause);
+                activity.note_interruption(error.and_then(|error| error.cause));
             }
         }
     }
+}
 
-    fn outcome_of(&self, error: &WireError) -> Outcome {
-        Outcome::of_failure(&error.code, self.cause)
-    }
+fn outcome_of(error: &WireError) -> Outcome {
+    Outcome::of_failure(error.code, error.cause)
 }

@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
 use tidegate_engine::parsing;
 use tidegate_engine::result::{Params, ResultSet};
@@ -74,7 +75,7 @@ impl Session {
             Some(value) => {
                 self.wish.own = value
                     .parse()
-                    .map_err(|why: String| WireError::new("SQLITE_ERROR", why))?;
+                    .map_err(|why: String| WireError::new(ErrorCode::Error, why))?;
                 Ok("".into())
             }
         }
@@ -83,7 +84,7 @@ impl Session {
     fn fixed_text_for<'s>(&mut self, sql: &'s str) -> Result<&'s str, WireError> {
         if is_lock_command(sql) {
             let message = "named locks and table locks are available to MySQL clients only";
-            return Err(WireError::new("TIDEGATE_REFUSED", message));
+            return Err(WireError::new(ErrorCode::Refused, message));
         }
         if let Some((index, value)) = switch_value(sql) {
             return Ok(self.switches.apply(index, value));
@@ -97,7 +98,7 @@ impl Session {
         if !value.is_empty() {
             self.transactions = Transactions::parse(value).ok_or_else(|| {
                 let message = format!("PRAGMA {PRAGMA} takes `serial` or `concurrent`");
-                WireError::new("SQLITE_ERROR", message)
+                WireError::new(ErrorCode::Error, message)
             })?;
         }
         Ok(query(self.transactions))

@@ -79,7 +79,7 @@ impl Session {
             return match answer {
                 Ok(answer) => outcomes_of(answer),
                 // The call was not sent. A single statement knows how to wait for the next primary.
-                Err(error) if self.awaits_takeover(&error) => Vec::new(),
+                Err(error) if error.awaits_takeover() => Vec::new(),
                 Err(error) => vec![Err(error)],
             };
         }

@@ -149,13 +149,72 @@ pub(crate) fn duplicates(old: &Table, new: &Table) -> Vec<String> {
     collisions(old, new).map(message).collect()
 }
 
-/// The messages of `CHECK TABLE … FOR UPGRADE`, with their kinds.
-pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static str, String)> {
+/// A table that an early release has stored through the MySQL listener, and that does not compare as MySQL does.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EarlyTable {
+    pub name: String,
+    /// For this reason only an operator may convert it.
+    pub obstacle: Option<&'static str>,
+}
+
+/// Returns the early tables in the order of their names. A table of another client is none.
+pub fn early_tables(definitions: &Definitions) -> Vec<EarlyTable> {
+    let is_own = |column: &ColumnDefinition| !column.is_of_other_client;
+    let examine = |old: &Table| {
+        let (new, kept) = converted(old, definitions);
+        let changed = Vec::from_iter(changed_columns(old, &new).filter(|it| is_own(it)));
+        let obstacle = if changed.is_empty() && !old.has_loose_rules() {
+            return None;
+        } else if !old.columns.iter().all(is_own) {
+            Some("another client has changed its columns")
+        } else if changed
+            .iter()
+            .any(|it| it.form != Form::Utc && old.current_form(it) == Form::Utc)
+        {
+            Some("SET time_zone to the zone of its TIMESTAMP values first")
+        } else if !kept.is_empty() {
+            Some("drop its foreign key on a binary, TIMESTAMP or YEAR(2) column first")
+        } else {
+            old.generated()
+                .next()
+                .map(|_| "its generated columns would be computed again")
+        };
+        Some(EarlyTable {
+            name: old.name.clone(),
+            obstacle,
+        })
+    };
+    let tables = definitions
+        .tables()
+        .filter(|it| it.columns.iter().any(is_own));
+    tables.filter_map(examine).collect()
+}
+
+/// Returns what `FORCE` makes of a table, and the columns that a foreign key keeps as they are.
+fn converted(old: &Table, definitions: &Definitions) -> (Table, Vec<String>) {
     let mut new = old.clone();
     new.tighten();
     new.set_forms();
     let kept = kept_by_foreign_keys(&new, definitions);
     set_forms(&mut new, definitions);
+    (new, kept)
+}
+
+/// Returns the columns of `old` that `new` stores or compares in another way.
+fn changed_columns<'t>(
+    old: &'t Table,
+    new: &'t Table,
+) -> impl Iterator<Item = &'t ColumnDefinition> {
+    let both = old.columns.iter().zip(&new.columns);
+    let changed = both.filter(|(a, b)| {
+        (a.form != b.form && a.form != Form::Year) || a.keeps_nocase || old.trims(a) != new.trims(b)
+    });
+    changed.map(|(column, _)| column)
+}
+
+/// The messages of `CHECK TABLE … FOR UPGRADE`, with their kinds.
+pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static str, String)> {
+    let (new, kept) = converted(old, definitions);
     let mut all = Vec::from_iter(duplicates(old, &new).into_iter().map(|it| ("error", it)));
     for column in &kept {
         let text = format!(
@@ -164,13 +223,7 @@ pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static 
         );
         all.push(("note", names::literal(&text)));
     }
-    let mut both = old.columns.iter().zip(&new.columns);
-    if both.all(|(a, b)| {
-        (a.form == b.form || a.form == Form::Year)
-            && !a.keeps_nocase
-            && old.trims(a) == new.trims(b)
-    }) && !old.has_loose_rules()
-    {
+    if changed_columns(old, &new).next().is_none() && !old.has_loose_rules() {
         all.push(("status", "'OK'".into()));
     } else {
         let table = quote_name(&old.name);

@@ -8,7 +8,7 @@
 //! committed is 1105, a number that nobody answers by sending the statement again.
 
 use tidegate_engine::Cause;
-use tidegate_engine::schema_position::SCHEMA_CHANGED;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, called};
 use tidegate_mysql_functions::errors;
@@ -101,32 +101,27 @@ pub fn out_of_memory(what: &str) -> MysqlError {
     MysqlError::of(errors::OUT_OF_RESOURCES, message)
 }
 
-/// Like [`refusal`], for a statement that may have been killed.
-pub fn refusal_with(error: &WireError, cause: Option<Cause>, database: &str) -> MysqlError {
-    match (&*error.code, cause) {
-        ("SQLITE_INTERRUPT", Some(Cause::Killed)) => interrupted(&error.message),
-        _ => refusal(error, database),
-    }
-}
-
 /// An error of the engine or the cluster, as MySQL's.
 pub fn refusal(error: &WireError, database: &str) -> MysqlError {
     let ours = error.message.as_str();
+    if error.cause == Some(Cause::Killed) {
+        return interrupted(ours);
+    }
     if let Some(own) = MysqlError::from_engine(ours) {
         return own;
     }
     let said = |code: errors::Code, text: &str| MysqlError::of(code, format!("{text} ({ours})"));
     let deadlock = "Deadlock found when trying to get lock; try restarting transaction";
     let timeout = "Lock wait timeout exceeded; try restarting transaction";
-    match error.code.as_ref() {
-        "SQLITE_CONSTRAINT_UNIQUE" | "SQLITE_CONSTRAINT_PRIMARYKEY" | "SQLITE_CONSTRAINT_ROWID" => {
+    match error.code {
+        ErrorCode::Unique | ErrorCode::PrimaryKey | ErrorCode::RowId => {
             let key = ours.rsplit(": ").next().unwrap_or(ours);
             said(
                 errors::DUP_ENTRY,
                 &format!("Duplicate entry for key '{}'", one_key(key)),
             )
         }
-        "SQLITE_CONSTRAINT_NOTNULL" => {
+        ErrorCode::NotNull => {
             let column = ours.rsplit('.').next().unwrap_or(ours);
             MysqlError::of(
                 errors::BAD_NULL,
@@ -136,11 +131,11 @@ pub fn refusal(error: &WireError, database: &str) -> MysqlError {
         _ if ours.starts_with("foreign key mismatch") => MysqlError::unsupported(&format!(
             "a foreign key to columns that are not a unique key: add one on exactly those columns ({ours})"
         )),
-        "SQLITE_CONSTRAINT_FOREIGNKEY" => said(
+        ErrorCode::ForeignKey => said(
             errors::NO_REFERENCED_ROW,
             "Cannot add or update a child row: a foreign key constraint fails",
         ),
-        "SQLITE_CONSTRAINT_CHECK" => {
+        ErrorCode::Check => {
             let name = ours.split_once("failed: ").map_or(ours, |(_, name)| name);
             MysqlError::of(
                 errors::CHECK_CONSTRAINT_VIOLATED,
@@ -148,41 +143,41 @@ pub fn refusal(error: &WireError, database: &str) -> MysqlError {
             )
         }
         // The word is all that tells it from a failure with the same number.
-        "TIDEGATE_INDETERMINATE" if !ours.contains("indeterminate") => {
+        ErrorCode::Indeterminate if !ours.contains("indeterminate") => {
             MysqlError::of(errors::UNKNOWN_ERROR, format!("indeterminate: {ours}"))
         }
-        "SQLITE_BUSY_SNAPSHOT"
-        | "TIDEGATE_DEADLOCK"
-        | "TIDEGATE_TXN_TIMEOUT"
-        | "TIDEGATE_FENCED"
-        | "STREAM_LOST"
-        | "STREAM_EXPIRED" => said(errors::LOCK_DEADLOCK, deadlock),
-        "TIDEGATE_LOCK_TIMEOUT"
-        | "TIDEGATE_LOCK_NOWAIT"
-        | "TIDEGATE_OVERLOADED"
-        | "TIDEGATE_NOT_ENOUGH_REPLICAS"
-        | "SQLITE_BUSY" => said(errors::LOCK_WAIT_TIMEOUT, timeout),
-        "TIDEGATE_NOT_READY" => said(errors::SERVER_SHUTDOWN, "Server shutdown in progress"),
-        "TIDEGATE_READ_ONLY" | "SQLITE_READONLY" => {
+        ErrorCode::BusySnapshot
+        | ErrorCode::Deadlock
+        | ErrorCode::TransactionTimeout
+        | ErrorCode::Fenced
+        | ErrorCode::StreamLost
+        | ErrorCode::StreamExpired => said(errors::LOCK_DEADLOCK, deadlock),
+        ErrorCode::LockTimeout
+        | ErrorCode::LockNowait
+        | ErrorCode::Overloaded
+        | ErrorCode::NotEnoughReplicas
+        | ErrorCode::Busy => said(errors::LOCK_WAIT_TIMEOUT, timeout),
+        ErrorCode::NotReady => said(errors::SERVER_SHUTDOWN, "Server shutdown in progress"),
+        ErrorCode::ReadOnly | ErrorCode::ReadOnlyStatement => {
             said(errors::CANT_EXECUTE_IN_READ_ONLY_TRANSACTION, READ_ONLY)
         }
-        SCHEMA_CHANGED => schema_changed(),
-        "TIDEGATE_UNKNOWN_DATABASE" => unknown_database(database),
-        "TIDEGATE_FORBIDDEN" => said(errors::TABLEACCESS_DENIED, "command denied to user"),
-        "TIDEGATE_UNAUTHENTICATED" => said(errors::ACCESS_DENIED, "Access denied"),
-        "TIDEGATE_REFUSED" => said(
+        ErrorCode::SchemaChanged => schema_changed(),
+        ErrorCode::UnknownDatabase => unknown_database(database),
+        ErrorCode::Forbidden => said(errors::TABLEACCESS_DENIED, "command denied to user"),
+        ErrorCode::Unauthenticated => said(errors::ACCESS_DENIED, "Access denied"),
+        ErrorCode::Refused => said(
             errors::NOT_SUPPORTED_YET,
             "This version of MySQL doesn't yet support this statement",
         ),
-        "SQLITE_INTERRUPT" => said(
+        ErrorCode::Interrupt => said(
             errors::QUERY_TIMEOUT,
             "Query execution was interrupted, maximum statement execution time exceeded",
         ),
         _ if ours == "integer overflow" => {
             said(errors::DATA_OUT_OF_RANGE, "BIGINT value is out of range")
         }
-        "SQLITE_FULL" => said(errors::RECORD_FILE_FULL, "The table is full"),
-        code if code.starts_with("SQLITE_") => of_statement(ours, database),
+        ErrorCode::Full => said(errors::RECORD_FILE_FULL, "The table is full"),
+        code if code.is_of_sqlite() => of_statement(ours, database),
         _ => MysqlError::of(errors::UNKNOWN_ERROR, ours),
     }
 }
@@ -282,8 +277,16 @@ mod tests {
     #[test]
     fn the_number_of_an_interruption_follows_its_cause_and_not_its_words() {
         for message in ["other words", tidegate_engine::activity::KILLED] {
-            let error = WireError::new("SQLITE_INTERRUPT", message);
-            let told = |cause| refusal_with(&error, Some(cause), "shop");
+            let error = WireError::new(ErrorCode::Interrupt, message);
+            let told = |cause| {
+                refusal(
+                    &WireError {
+                        cause: Some(cause),
+                        ..error.clone()
+                    },
+                    "shop",
+                )
+            };
             assert!(told(Cause::Killed).is(errors::QUERY_INTERRUPTED));
             assert!(told(Cause::TimeLimit).is(errors::QUERY_TIMEOUT));
         }
@@ -293,61 +296,61 @@ mod tests {
     fn numbers_states_and_words_are_those_that_clients_look_for() {
         for (code, message, number, words) in [
             (
-                "SQLITE_CONSTRAINT_UNIQUE",
+                ErrorCode::Unique,
                 "UNIQUE constraint failed: t.a, t.b",
                 1062,
                 "Duplicate entry for key 't.a_b'",
             ),
             (
-                "SQLITE_CONSTRAINT_NOTNULL",
+                ErrorCode::NotNull,
                 "NOT NULL constraint failed: t.a",
                 1048,
                 "Column 'a' cannot be null",
             ),
             (
-                "SQLITE_ERROR",
+                ErrorCode::Error,
                 "no such table: x",
                 1146,
                 "Table 'shop.x' doesn't exist",
             ),
             (
-                "SQLITE_ERROR",
+                ErrorCode::Error,
                 "no such column: a.b",
                 1054,
                 "Unknown column 'a.b'",
             ),
             (
-                "SQLITE_ERROR",
+                ErrorCode::Error,
                 "table \"t\" already exists",
                 1050,
                 "Table 't' already exists",
             ),
             (
-                "SQLITE_ERROR",
+                ErrorCode::Error,
                 "near \"x\": syntax error",
                 1064,
                 "error in your SQL syntax",
             ),
             (
-                "SQLITE_BUSY_SNAPSHOT",
+                ErrorCode::BusySnapshot,
                 "stale",
                 1213,
                 "Deadlock found when trying to get lock",
             ),
             (
-                "TIDEGATE_OVERLOADED",
+                ErrorCode::Overloaded,
                 "full",
                 1205,
                 "Lock wait timeout exceeded; try restarting",
             ),
             (
-                "TIDEGATE_INDETERMINATE",
+                ErrorCode::Indeterminate,
                 "nobody knows",
                 1105,
                 "indeterminate: nobody knows",
             ),
             (
-                "TIDEGATE_NOT_READY",
+                ErrorCode::NotReady,
                 "stopping",
                 1053,
                 "Server shutdown in progress",

@@ -35,6 +35,7 @@ mod diagnostics;
 mod directory;
 mod dump_state;
 mod duplicate;
+mod early_tables;
 mod environment;
 mod error;
 mod forwarding;
@@ -63,6 +64,7 @@ mod written;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 use std::time::Instant;
 
 use parking_lot::Mutex;
@@ -70,10 +72,12 @@ use parking_lot::Mutex;
 pub use tidegate_mysql_dialect as sql;
 pub use tidegate_mysql_wire::fuzzing;
 
+pub use early_tables::convert_early_tables;
 pub use listener::serve;
 pub use script::Script;
 pub use session::defaults::NodeDefaults;
 pub use temporary::sweep;
+pub use tidegate_mysql_schema::upgrade::EarlyTable;
 
 use plans::Plans;
 use temporary::Claims;
@@ -201,11 +205,11 @@ impl MysqlServer {
     /// What of the server's variables the configuration decides.
     fn variables(&self) -> Vec<(&'static str, String)> {
         let port = self.config.address.map(|address| address.port());
-        let has_slow_log = activity::slow_log::threshold().is_some();
+        let has_slow_log = self.front.slow_statement != Duration::MAX;
         let mut all = vec![
             ("slow_query_log", u8::from(has_slow_log).to_string()),
             ("tmpdir", std::env::temp_dir().display().to_string()),
-            ("long_query_time", long_query_time()),
+            ("long_query_time", long_query_time(&self.front)),
             ("max_allowed_packet", self.config.packet_max.to_string()),
             ("max_connections", self.config.connections_max.to_string()),
             (
@@ -234,8 +238,8 @@ impl MysqlServer {
 }
 
 /// What `long_query_time` is in a new session: the node's threshold, or else MySQL's greatest value.
-fn long_query_time() -> String {
-    let seconds = activity::slow_log::threshold().map_or(31_536_000.0, |time| time.as_secs_f64());
+fn long_query_time(front: &Frontend) -> String {
+    let seconds = front.slow_statement.as_secs_f64().min(31_536_000.0);
     format!("{seconds:.6}")
 }
 

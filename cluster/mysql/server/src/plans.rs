@@ -4,11 +4,12 @@
 //! by the first two, and all of them go when the schema moves: on a replica too, where another node's
 //! client may have moved it.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use lru::LruCache;
 use parking_lot::{Mutex, MutexGuard};
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
@@ -23,7 +24,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::counts::COUNTS;
 
-/// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
+/// So many plans are kept. The least recently used one leaves first.
 const PLANS_MAX: usize = 2_048;
 /// The same for their bytes, and the most of one.
 const BYTES_MAX: usize = 16 << 20;
@@ -119,9 +120,18 @@ struct Current {
     state: Option<SchemaState>,
     texts: Arc<Texts>,
     definitions: Arc<Definitions>,
-    plans: HashMap<Key, Arc<Translation>>,
+    plans: Kept,
     bytes: usize,
     share: PlanShare,
+}
+
+/// Each plan stands with its size in bytes.
+struct Kept(LruCache<Key, (Arc<Translation>, usize)>);
+
+impl Default for Kept {
+    fn default() -> Self {
+        Self(LruCache::unbounded())
+    }
 }
 
 impl Plans {
@@ -177,7 +187,7 @@ impl Plans {
             state: is_exact.then_some(state),
             texts,
             definitions: definitions.clone(),
-            plans: HashMap::new(),
+            plans: Kept::default(),
             bytes: 0,
             share: self.share.sibling(),
         };
@@ -240,9 +250,14 @@ impl Plans {
 
     /// A plan that was made for these tables.
     pub fn find(&self, key: &Key, definitions: &Arc<Definitions>) -> Option<Arc<Translation>> {
-        let current = self.lock();
+        let mut current = self.lock();
         let is_same = Arc::ptr_eq(&current.definitions, definitions);
-        let found = current.plans.get(key).filter(|_| is_same).cloned();
+        let found = current
+            .plans
+            .0
+            .get(key)
+            .filter(|_| is_same)
+            .map(|it| it.0.clone());
         let counter = if found.is_some() {
             &COUNTS.plans_found
         } else {
@@ -270,17 +285,17 @@ impl Plans {
         }
         let mut current = self.lock();
         if Arc::ptr_eq(&current.definitions, definitions) {
-            if current.plans.len() >= PLANS_MAX
-                || current.bytes + bytes > BYTES_MAX
-                || !current.share.allows(current.bytes + bytes)
+            let replaced = current.plans.0.put(key, (plan.clone(), bytes));
+            current.bytes = current.bytes + bytes - replaced.map_or(0, |it| it.1);
+            while let count @ 2.. = current.plans.0.len()
+                && (count > PLANS_MAX
+                    || current.bytes > BYTES_MAX
+                    || !current.share.allows(current.bytes))
             {
-                current.plans.clear();
-                current.bytes = 0;
+                current.bytes -= current.plans.0.pop_lru().map_or(0, |(_, it)| it.1);
             }
-            current.bytes += bytes;
             let held = current.bytes;
             current.share.set(held);
-            current.plans.insert(key, plan.clone());
         }
     }
 
@@ -460,10 +475,15 @@ mod tests {
         plans.keep(key(0), &plan(PLAN_BYTES_MAX), &definitions);
         assert!(plans.find(&key(0), &definitions).is_none());
         let bytes = PLAN_BYTES_MAX / 2;
-        for number in 0..3 * BYTES_MAX / bytes {
+        plans.keep(key(0), &plan(bytes), &definitions);
+        for number in 1..3 * BYTES_MAX / bytes {
+            assert!(
+                plans.find(&key(0), &definitions).is_some(),
+                "a plan in use stays"
+            );
             plans.keep(key(number), &plan(bytes), &definitions);
             assert!(plans.find(&key(number), &definitions).is_some());
-            assert!(plans.lock().plans.len() * bytes <= BYTES_MAX);
+            assert!(plans.lock().plans.0.len() * bytes <= BYTES_MAX);
         }
     }
 }

@@ -32,7 +32,7 @@ use tidegate_mysql_wire::variables::{Variables, system_name};
 
 use super::MysqlServer;
 use super::credential::Credential;
-use super::error::refusal_with;
+use super::error::refusal;
 use super::history::History;
 use super::prepared::Prepared;
 use super::user_variables::{UserVariables, is_user_variable};
@@ -261,11 +261,7 @@ impl Session {
     }
 
     pub(crate) fn refusal(&self, error: &tidegate_front::error::WireError) -> MysqlError {
-        refusal_with(
-            error,
-            self.activity.interruption(),
-            &self.server.config.database,
-        )
+        refusal(error, &self.server.config.database)
     }
 
     /// The value of `@@x`.

@@ -91,7 +91,14 @@ impl Check {
     pub fn passes(&self) -> bool {
         self.outcome.is_ok()
             || ALARMS.contains(&self.name)
-            || [DAMAGE_ALARM, DATABASES_ALARM, FAILOVER_ALARM, SHARD_ALARM].contains(&self.name)
+            || [
+                DAMAGE_ALARM,
+                DATABASES_ALARM,
+                EARLY_TABLES_ALARM,
+                FAILOVER_ALARM,
+                SHARD_ALARM,
+            ]
+            .contains(&self.name)
     }
 }
 
@@ -101,6 +108,8 @@ pub const DAMAGE_ALARM: &str = "damage";
 pub const DATABASES_CHECK: &str = "databases";
 /// The alarm that it has then.
 pub const DATABASES_ALARM: &str = "database_copies";
+/// The alarm of a node whose `default` has MySQL tables of an early release.
+pub const EARLY_TABLES_ALARM: &str = "early_tables";
 /// The alarm of a node of a shard.
 pub const SHARD_ALARM: &str = "shard";
 /// The alarm of a managed cluster that could not replace its primary.

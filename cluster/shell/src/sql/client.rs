@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::json;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Params, Session, Value};
 use tokio::sync::watch;
 
@@ -68,7 +69,7 @@ pub enum Refusal {
 impl Refusal {
     /// True if the statement or its result exceeds a limit.
     pub fn is_too_large(&self) -> bool {
-        matches!(self, Self::Sql { code, .. } if code == "TIDEGATE_TOO_LARGE")
+        matches!(self, Self::Sql { code, .. } if code == ErrorCode::TooLarge.as_str())
     }
 }
 
@@ -139,7 +140,7 @@ impl Client {
                 Some(()) = interrupted => return Err(Refusal::Node(interruption())),
             };
             let result = result.map_err(|error| Refusal::Sql {
-                code: error.code().to_owned(),
+                code: error.code().to_string(),
                 message: error.to_string(),
             })?;
             return Ok(Answer {

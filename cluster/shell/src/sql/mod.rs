@@ -36,6 +36,7 @@ use super::{Exit, Failure, Output, text, write_out};
 use client::{Answer, Call, Client, Refusal};
 use format::Mode;
 use split::Item;
+use tidegate_engine::ErrorCode;
 
 /// Statements of a script that are sent in one request. Their answers wait for each other.
 const STATEMENTS_MAX: usize = 200;
@@ -100,7 +101,7 @@ pub async fn run(args: SqlArgs, output: Output) -> Result<Exit, Failure> {
     let outcome = match args.command {
         // A file's text in the place of a command brings its byte order mark along.
         Some(text) => shell
-            .script(tidegate_access::files::without_bom(&text), "")
+            .script(text.trim_start_matches('\u{feff}'), "")
             .await
             .map(drop),
         None if terminal => interactive::run(&mut shell).await,
@@ -275,7 +276,7 @@ async fn keep_strings(client: &mut Client) -> Result<(), Failure> {
         .await
     {
         // A primary of release 0.5.0 does not know the PRAGMA, and takes such strings by default.
-        Err(Refusal::Sql { code, .. }) if code == "TIDEGATE_REFUSED" => Ok(()),
+        Err(Refusal::Sql { code, .. }) if code == ErrorCode::Refused.as_str() => Ok(()),
         outcome => outcome.map(drop).map_err(failure),
     }
 }

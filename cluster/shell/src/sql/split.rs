@@ -2,6 +2,9 @@
 //!
 //! A semicolon ends a statement unless it stands in quotes, in a comment or in a trigger's body.
 //! The node parses what is sent; this only decides when to send, and where in a text things are.
+//!
+//! The engine's lexer ends at its first error, and takes a no-break space for a letter. It would fail
+//! `what_is_open_waits_and_blank_text_is_no_statement` and `a_no_break_space_counts_outside_quotes`.
 
 use std::ops::Range;
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::duties::{self, Duty, Marker};
 use tidegate_engine::names::{quote, same};
 use tidegate_engine::{Engine, Value};
@@ -342,7 +343,12 @@ impl Loader {
     }
 
     fn failure(&self, refusal: Refusal) -> Failure {
-        let is_limit = |code: &str| ["TIDEGATE_TXN_TIMEOUT", "TIDEGATE_TOO_LARGE"].contains(&code);
+        let is_limit = |code: &str| {
+            matches!(
+                ErrorCode::named(code),
+                Some(ErrorCode::TransactionTimeout | ErrorCode::TooLarge)
+            )
+        };
         match refusal {
             Refusal::Sql { code, message } if is_limit(&code) && !self.in_steps => {
                 Failure::failed(format!(

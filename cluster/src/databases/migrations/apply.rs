@@ -1,6 +1,7 @@
 //! Runs a file together with its record.
 
 use tidegate_databases::migration_text::tokens::tokens;
+use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session;
 use tidegate_mysql_server::Script;
@@ -10,7 +11,7 @@ use super::history::{CREATE, REMOVED, Record, query, texts};
 use super::keys::{Trial, advised, execute, unproven};
 use super::resume::lost;
 use super::survey::Task;
-use super::{INDETERMINATE, Result, about, refused};
+use super::{Result, about, refused};
 
 /// A file's `state`, and the number of its statements that have run.
 type Progress = (&'static str, usize);
@@ -37,7 +38,7 @@ impl Worker {
                     error.message
                 )),
                 Some("21" | "22" | "23" | "42") => refused(error.message),
-                _ => WireError::new(INDETERMINATE, error.message),
+                _ => WireError::new(ErrorCode::Indeterminate, error.message),
             })
     }
 
@@ -149,7 +150,7 @@ impl Worker {
                 return Err(refused("the file ends inside a transaction: add COMMIT"));
             }
             if let Err(mut error) = self.run(task, done).await {
-                if done == start && error.code != INDETERMINATE && self.is_committed() {
+                if done == start && error.code != ErrorCode::Indeterminate && self.is_committed() {
                     if may_be_half_done(records, &task.plan, start, &error).await? {
                         error.message += ". A part of the statement may have taken effect. Undo that part and set the \
                             file's `state` in tidegate_migrations to 'paused', or complete it and set 'ran'";
@@ -190,8 +191,7 @@ async fn may_be_half_done(
     };
     let definitions = "SELECT sql FROM sqlite_schema WHERE sql LIKE '%fail%'";
     Ok(has_fail(sql)
-        || error.code.starts_with("SQLITE_CONSTRAINT")
-            && texts(session, definitions).await?.iter().any(has_fail))
+        || error.code.is_constraint() && texts(session, definitions).await?.iter().any(has_fail))
 }
 
 /// Notes that the operator has removed these applied files on purpose.
@@ -273,7 +273,7 @@ async fn advance(
 async fn claim(session: &mut Session, sql: &str) -> Result<()> {
     if query(session, sql).await?.is_empty() {
         return Err(WireError::new(
-            "TIDEGATE_NOT_READY",
+            ErrorCode::NotReady,
             "another request has taken this file; try again",
         ));
     }

@@ -192,9 +192,7 @@ fn compare(ours: &Tables, theirs: &Tables) -> Result<()> {
 
 /// Names the flag in an error that the setting may have caused.
 pub(super) fn advised(error: WireError) -> WireError {
-    match error.code.starts_with("SQLITE_CONSTRAINT")
-        || error.message.to_lowercase().contains("foreign")
-    {
+    match error.code.is_constraint() || error.message.to_lowercase().contains("foreign") {
         true => unproven(error),
         false => error,
     }

@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 use tidegate_access::auth::{Role, Scope, Who};
 use tidegate_databases::migration_text::Format;
 use tidegate_databases::{Database, Databases, Name};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Freshness;
 use tidegate_front::authentication::{Selected, authorize_in, scope, sender};
 use tidegate_front::error::WireError;
@@ -39,7 +40,6 @@ use survey::{Survey, Task};
 
 const FILES_MAX: usize = 5000;
 const NAME_BYTES_MAX: usize = 255;
-const INDETERMINATE: &str = "TIDEGATE_INDETERMINATE";
 
 type Result<T> = std::result::Result<T, WireError>;
 
@@ -97,7 +97,7 @@ pub(crate) fn router(databases: Arc<Databases>, gateway: Arc<Gateway>, mysql: My
 }
 
 fn refused(why: impl Into<String>) -> WireError {
-    WireError::new("TIDEGATE_REFUSED", why)
+    WireError::new(ErrorCode::Refused, why)
 }
 
 fn about(subject: &str, mut error: WireError) -> WireError {
@@ -112,7 +112,7 @@ async fn list(State(parts): State<Parts>, mut request: Request) -> Result<Respon
         .and_then(|it| it.strip_prefix("name="));
     let name =
         Name::parse(name.ok_or_else(|| {
-            WireError::new("TIDEGATE_MALFORMED", "this route needs `name=NAME`")
+            WireError::new(ErrorCode::Malformed, "this route needs `name=NAME`")
         })?)?;
     let _pass = match parts.dispatch(&name, Role::Read, &mut request).await? {
         Dispatched::Here(pass) => pass,
@@ -167,7 +167,7 @@ async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Respons
     match task.await {
         Ok(Some(outcome)) => Ok(Json(outcome?).into_response()),
         _ => Err(WireError::new(
-            INDETERMINATE,
+            ErrorCode::Indeterminate,
             "the migration was interrupted: send it again",
         )),
     }
@@ -178,7 +178,7 @@ async fn read_history(frontend: &Frontend, who: &Who, files: &[File]) -> Result<
     session.set_freshness(Freshness::Linearizable);
     match History::read(&mut session, files).await {
         // Only the primary knows whether it offers that level. Any other refusal comes again.
-        Err(error) if error.code == "TIDEGATE_REFUSED" => {
+        Err(error) if error.code == ErrorCode::Refused => {
             session.set_freshness(Freshness::WithinMs(0));
             History::read(&mut session, files).await
         }
@@ -198,7 +198,7 @@ impl Order {
     fn check(&self) -> Result<()> {
         if self.baseline.is_some() && self.baseline_length() == 0 {
             return Err(WireError::new(
-                "TIDEGATE_MALFORMED",
+                ErrorCode::Malformed,
                 "`baseline` must be the name of one of the files",
             ));
         }
@@ -214,7 +214,7 @@ impl Order {
         let why = format!(
             "give at most {FILES_MAX} files, with different names of 1 to {NAME_BYTES_MAX} bytes"
         );
-        Err(WireError::new("TIDEGATE_MALFORMED", why))
+        Err(WireError::new(ErrorCode::Malformed, why))
     }
 }
 

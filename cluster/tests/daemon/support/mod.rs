@@ -65,6 +65,7 @@ impl Node {
             status: receiver,
             bodies: BodyBudget::new(256 << 20, http.request_bytes_max, http.body_timeout),
             reply_bytes_max: result_bytes_max,
+            slow_statement: std::time::Duration::MAX,
             stopping: tasks.stopping(),
             config: http,
         });

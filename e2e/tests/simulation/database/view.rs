@@ -24,7 +24,7 @@ impl View<'_> {
         match self.trouble {
             Trouble::None => Ok(()),
             Trouble::Spoiled => Err(EngineError::Sql {
-                code: "SQLITE_SCHEMA",
+                code: tidegate_engine::ErrorCode::Schema,
                 message: "the schema has changed".to_owned(),
             }),
             Trouble::Broken => Err(EngineError::Io("the disk does not answer".to_owned())),

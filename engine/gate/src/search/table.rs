@@ -9,6 +9,7 @@
 use std::sync::Arc;
 
 use tidegate_fts::{Content, Declaration};
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::*;
 
 use crate::error::{Error, Result};
@@ -317,7 +318,7 @@ impl SearchTable {
 /// An error of the FTS5 library as a statement's error.
 pub fn from_library(error: tidegate_fts::Error) -> Error {
     use tidegate_fts::Error as E;
-    let (code, message) = ("SQLITE_ERROR", error.to_string());
+    let (code, message) = (ErrorCode::Error, error.to_string());
     match error {
         E::Store(inner) => match inner.downcast::<Error>() {
             Ok(ours) => *ours,
@@ -325,7 +326,7 @@ pub fn from_library(error: tidegate_fts::Error) -> Error {
         },
         E::Unsupported(_) => Error::refused(refusals::VIRTUAL_TABLE.reason, message),
         E::Corrupt(_) => Error::Sql {
-            code: "SQLITE_CORRUPT_VTAB",
+            code: ErrorCode::CorruptVirtualTable,
             message,
         },
         E::Invalid(_) | E::Limit(_) => Error::Sql { code, message },

@@ -2,6 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use tidegate_sql::ErrorCode;
+
 use super::*;
 use crate::adapter::Database;
 use crate::adapter::watch::parse_trigger;
@@ -119,7 +121,7 @@ fn the_schema_is_restored_after_success_an_error_an_early_return_and_a_panic() {
         );
         assert_eq!(picture(&connection), before, "{ending}");
         let refusal = connection.execute(ORPHAN, &[]).unwrap_err();
-        assert_eq!(refusal.code(), "SQLITE_CONSTRAINT_FOREIGNKEY", "{ending}");
+        assert_eq!(refusal.code(), ErrorCode::ForeignKey, "{ending}");
         connection.execute("COMMIT", &[]).unwrap();
         assert_eq!(picture(&database.connect().unwrap()), before, "{ending}");
     }

@@ -10,6 +10,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_sql::ErrorCode;
+
 use crate::adapter::{Connection, Row};
 use crate::change::Seq;
 use crate::error::{Error, Result};
@@ -168,7 +170,7 @@ impl<'f> Search<'f> {
         // The engine counts whole milliseconds, and takes zero for no limit.
         left.map(|left| left + Duration::from_millis(1))
             .ok_or_else(|| Error::Sql {
-                code: "SQLITE_INTERRUPT",
+                code: ErrorCode::Interrupt,
                 message: format!(
                     "the statement was stopped at its time limit of {:?}",
                     self.time_max

@@ -1,7 +1,8 @@
 //! The errors of a DROP TABLE that would change other tables. Each says how to go on.
 
+use tidegate_sql::ErrorCode;
+
 use crate::error::Error;
-use crate::threads::keys;
 
 /// The session has not asked for the ON DELETE actions.
 pub(super) fn unasked(parent: &str, child: &str) -> Error {
@@ -31,7 +32,7 @@ pub(super) fn rebuild(parent: &str, child: &str, is_set_aside: bool) -> Error {
 
 fn violation(message: String) -> Error {
     Error::Sql {
-        code: keys::VIOLATION,
+        code: ErrorCode::ForeignKey,
         message,
     }
 }

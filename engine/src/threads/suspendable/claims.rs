@@ -6,12 +6,14 @@
 
 use std::time::Duration;
 
+use tidegate_sql::ErrorCode;
+
 use super::{Stop, Suspendable, is_write};
 use crate::change::Seq;
 use crate::error::{Error, Result};
+use crate::locking::Isolation;
 use crate::locking::manager::LOCK_BYTES;
 use crate::locking::table::{Claim, Mode, Name, Resource, WRITING, YieldsTo};
-use crate::locking::{Isolation, LOCK_NOWAIT, LOCK_TIMEOUT};
 use crate::log::logged;
 use crate::statement_gate::Kind;
 use crate::threads::ids;
@@ -28,7 +30,7 @@ impl Suspendable<'_> {
             return (locks.acquire(self.holder, claims, YieldsTo::All)).map_err(Stop::Blocked);
         }
         if self.is_impatient {
-            self.refuse_at(claims, YieldsTo::Holders, LOCK_NOWAIT)?;
+            self.refuse_at(claims, YieldsTo::Holders, ErrorCode::LockNowait)?;
         }
         self.pass(claims)?;
         // Those who only expect to get certain ids find out at their replay.
@@ -45,7 +47,7 @@ impl Suspendable<'_> {
     /// Waits for the holders of these locks, and does not take them.
     pub(super) fn pass(&mut self, claims: &[Claim]) -> Result<(), Stop> {
         if self.journal.pin.is_some() {
-            return self.refuse_at(claims, YieldsTo::Sessions, LOCK_TIMEOUT);
+            return self.refuse_at(claims, YieldsTo::Sessions, ErrorCode::LockTimeout);
         }
         let (locks, owner) = (&self.shared.locks, self.holder.owner);
         (locks.with_table(|table| table.check(owner, claims, YieldsTo::All))).map_err(Stop::Blocked)
@@ -151,12 +153,7 @@ impl Suspendable<'_> {
         (self.shared.locks).with_table(|table| table.is_contended(self.holder.owner))
     }
 
-    fn refuse_at(
-        &self,
-        claims: &[Claim],
-        yields: YieldsTo,
-        code: &'static str,
-    ) -> Result<(), Stop> {
+    fn refuse_at(&self, claims: &[Claim], yields: YieldsTo, code: ErrorCode) -> Result<(), Stop> {
         let (locks, owner) = (&self.shared.locks, self.holder.owner);
         let checked = locks.with_table(|table| table.check(owner, claims, yields));
         checked.map_err(|claim| {

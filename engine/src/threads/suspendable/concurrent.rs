@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_sql::ErrorCode;
+
 use super::{Ran, Stop, Suspendable, is_write};
 use crate::adapter::recording::Recording;
 use crate::error::Result;
@@ -58,7 +60,7 @@ impl Suspendable<'_> {
     ) -> Result<Reply, Stop> {
         let outcome = self.lock_and_run(request, time_left);
         // Its client has learned that a table or a column does not exist, which must still be so when it commits.
-        let has_not_compiled = matches!(&outcome, Err(Stop::Failed(error)) if error.code() == "SQLITE_ERROR")
+        let has_not_compiled = matches!(&outcome, Err(Stop::Failed(error)) if error.code() == ErrorCode::Error)
             && !request.sql.is_empty()
             && self.is_writing()
             && self.journal.pin.is_none()

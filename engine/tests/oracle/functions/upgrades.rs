@@ -28,7 +28,7 @@ fn told(engine: &Arc<Engine>, script: &str) -> String {
                     .iter()
                     .map(|row| row[0].as_text().unwrap_or("-").to_owned()),
             ),
-            Err(tidegate_engine::Error::Sql { code, .. }) => texts.push(code.to_owned()),
+            Err(tidegate_engine::Error::Sql { code, .. }) => texts.push(code.to_string()),
             Err(error) => panic!("{sql}: {error}"),
         }
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ffi};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::StatementOptions;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::SessionValues;
@@ -37,8 +38,6 @@ pub const UNNAMED_REFUSAL: &str =
 const SEQUENCE_GAP: &str = "FAIL leaves a gap in a sequence";
 /// sqlite.org/isolation.html leaves open whether a running SELECT sees such a change.
 pub const CHANGED_SOURCE: &str = "a foreign key's action changes the rows that its INSERT selects";
-
-const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
 type Rows = Vec<Vec<Value>>;
 
@@ -217,7 +216,9 @@ impl Twins {
             self.take_over_values(at);
             return self.compare_tables(at).map(|()| reason);
         }
-        let is_violation = ours.as_ref().is_err_and(|it| it.code() == VIOLATION);
+        let is_violation = ours
+            .as_ref()
+            .is_err_and(|it| it.code() == ErrorCode::ForeignKey);
         let orphans = is_violation.then(|| self.orphans(at));
         let theirs = ask_sqlite(&self.sqlite[at], sql);
         if orphans.is_some_and(|before| self.orphans(at) > before) {
@@ -235,7 +236,7 @@ impl Twins {
                 EQUAL
             }
             (Err(ours), theirs)
-                if ours.code() == "SQLITE_CONSTRAINT_DATATYPE"
+                if ours.code() == ErrorCode::Datatype
                     && !theirs
                         .as_ref()
                         .is_err_and(|it| it.to_string().starts_with("cannot store"))
@@ -305,7 +306,7 @@ impl Twins {
         if let Some(Err(found)) = tables {
             return match ours.as_ref().map_err(Error::code) {
                 Err(_) if found.ours.contains("sqlite_sequence") => Ok(SEQUENCE_GAP),
-                Err("SQLITE_MISMATCH" | "SQLITE_CONSTRAINT_DATATYPE") if is_open => Ok(NO_JOURNAL),
+                Err(ErrorCode::Mismatch | ErrorCode::Datatype) if is_open => Ok(NO_JOURNAL),
                 _ => Err(found),
             };
         }
@@ -438,7 +439,9 @@ fn session_of(line: &str) -> (usize, &str) {
 /// Whether SQLite checks a foreign key before or after it inserts depends on the plan, and FTS5 fails within statements
 /// of its own. The id after a failed upsert is a documented difference.
 fn leaves_known_id(sql: &str, error: &Error) -> bool {
-    error.code() != VIOLATION && !sql.contains("INTO f ") && !sql.contains("DO UPDATE SET")
+    error.code() != ErrorCode::ForeignKey
+        && !sql.contains("INTO f ")
+        && !sql.contains("DO UPDATE SET")
 }
 
 fn ask_sqlite(sqlite: &Connection, sql: &str) -> rusqlite::Result<(Vec<String>, Rows)> {
@@ -463,26 +466,25 @@ fn compare_errors(ours: &Error, theirs: &rusqlite::Error) -> Result<&'static str
     let message = theirs.to_string();
     let code = match theirs.sqlite_error().map_or(1, |error| error.extended_code) {
         // The one of FTS5 has no extended code.
-        ffi::SQLITE_CONSTRAINT | ffi::SQLITE_CONSTRAINT_PRIMARYKEY => {
-            "SQLITE_CONSTRAINT_PRIMARYKEY"
-        }
-        ffi::SQLITE_CONSTRAINT_ROWID => "SQLITE_CONSTRAINT_ROWID",
-        ffi::SQLITE_CONSTRAINT_UNIQUE => "SQLITE_CONSTRAINT_UNIQUE",
+        ffi::SQLITE_CONSTRAINT | ffi::SQLITE_CONSTRAINT_PRIMARYKEY => ErrorCode::PrimaryKey,
+        ffi::SQLITE_CONSTRAINT_ROWID => ErrorCode::RowId,
+        ffi::SQLITE_CONSTRAINT_UNIQUE => ErrorCode::Unique,
         // SQLite implements RESTRICT as a trigger.
-        _ if message.starts_with("FOREIGN KEY") => "SQLITE_CONSTRAINT_FOREIGNKEY",
-        ffi::SQLITE_CONSTRAINT_NOTNULL => "SQLITE_CONSTRAINT_NOTNULL",
-        ffi::SQLITE_CONSTRAINT_CHECK => "SQLITE_CONSTRAINT_CHECK",
-        ffi::SQLITE_CONSTRAINT_TRIGGER => "SQLITE_CONSTRAINT_TRIGGER",
-        ffi::SQLITE_CONSTRAINT_DATATYPE => "SQLITE_CONSTRAINT_DATATYPE",
-        ffi::SQLITE_MISMATCH => "SQLITE_MISMATCH",
-        ffi::SQLITE_CORRUPT_VTAB => "SQLITE_CORRUPT_VTAB",
-        _ => "SQLITE_ERROR",
+        _ if message.starts_with("FOREIGN KEY") => ErrorCode::ForeignKey,
+        ffi::SQLITE_CONSTRAINT_NOTNULL => ErrorCode::NotNull,
+        ffi::SQLITE_CONSTRAINT_CHECK => ErrorCode::Check,
+        ffi::SQLITE_CONSTRAINT_TRIGGER => ErrorCode::Trigger,
+        ffi::SQLITE_CONSTRAINT_DATATYPE => ErrorCode::Datatype,
+        ffi::SQLITE_MISMATCH => ErrorCode::Mismatch,
+        ffi::SQLITE_CORRUPT_VTAB => ErrorCode::CorruptVirtualTable,
+        _ => ErrorCode::Error,
     };
-    let is_of_row =
-        |code: &str| code.starts_with("SQLITE_CONSTRAINT_") || code == "SQLITE_MISMATCH";
+    let is_of_row = |code: ErrorCode| {
+        code.is_constraint() && code != ErrorCode::Constraint || code == ErrorCode::Mismatch
+    };
     match ours.code() {
         same if same == code => Ok(SAME_ERROR),
-        "SQLITE_CONSTRAINT" if ours.to_string().contains(" in trigger ") => Ok(UNNAMED_ERROR),
+        ErrorCode::Constraint if ours.to_string().contains(" in trigger ") => Ok(UNNAMED_ERROR),
         other if is_of_row(other) && is_of_row(code) && ours.to_string() != message => {
             Ok(OTHER_CONSTRAINT)
         }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Value;
 use tidegate_engine::locking::Isolation;
 use tidegate_testing::sizes::{expects_rare_cases, seeds, sized};
 
+use super::Twins;
 use super::rng::Rng;
-use super::{Twins, VIOLATION};
 use crate::support::{Node, code, integer, ok, run};
 
 const TABLES: [&str; 5] = ["t0", "t1", "t2", "t3", "audit"];
@@ -191,7 +192,8 @@ async fn run_case(twins: &mut Twins, seed: u64) -> bool {
     match run(&mut twins.session, last).await {
         Ok(_) => assert!(!is_refused, "{story}"),
         Err(error) => {
-            let is_told = error.code() == VIOLATION && error.to_string().contains("lose data");
+            let is_told =
+                error.code() == ErrorCode::ForeignKey && error.to_string().contains("lose data");
             assert!(is_refused && is_told, "{story}\n{error}");
         }
     }
@@ -241,7 +243,10 @@ async fn a_cascade_that_was_asked_for_spares_the_rows_under_restrict() {
     ] {
         ok(&mut session, sql).await;
     }
-    assert_eq!(code(&run(&mut session, "DROP TABLE p").await), VIOLATION);
+    assert_eq!(
+        code(&run(&mut session, "DROP TABLE p").await),
+        ErrorCode::ForeignKey
+    );
     ok(&mut session, "UPDATE c SET a = NULL").await;
     ok(&mut session, "DROP TABLE p").await;
     assert_eq!(integer(&mut session, "SELECT count(*) FROM c").await, 0);

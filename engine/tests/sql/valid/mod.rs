@@ -110,7 +110,13 @@ impl Twins {
                 result.columns.into_iter().map(|c| c.name).collect(),
                 result.rows,
             )),
-            Err(error) => Err(error.code().split('_').nth(1).unwrap_or_default().into()),
+            Err(error) => Err(error
+                .code()
+                .as_str()
+                .split('_')
+                .nth(1)
+                .unwrap_or_default()
+                .into()),
         };
         let mut theirs = self.ask_sqlite(sql, values).unwrap_or_else(|error| {
             let code = error.sqlite_error().map(|error| error.extended_code & 0xff);

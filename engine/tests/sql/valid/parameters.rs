@@ -1,5 +1,6 @@
 //! Every form of parameter: numbers, names, values and column names, also where the statement is rewritten.
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::testing::Copies;
 use tidegate_engine::{Params, Value};
 use tidegate_testing::sizes::{seeds, sized};
@@ -183,7 +184,7 @@ fn what_is_no_parameter_in_sqlite_is_an_error() {
     let surplus = Params::positional([1, 2].map(Value::Integer));
     assert_eq!(
         twins.ask("SELECT :1, :1", surplus).unwrap_err().code(),
-        "SQLITE_RANGE"
+        ErrorCode::Range
     );
     let error = twins.ask("SELECT :1 :2", Params::default()).unwrap_err();
     assert!(error.to_string().contains("near \":2\""), "{error}");

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Engine, Error, Options, damage};
 use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::Unavailable;
@@ -72,7 +73,7 @@ impl Database {
         }
         let (fault, name) = (entry.fault.unwrap_or_else(absent), self.label());
         Err(Unavailable {
-            code: "SQLITE_IOERR",
+            code: ErrorCode::Io,
             message: format!(
                 "database `{name}` cannot be used on the primary ({fault}). {}",
                 ways_out(self.id, &name, self.host.has_replicas())

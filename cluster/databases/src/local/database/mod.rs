@@ -19,6 +19,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Options, Seq};
 use tidegate_front::Frontend;
@@ -154,6 +155,7 @@ impl Database {
                 },
                 bodies: node.bodies.share(),
                 reply_bytes_max: node.reply_bytes_max,
+                slow_statement: node.slow_statement,
                 stopping: node.stopping.clone(),
             };
             Self {
@@ -313,7 +315,7 @@ impl Database {
         match self.tenant.meter().allows_reads() {
             true => Ok(()),
             false => Err(Unavailable {
-                code: "TIDEGATE_FORBIDDEN",
+                code: ErrorCode::Forbidden,
                 message: tidegate_engine::metering::SUSPENDED.to_owned(),
             }),
         }
@@ -337,7 +339,7 @@ impl Database {
             "databases.open_max"
         };
         Unavailable {
-            code: "TIDEGATE_OVERLOADED",
+            code: ErrorCode::Overloaded,
             message: format!(
                 "{max} other databases are in use on this node ({limit}). Nothing was run; try again"
             ),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_control::roles::renewal::Renewal;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Engine, Error, NextEpoch, Options, Seq};
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
@@ -214,7 +215,7 @@ impl Database {
         });
         let late = |_| {
             WireError::new(
-                "TIDEGATE_NOT_ENOUGH_REPLICAS",
+                ErrorCode::NotEnoughReplicas,
                 "the newest changes are not yet on every in-sync replica; try again",
             )
         };

@@ -5,6 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::ddl::fold;
 use tidegate_sql::names::quote;
 use tidegate_sql::stored_text::{unquoted, words};
@@ -161,5 +162,5 @@ fn filled(table: &str) -> WireError {
 }
 
 fn refusal(message: String) -> WireError {
-    WireError::new("TIDEGATE_REFUSED", message)
+    WireError::new(ErrorCode::Refused, message)
 }

@@ -3,6 +3,8 @@
 //! A change that can never succeed is dropped, because it would block all later pushes. Any other stays with its client, and
 //! the error then says how it can be delivered.
 
+use tidegate_engine::ErrorCode;
+
 use super::change::{Change, Verb};
 use crate::error::WireError;
 
@@ -26,33 +28,35 @@ pub(super) fn judge(
     refused: Option<&WireError>,
 ) -> Result<WireError, WireError> {
     let lacks_schema = OTHER_SCHEMA.iter().any(|it| error.message.contains(it));
-    match (&*error.code, refused) {
-        ("SQLITE_ERROR", Some(cause)) if lacks_schema => Err(advise(
+    match (error.code, refused) {
+        (ErrorCode::Error, Some(cause)) if lacks_schema => Err(advise(
             cause.clone(),
             &format!(
                 "Nothing was pushed ({}). Change the schema on the server, and push again",
                 error.message
             ),
         )),
-        ("SQLITE_ERROR", None) if lacks_schema && change.shape.verb != Verb::Other => Err(advise(
-            error,
-            &format!(
-                "Nothing was pushed, because the client has another schema. If a column was renamed, pull and push again. \
+        (ErrorCode::Error, None) if lacks_schema && change.shape.verb != Verb::Other => {
+            Err(advise(
+                error,
+                &format!(
+                    "Nothing was pushed, because the client has another schema. If a column was renamed, pull and push again. \
                  Otherwise restore the table or column on the server until the client has pushed, or {START_AGAIN}"
-            ),
-        )),
-        ("SQLITE_ERROR" | "SQLITE_MISMATCH", _) => Ok(error),
-        (code, _) if is_refusal(&error) || code.starts_with("SQLITE_CONSTRAINT") => Ok(error),
+                ),
+            ))
+        }
+        (ErrorCode::Error | ErrorCode::Mismatch, _) => Ok(error),
+        (code, _) if is_refusal(&error) || code.is_constraint() => Ok(error),
         _ => Err(error),
     }
 }
 
 pub(super) fn is_refusal(error: &WireError) -> bool {
-    matches!(&*error.code, "TIDEGATE_FORBIDDEN" | "TIDEGATE_REFUSED")
+    matches!(error.code, ErrorCode::Forbidden | ErrorCode::Refused)
 }
 
 pub(super) fn orphan() -> WireError {
-    WireError::new("SQLITE_CONSTRAINT_FOREIGNKEY", ORPHAN)
+    WireError::new(ErrorCode::ForeignKey, ORPHAN)
 }
 
 pub(super) fn is_orphan(error: &WireError) -> bool {
@@ -66,13 +70,11 @@ pub(super) fn taken_key(error: &WireError) -> Option<&str> {
 
 /// Adds the way out to an error that has ended a push, and that would end its repetition too.
 pub(super) fn with_way_out(error: WireError) -> WireError {
-    let remedy = match &*error.code {
+    let remedy = match error.code {
         _ if error.message.contains(START_AGAIN) => return error,
-        "TIDEGATE_TOO_LARGE" => "Raise the limit (node.memory for a whole push)",
-        "TIDEGATE_TXN_TIMEOUT" => "If this recurs, raise sql.transaction_total",
-        code if code.starts_with("SQLITE_CONSTRAINT") => {
-            "Change the server's rows so that the constraint holds"
-        }
+        ErrorCode::TooLarge => "Raise the limit (node.memory for a whole push)",
+        ErrorCode::TransactionTimeout => "If this recurs, raise sql.transaction_total",
+        code if code.is_constraint() => "Change the server's rows so that the constraint holds",
         _ => return error,
     };
     advise(

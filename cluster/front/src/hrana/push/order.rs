@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Value;
 use tidegate_engine::result::ResultSet;
 use tidegate_replica::wire::Step as Ahead;
@@ -206,7 +207,7 @@ impl<'s> Order<'s> {
             }
             (Err(error), false) => errors::judge(change, error, self.refused.as_ref()).map(Err),
             (Ok(_), true) => Err(WireError::new(
-                "TIDEGATE_REFUSED",
+                ErrorCode::Refused,
                 "a change has ended the transaction of its push",
             )),
             (Err(error), true) => Err(error),

@@ -5,6 +5,8 @@
 
 use std::collections::HashMap;
 
+use tidegate_engine::ErrorCode;
+
 use crate::error::WireError;
 use crate::hrana::request::{Request, Sql, Statement};
 use crate::session::begins_with;
@@ -53,7 +55,7 @@ impl LoneBegins {
         self.is_lost &= !begins_with(sql, &["COMMIT", "END", "ROLLBACK", "RELEASE"]);
         if self.is_lost {
             return Err(WireError::new(
-                "TIDEGATE_REFUSED",
+                ErrorCode::Refused,
                 "an earlier call began a transaction and closed its stream, so this one would commit alone. Nothing has \
                  run since. Send ROLLBACK, and use `transaction()` or `batch()`",
             ));

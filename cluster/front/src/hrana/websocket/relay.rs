@@ -14,6 +14,7 @@ use futures_util::stream::{SplitSink, SplitStream};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use tidegate_access::auth::Principal;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::memory::Reservation;
 use tidegate_replica::link::Link;
 use tokio::sync::mpsc;
@@ -217,11 +218,11 @@ impl Relay {
         let error = match &closed {
             // The owner has answered all that it ran.
             Some((GOING_AWAY, why)) => {
-                WireError::new("TIDEGATE_NOT_READY", format!("{why}. Nothing was run"))
+                WireError::new(ErrorCode::NotReady, format!("{why}. Nothing was run"))
             }
             Some(_) => return closed,
             None => WireError::new(
-                "TIDEGATE_INDETERMINATE",
+                ErrorCode::Indeterminate,
                 format!("{lost}. The request may have run: check before you send it again"),
             ),
         };

@@ -1,7 +1,7 @@
 //! How a column's values are stored (ADR 205).
 //!
 //! The engine's schema has the form, as a mark in the column's declared type. A column without one is of version 1:
-//! release 0.1.0 or another client made it, and it stays as it is until `ALTER TABLE … FORCE`.
+//! release 0.1.0 or another client made it, and it stays as it is until it is [converted](crate::upgrade).
 
 use tidegate_mysql_functions::collation::Collation;
 use tidegate_mysql_functions::exact::DOUBLE_DIGITS;

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use tidegate_access::auth::{Role, Who};
 use tidegate_databases::DEFAULT;
+use tidegate_engine::ErrorCode;
 use tidegate_engine::activity::{
     Dialect, KILLED, Listed, Outcome, Phase, Protocol, Running, Scope,
 };
 use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Cause, Value, activity};
-use tidegate_front::error::WireError;
 use tidegate_front::kill::{KillError, killer, viewer};
 use tidegate_mysql_dialect::{MysqlError, ProcessList};
 use tidegate_mysql_functions::errors;
@@ -71,7 +71,7 @@ impl Session {
     pub(crate) fn outcome_of(&self, refusal: &MysqlError) -> Outcome {
         match refusal.code() {
             errors::QUERY_INTERRUPTED | errors::QUERY_TIMEOUT => {
-                Outcome::of_failure("SQLITE_INTERRUPT", self.activity.interruption())
+                Outcome::of_failure(ErrorCode::Interrupt, self.activity.interruption())
             }
             errors::BAD_NULL
             | errors::DUP_ENTRY
@@ -152,7 +152,7 @@ impl Session {
     /// Fails if the running statement was killed or has reached its time limit. What cleans up after it can then run.
     pub(crate) fn check_killed(&self) -> Result<(), MysqlError> {
         match self.activity.take_due_stop() {
-            Some(why) => Err(self.refusal(&WireError::new("SQLITE_INTERRUPT", why))),
+            Some(stop) => Err(self.refusal(&stop.into())),
             None if self.activity.is_terminated() => Err(interrupted("its session was killed")),
             None => Ok(()),
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::{Cause, Value};
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, Table};
@@ -111,7 +112,7 @@ impl Session {
         }
         self.activity.note_interruption(Some(Cause::TimeLimit));
         Err(self.refusal(&WireError::new(
-            "SQLITE_INTERRUPT",
+            ErrorCode::Interrupt,
             "a stored program has reached sql.statement_timeout",
         )))
     }

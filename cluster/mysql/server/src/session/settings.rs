@@ -110,7 +110,9 @@ impl Session {
                 return self.variables.set(&name, Some(&level.to_string().into()));
             }
             "long_query_time" if value.is_none() => {
-                return self.variables.set(&name, Some(&long_query_time().into()));
+                return self
+                    .variables
+                    .set(&name, Some(&long_query_time(&self.server.front).into()));
             }
             "tidegate_transactions" if value.is_none() => {
                 let of_node = Value::from(self.server.front.transactions().as_str());

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tidegate_access::auth::Role;
 use tidegate_databases::{DEFAULT, Databases, Name, Order};
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Value;
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, Plan};
@@ -203,9 +204,9 @@ impl Execution<'_> {
             .transaction
             .meanwhile(self.session, databases.order(order))
             .await;
-        done.map(drop).map_err(|error| match &*error.code {
-            "TIDEGATE_DATABASE_EXISTS" => exists(name),
-            "TIDEGATE_REFUSED" => MysqlError::of(errors::UNKNOWN_ERROR, &error.message),
+        done.map(drop).map_err(|error| match error.code {
+            ErrorCode::DatabaseExists => exists(name),
+            ErrorCode::Refused => MysqlError::of(errors::UNKNOWN_ERROR, &error.message),
             _ => refusal(&error, name),
         })
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::Value;
 use tidegate_engine::functions::convert;
 use tidegate_engine::locking::{LockCommand, LockMode};
@@ -148,7 +149,7 @@ impl Execution<'_> {
 }
 
 fn refusal_of_named_lock(session: &Session, error: &WireError) -> MysqlError {
-    if error.code == tidegate_engine::locking::DEADLOCK {
+    if error.code == ErrorCode::Deadlock {
         let message = format!(
             "Deadlock found when trying to get user-level lock ({})",
             error.message
@@ -163,7 +164,7 @@ fn refusal_of_named_lock(session: &Session, error: &WireError) -> MysqlError {
 
 /// How a primary of an earlier release answers a lock command.
 fn is_unknown(error: &WireError) -> bool {
-    error.code == "TIDEGATE_REFUSED"
+    error.code == ErrorCode::Refused
 }
 
 /// In lower case, as MySQL compares them.

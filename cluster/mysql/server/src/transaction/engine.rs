@@ -83,10 +83,7 @@ impl Transaction {
         }
         outcome.map_err(|error| {
             note_refused(session.client().who.name.as_deref(), &error);
-            self.nobody_could &= self
-                .rows
-                .as_ref()
-                .is_some_and(|rows| rows.awaits_takeover(&error));
+            self.nobody_could &= self.rows.is_some() && error.awaits_takeover();
             session.refusal(&error)
         })
     }

@@ -81,9 +81,7 @@ impl Transaction {
             rows.set_lock_timeout(limit);
             rows.set_table_lock_timeout(None);
             let answer = Box::pin(rows.lock(command.clone())).await;
-            self.nobody_could = answer
-                .as_ref()
-                .is_err_and(|error| rows.awaits_takeover(error));
+            self.nobody_could = answer.as_ref().is_err_and(WireError::awaits_takeover);
             if !self.may_try_again(session, &mut patience).await {
                 return Ok(answer);
             }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tidegate_engine::ErrorCode;
 use tidegate_engine::locking::LockCommand;
 use tidegate_engine::{Params, ResultSet, Value};
 use tidegate_mysql_dialect::MysqlError;
@@ -37,7 +38,7 @@ impl Transaction {
             .await?
         {
             Ok(_) => self.read_lock = Some(ReadLock::Held),
-            Err(error) if matches!(&*error.code, "TIDEGATE_REFUSED" | "SQLITE_MISUSE") => {
+            Err(error) if matches!(error.code, ErrorCode::Refused | ErrorCode::Misuse) => {
                 return Err(MysqlError::unsupported(
                     "FLUSH TABLES WITH READ LOCK while the primary runs an earlier release",
                 ));

@@ -8,7 +8,6 @@
 use std::time::Duration;
 
 use tidegate_front::closed;
-use tidegate_front::session::is_of_takeover;
 use tidegate_mysql_dialect::MysqlError;
 use tokio::time::{Instant, timeout_at};
 
@@ -43,7 +42,6 @@ impl Transaction {
         loop {
             let way = session.server().front.forwarder.as_ref();
             let usable = way.map_or(Ok(()), |way| way.require_database());
-            let mut cause = None;
             let read = match usable
                 .and_then(|()| session.server().front.engine.get().ok_or_else(closed))
             {
@@ -55,9 +53,6 @@ impl Transaction {
                     // Asked first: what is read afterwards is at least as new.
                     let read_at = Some(engine.schema_position());
                     let read = session.server().plans.definitions(&engine).await;
-                    if let Err(error) = &read {
-                        cause = engine.session().cause_of(&error.code);
-                    }
                     read.map(|definitions| Schema {
                         definitions,
                         read_at,
@@ -69,7 +64,7 @@ impl Transaction {
                 Ok(schema) => return Ok(schema),
                 Err(error) => error,
             };
-            self.nobody_could = is_of_takeover(&error.code, cause);
+            self.nobody_could = error.awaits_takeover();
             if !Box::pin(self.may_try_again(session, &mut patience)).await {
                 return Err(session.refusal(&error));
             }

@@ -40,7 +40,6 @@ mod terms;
 mod unions;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use turso_parser::ast::*;
 
@@ -62,17 +61,6 @@ pub(crate) use terms::{conjuncts, prepend, result_meant, summarizes, values};
 const RESTRUCTURED_MAX: usize = 64;
 /// Longer texts keep their structure.
 const RESTRUCTURED_BYTES_MAX: usize = 64 << 10;
-
-static IS_ON: AtomicBool = AtomicBool::new(true);
-
-/// Whether this process rewrites queries for speed, as it does at first. Call it before an engine opens.
-pub fn set_query_rewrites(on: bool) {
-    IS_ON.store(on, Ordering::Relaxed);
-}
-
-pub(crate) fn is_on() -> bool {
-    IS_ON.load(Ordering::Relaxed)
-}
 
 /// Applies the rules and the workarounds. Gives the text to run, or `None` if no rule applies or the result is beyond
 /// a limit; the command is then to be discarded.

@@ -37,7 +37,7 @@ use tidegate_sql::statement_options::Hint;
 use tidegate_sql::value::Value;
 use turso_parser::ast::*;
 
-use super::{checked_text, is_on, parameters_of};
+use super::{checked_text, parameters_of};
 use crate::error::{Error, Result};
 use crate::index_shapes::Part;
 use crate::parsing::parse_command;
@@ -106,7 +106,7 @@ impl Plan {
         values: Option<&ValueOf<'_>>,
         read: &mut ReadRows<'_>,
     ) -> Result<Self> {
-        let Some(mut command) = is_on().then(|| parse_command(sql).ok()).flatten() else {
+        let Ok(mut command) = parse_command(sql) else {
             return Ok(Self::default());
         };
         let statement = rewrite::statement_of(&mut command);

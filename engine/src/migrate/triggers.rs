@@ -31,6 +31,15 @@ enum State {
     Refused(String),
 }
 
+/// Runs [`Engine::renew_triggers`], and logs what it has done.
+pub(super) async fn renew(engine: Arc<Engine>) -> Result<()> {
+    let names = engine.renew_triggers().await?;
+    if !names.is_empty() {
+        tracing::info!(triggers = %names.join(", "), "triggers stored by an earlier version were recreated");
+    }
+    Ok(())
+}
+
 impl Engine {
     /// Makes triggers of earlier versions again, and gives their names. Others go on as they are, and a warning
     /// names them.

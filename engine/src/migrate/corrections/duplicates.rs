@@ -3,6 +3,7 @@
 //! No row is dropped. The index loses UNIQUE, and a second one keeps the constraint for all rows but the surplus ones,
 //! which its condition names.
 
+use tidegate_sql::ErrorCode;
 use turso_parser::ast::Stmt;
 
 use crate::adapter::Connection;
@@ -85,7 +86,7 @@ impl Duplicates<'_> {
     /// For a caller that cannot keep them.
     pub(super) fn refusal(&self) -> Error {
         Error::Sql {
-            code: "SQLITE_CONSTRAINT_UNIQUE",
+            code: ErrorCode::Unique,
             message: format!("{self}; change or delete one row of each pair"),
         }
     }

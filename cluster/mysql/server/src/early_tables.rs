@@ -1,0 +1,147 @@
+//! Converts the tables that an early release has stored, and names those that need an operator (ADR 205).
+//!
+//! A conversion is a client's `ALTER TABLE … FORCE`. It is one transaction, so a crash or an error changes nothing.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate_access::auth::{Scope, Who};
+use tidegate_engine::builtins::DEFINITIONS_TABLE;
+use tidegate_engine::protocol::Protocol;
+use tidegate_engine::{Engine, Error, Role, disk};
+use tidegate_front::error::WireError;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_schema::column_type::quote_name;
+use tidegate_mysql_schema::upgrade::{EarlyTable, early_tables};
+use tokio::sync::watch;
+
+use crate::{MysqlServer, Script};
+
+/// While early tables remain, the role, the members and the schema are looked at so often.
+const PERIOD: Duration = Duration::from_millis(500);
+/// The copy of a table, its new indexes and the log of both take at most so many times the size of the database.
+const SPACE_FACTOR: u64 = 4;
+
+/// Runs until shutdown begins. `left` holds the tables that this node does not convert by itself.
+pub async fn convert_early_tables(
+    server: Arc<MysqlServer>,
+    left: watch::Sender<Vec<EarlyTable>>,
+) -> Result<(), Infallible> {
+    let mut slot = server.front.engine.clone();
+    let converting = async {
+        loop {
+            let engine = slot.opened().await;
+            let attending = async {
+                while let Err(error) = attend(&server, &engine, &left).await {
+                    tracing::debug!(
+                        error = error.message,
+                        "early MySQL tables could not be examined"
+                    );
+                    tokio::time::sleep(PERIOD).await;
+                }
+                std::future::pending().await
+            };
+            tokio::select! {
+                () = attending => {}
+                () = slot.closed() => {}
+            }
+        }
+    };
+    server.front.stopping.run_until_cancelled(converting).await;
+    Ok(())
+}
+
+/// Returns when the database has no early table.
+async fn attend(
+    server: &Arc<MysqlServer>,
+    engine: &Arc<Engine>,
+    left: &watch::Sender<Vec<EarlyTable>>,
+) -> Result<(), WireError> {
+    let mut has_tried = None;
+    let mut examined = None;
+    loop {
+        let version = engine.schema_version();
+        if examined != Some(version) {
+            let tables = match engine.has_name(DEFINITIONS_TABLE) {
+                true => early_tables(&*server.plans.definitions(engine).await?),
+                false => Vec::new(),
+            };
+            left.send_replace(tables);
+            examined = Some(version);
+        }
+        if left.borrow().is_empty() {
+            return Ok(());
+        }
+        if has_tried.is_none() {
+            has_tried = Some(blocking(engine, Engine::has_tried_mysql_tables).await?);
+        }
+        let is_upgraded = engine.options().members.lowest() >= Protocol::V6;
+        if has_tried == Some(false) && is_upgraded && engine.role() == Role::Primary {
+            let tables = left.borrow().clone();
+            has_tried = Some(convert(server, engine, &tables).await?);
+        }
+        tokio::time::sleep(PERIOD).await;
+    }
+}
+
+/// Returns false if the attempt must be repeated, because the cluster or the disk could not take it at the moment.
+async fn convert(
+    server: &Arc<MysqlServer>,
+    engine: &Arc<Engine>,
+    tables: &[EarlyTable],
+) -> Result<bool, WireError> {
+    for EarlyTable { name, .. } in tables.iter().filter(|it| it.obstacle.is_none()) {
+        if !blocking(engine, has_space).await? {
+            return Ok(false);
+        }
+        match force(server, name).await {
+            Ok(()) => tracing::info!(table = name, "converted a MySQL table of an early release"),
+            Err(error) if is_passing(&error) => return Ok(false),
+            Err(error) => {
+                tracing::warn!(
+                    table = name,
+                    error = error.message,
+                    "a MySQL table of an early release stays as it is"
+                );
+            }
+        }
+    }
+    blocking(engine, Engine::note_mysql_tables_tried).await?;
+    Ok(true)
+}
+
+async fn force(server: &Arc<MysqlServer>, table: &str) -> Result<(), MysqlError> {
+    let database = &server.config.database;
+    let mut script = Box::pin(Script::open(
+        server.clone(),
+        Who::ANYBODY,
+        Scope::ALL,
+        database,
+    ))
+    .await?;
+    let outcome = Box::pin(script.run(&format!("ALTER TABLE {} FORCE", quote_name(table)))).await;
+    script.close().await;
+    outcome
+}
+
+/// Returns whether the error comes from a change of roles, from absent replicas or from a client's locks.
+fn is_passing(error: &MysqlError) -> bool {
+    use tidegate_mysql_functions::errors::{LOCK_WAIT_TIMEOUT, SERVER_SHUTDOWN};
+    error.is(LOCK_WAIT_TIMEOUT) || error.is(SERVER_SHUTDOWN)
+}
+
+fn has_space(engine: &Engine) -> Result<bool, Error> {
+    let store = engine.store();
+    let bytes = std::fs::metadata(store.database_path())?.len() + store.log_bytes();
+    Ok(disk::space(store.dir())?.free_bytes / SPACE_FACTOR > bytes)
+}
+
+async fn blocking<T: Send + 'static>(
+    engine: &Arc<Engine>,
+    work: fn(&Engine) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let engine = engine.clone();
+    let done = tokio::task::spawn_blocking(move || work(&engine)).await;
+    done.unwrap_or_else(|error| Err(Error::Panicked(error.to_string())))
+}
