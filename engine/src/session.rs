@@ -20,7 +20,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use tidegate_sql::ErrorCode;
+use tidegate_sql::{ErrorCode, Missing};
 use tokio::sync::oneshot;
 use tokio::task::coop::consume_budget;
 
@@ -683,7 +683,7 @@ impl Session {
             let statement = self.statement(inspected, options.report, params.clone(), want_rows)?;
             let outcome = self.read(statement).await;
             let has_lost_index = matches!(&outcome, Err(Error::Sql { message, .. })
-                if message.contains("no such table") && message.contains(WORDS_PREFIX) && !sql.contains(WORDS_PREFIX));
+                if Missing::Table.named_in(message).is_some_and(|it| it.contains(WORDS_PREFIX)) && !sql.contains(WORDS_PREFIX));
             if !has_lost_index || Instant::now() >= deadline {
                 return outcome;
             }

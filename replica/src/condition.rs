@@ -1,6 +1,6 @@
 //! What a source tells of its copy beside its description, and what it withholds while that copy is damaged.
 //!
-//! Both directions use metadata of Describe, which earlier releases neither send nor read.
+//! Both directions use metadata of Describe.
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::batch::rejoin;
@@ -86,8 +86,6 @@ pub(crate) async fn examine(
             .find(|(_, word)| told.as_bytes() == word.as_bytes())
             .map_or(Condition::Damaged, |(condition, _)| *condition),
         None if description.role == "primary" => Condition::Leads,
-        // Release 0.3.0 tells no role for a named database, which only its primary offers.
-        None if url.contains(dial::DATABASES_PATH) => Condition::Leads,
         None => Condition::Follows,
     };
     Ok(Examined {

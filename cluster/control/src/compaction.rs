@@ -153,7 +153,7 @@ impl Compactor {
         }
     }
 
-    /// A primary that does not answer gives no turn. Nor does one of an earlier version.
+    /// A primary that does not answer gives no turn.
     async fn ask(&self, need: Need) -> bool {
         let node = self.status.borrow().node.clone();
         if self.status.borrow().role == Role::Primary {

@@ -115,7 +115,7 @@ pub struct Session {
     pub(crate) is_for_cursor: bool,
     /// The primary has no time limit for the forwarded transaction.
     is_untimed: bool,
-    /// The rows scanned since this was set to zero. A primary of release 0.3.0 leaves them unknown.
+    /// The rows scanned since this was set to zero.
     pub(crate) rows_scanned: Option<u64>,
 }
 

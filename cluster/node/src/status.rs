@@ -5,6 +5,7 @@
 
 mod backup;
 pub mod damage;
+mod members;
 pub mod readiness;
 pub mod replication_status;
 mod words;

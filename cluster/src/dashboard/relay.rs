@@ -2,6 +2,9 @@
 //!
 //! The user's name and role travel, never the token. The connections are not those of the control plane, whose leases
 //! must not wait behind rows. They are made when a page is opened: without one, nothing is sent.
+//!
+//! A tunnel cannot take their place. It needs one of the places of the other node's clients, so the page would lose a
+//! node just when clients have filled it. Nor does it tell a node of 0.5.0 the page's origin.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -179,11 +182,7 @@ impl Relay {
     /// The peer addresses of the other nodes, by name.
     fn urls(&self) -> BTreeMap<String, String> {
         let status = self.status.borrow();
-        let members = status.control.iter().flat_map(|control| &control.members);
-        let members = members.map(|member| (member.node.clone(), member.url.clone()));
-        let peers = status.peers.iter();
-        let peers = peers.filter_map(|peer| Some((peer.node.clone()?, peer.url.clone())));
-        let all = members.chain(peers);
+        let all = status.known_nodes();
         all.filter(|(name, _)| *name != status.node).collect()
     }
 

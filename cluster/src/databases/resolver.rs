@@ -124,7 +124,7 @@ impl Resolver {
         let name = selection::select(request, &self.databases, is_enabled)?;
         tidegate_front::freshness::take_from_path(request)?;
         tidegate_sync::trim_slashes(request);
-        if lacks_name && selection::is_for_rows(request) {
+        if lacks_name && tidegate_tunnel::is_for_rows(request) {
             let why = "the request names no database (databases.require_name): end the URL with /db/NAME/ or /db/default/";
             return Err(WireError::new(ErrorCode::Malformed, why));
         }

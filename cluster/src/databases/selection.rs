@@ -2,7 +2,6 @@
 
 use axum::extract::Request;
 use axum::http::{HeaderName, Uri, header};
-use tidegate_access::routes::{Reach, route_of};
 use tidegate_databases::{DEFAULT, Databases, Name};
 use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
@@ -65,15 +64,6 @@ pub(super) fn lacks_required_name(request: &Request, databases: &Databases) -> b
         && matches!(split(request.uri().path()), Ok(None))
         && !request.headers().contains_key(&HEADER)
         && in_host(request, &config.host_suffix).is_none()
-}
-
-/// True for Hrana, the change feed and the routes of embedded replicas.
-pub(super) fn is_for_rows(request: &Request) -> bool {
-    match route_of(request.uri().path()).reach {
-        Reach::Sql(_) | Reach::Feed | Reach::Primary => true,
-        Reach::Socket => request.headers().contains_key(header::UPGRADE),
-        _ => false,
-    }
 }
 
 /// True if the header or the host names a database other than `default`.

@@ -82,13 +82,7 @@ impl Repairs {
 
     pub(super) fn url_of(&self, node: &str) -> Result<String> {
         let status = self.status();
-        let members = status.control.into_iter().flat_map(|it| it.members);
-        let peers = status
-            .peers
-            .into_iter()
-            .filter_map(|it| Some((it.node?, it.url)));
-        let mut all = members.map(|it| (it.node, it.url)).chain(peers);
-        let url = all.find_map(|(name, url)| (name == node).then_some(url));
+        let url = (status.known_nodes()).find_map(|(name, url)| (name == node).then_some(url));
         url.ok_or_else(|| {
             format!(
                 "{node} is not among the peers of {}: check the name, and cluster.peers",

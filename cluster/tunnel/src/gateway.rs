@@ -360,11 +360,12 @@ pub(crate) fn selected(request: &Request) -> Result<Option<Name>, WireError> {
     selected.map(|it| Name::parse(&it.0)).transpose()
 }
 
-pub(crate) fn is_for_rows(request: &Request) -> bool {
-    matches!(
-        route_of(request.uri().path()).reach,
-        Reach::Sql(_) | Reach::Feed | Reach::Primary
-    )
+pub fn is_for_rows(request: &Request) -> bool {
+    match route_of(request.uri().path()).reach {
+        Reach::Sql(_) | Reach::Feed | Reach::Primary => true,
+        Reach::Socket => request.headers().contains_key(axum::http::header::UPGRADE),
+        _ => false,
+    }
 }
 
 fn is_feed(request: &Request) -> bool {

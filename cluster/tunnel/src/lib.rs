@@ -28,7 +28,7 @@ mod stream;
 mod syncing;
 mod tunnels;
 
-pub use gateway::{Dispatched, Gateway};
+pub use gateway::{Dispatched, Gateway, is_for_rows};
 pub use members::{Addressee, Wish, sign};
 pub use stream::Tunnel;
 pub use syncing::is_sync_route;

@@ -228,21 +228,8 @@ impl Gateway {
         })
     }
 
-    /// Lists the names and peer addresses of this cluster. A managed one may have removed a node of `cluster.peers`.
     fn members(&self) -> Vec<(String, String)> {
-        let status = self.databases.parts().frontend.status.borrow();
-        match &status.control {
-            Some(control) => control
-                .members
-                .iter()
-                .map(|it| (it.node.clone(), it.url.clone()))
-                .collect(),
-            None => status
-                .peers
-                .iter()
-                .filter_map(|it| Some((it.node.clone()?, it.url.clone())))
-                .collect(),
-        }
+        self.databases.parts().frontend.status.borrow().members()
     }
 
     fn unknown(&self, name: &str) -> WireError {

@@ -48,7 +48,7 @@ const EARLIER_VERSION: &str =
 pub enum Protocol {
     /// HTTP requests, one after the other. A replica accepts it too, for the streams that it has.
     Http,
-    /// The same for requests that name their node. Earlier releases refuse the tunnel, and so have certainly run nothing.
+    /// The same for requests that name their node.
     Member,
     /// The messages of one WebSocket.
     WebSocket,

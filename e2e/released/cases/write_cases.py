@@ -135,6 +135,39 @@ def loose_constraints() -> Recorded:
     return {"broken": broken, "dumped": dumped}
 
 
+def early_tables() -> Recorded:
+    """Returns the rows of each table, as text."""
+    kinds = "big BIGINT UNSIGNED, amount DECIMAL(30,10), code VARBINARY(8), padded CHAR(4), y YEAR, made DATETIME"
+    with running("0.1.0") as node:
+        mysql(
+            node,
+            f"CREATE TABLE people (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20) UNIQUE, {kinds})",
+            "INSERT INTO people VALUES (1, 'Émile', 9223372036854775807, 19.99, 'ab', 'a', 2024, '2024-06-01 12:00:00')",
+            "INSERT INTO people (id, name, code) VALUES (2, 'Zoë ', x'FF00'), (3, '', ''), (9, 'gone', NULL)",
+            "DELETE FROM people WHERE id = 9",
+            "CREATE TABLE `pets of` (name VARCHAR(9) CHARACTER SET latin1, owner INT, "
+            "FOREIGN KEY (owner) REFERENCES people (id) ON DELETE CASCADE)",
+            "INSERT INTO `pets of` VALUES ('Müsli', 1), ('猫', 2), ('猫', 2)",
+            "CREATE TABLE bulk (id INT AUTO_INCREMENT PRIMARY KEY, word VARCHAR(9), KEY (word))",
+            "INSERT INTO bulk (word) VALUES ('Ärger')",
+            *["INSERT INTO bulk (word) SELECT word FROM bulk"] * 13,
+            "CREATE TABLE clash (name VARCHAR(9) UNIQUE)",
+            "INSERT INTO clash VALUES ('Émile'), ('émile')",
+            "CREATE TABLE stamped (name VARCHAR(9), at TIMESTAMP NULL)",
+            "INSERT INTO stamped VALUES ('Émile', '2024-06-01 12:00:00')",
+            "CREATE TABLE shared (name VARCHAR(9))",
+            "INSERT INTO shared VALUES ('Émile')",
+        )
+        sqlite(node, "ALTER TABLE shared ADD note TEXT", "CREATE TABLE other (name VARCHAR(9))")
+        sqlite(node, "INSERT INTO other VALUES ('Émile')")
+    with running("0.2.0") as node:
+        for table, second in ("prefixed", "abd"), ("twice", "abc2"):
+            mysql(node, f"CREATE TABLE {table} (s VARCHAR(9), UNIQUE (s(3)))")
+            mysql(node, f"INSERT INTO {table} VALUES ('abc1'), ('{second}')")
+        tables = [row[0] for row in mysql(node, "SHOW TABLES") if row[0] != "bulk"]
+        return {table: sorted(map(repr, mysql(node, f"SELECT * FROM `{table}`"))) for table in tables}
+
+
 def column_names() -> Recorded:
     queries = [
         "SELECT DISTINCT(a), a*id, 'x', (1), '' FROM t",
@@ -234,6 +267,7 @@ CASES: dict[str, Callable[[], Recorded]] = {
     "unfolded-words": unfolded_words,
     "downgraded-words": downgraded_words,
     "loose-constraints": loose_constraints,
+    "early-tables": early_tables,
     "column-names": column_names,
     "column-types": column_types,
     "stalling-indexes": stalling_indexes,

@@ -23,6 +23,7 @@ pub mod error;
 mod error_code;
 pub mod forms;
 pub mod markers;
+mod missing;
 pub mod names;
 pub mod rules;
 pub mod schema_rows;
@@ -36,6 +37,7 @@ pub mod written;
 
 pub use error::{Error, Result};
 pub use error_code::ErrorCode;
+pub use missing::Missing;
 pub use value::{Value, ValueRef};
 
 /// Stacks of threads that run SQL: the engine recurses over what it parses.

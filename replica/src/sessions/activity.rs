@@ -32,7 +32,7 @@ pub fn describe(activity: &Activity) -> pb::SessionClient {
 pub(super) struct Served {
     replica: Arc<str>,
     activity: Option<Activity>,
-    /// Of the current call; empty from a replica of an earlier version.
+    /// This is the client of the current call.
     client: pb::SessionClient,
 }
 

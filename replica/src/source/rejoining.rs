@@ -24,7 +24,7 @@ use tidegate_proto::peer::v1 as pb;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tonic::{Code, Streaming};
+use tonic::{Streaming};
 
 use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, admit};
@@ -220,13 +220,7 @@ pub(crate) async fn fetch_into(
     let mut client = dial::dial(url, settings).await?;
     let messages: Vec<_> = parts::cut(request).collect();
     let asked = client.rejoin(dial::request(tokio_stream::iter(messages)));
-    let mut answer = match asked.await {
-        Ok(answer) => answer.into_inner(),
-        Err(status) if status.code() == Code::Unimplemented => {
-            return Err(snapshot("the source runs an older version"));
-        }
-        Err(status) => return Err(status.into()),
-    };
+    let mut answer = asked.await?.into_inner();
     let mut intake = Intake::new(fork, settings.batch_bytes_max);
     // The source reads everything since the fork before its first word, and others may be before
     // this node. That it lives is told by the connection's pings.

@@ -1,5 +1,5 @@
 //! A stalled follower has no stream. It reports to its source with Describe, and gets the order to repair in the answer
-//! (ADR 442). Both are metadata, which releases up to 0.4.0 neither send nor read.
+//! (ADR 442). Both are metadata.
 
 use std::time::{Duration, Instant};
 

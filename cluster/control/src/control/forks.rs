@@ -81,7 +81,7 @@ impl Control {
         Ok(())
     }
 
-    /// Returns the coordinator's state if this member's has forked from it. Releases up to 0.4.0 do not answer.
+    /// Returns the coordinator's state if this member's has forked from it.
     async fn find_fork(&self) -> Option<Agreed> {
         let own = self.lineage().await?;
         let leader = own.vote.leader_id().voted_for();

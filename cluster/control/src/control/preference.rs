@@ -11,7 +11,7 @@ const BACKOFF_MAX: u32 = 64;
 /// The delay is the configured one again after so many delays without an attempt.
 const FORGOTTEN_AFTER: u32 = 10;
 
-/// What a member says of itself. Earlier versions say nothing, which reads as the default.
+/// What a member says of itself.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Candidacy {

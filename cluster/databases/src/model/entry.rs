@@ -7,7 +7,6 @@ use super::erasure::Erasure;
 use super::name::{Id, Name};
 use super::records::{Record, Row};
 
-/// Releases up to 0.3.0 can read only [`Entry::Record`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Entry {

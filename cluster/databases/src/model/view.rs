@@ -182,11 +182,6 @@ impl View {
         }
     }
 
-    /// Returns whether the catalog has an entry that releases up to 0.3.0 cannot read.
-    pub(crate) fn has_new_entries(&self) -> bool {
-        !self.accounts.is_empty() || !self.erasures.is_empty()
-    }
-
     fn remove_row(&mut self, id: Id) {
         if let Some(old) = self.rows.remove(&id) {
             for names in [&mut self.live, &mut self.arriving] {

@@ -23,8 +23,7 @@ impl Orders {
             let keep = self.host.parts().config.databases.keep_dropped;
             sleep(keep.clamp(PAUSE_MIN, PAUSE_MAX)).await;
             let term = self.host.term();
-            // An operator's first account or erasure ends the way back to release 0.3.0. A chore must not.
-            if term.leading.is_none() || !self.host.view().has_new_entries() {
+            if term.leading.is_none() {
                 continue;
             }
             for id in self.lifecycle.long_gone(keep) {

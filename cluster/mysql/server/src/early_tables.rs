@@ -4,9 +4,10 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tidegate_access::auth::{Scope, Who};
+use tidegate_databases::DEFAULT;
 use tidegate_engine::builtins::DEFINITIONS_TABLE;
 use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error, Role, disk};
@@ -20,6 +21,8 @@ use crate::{MysqlServer, Script};
 
 /// While early tables remain, the role, the members and the schema are looked at so often.
 const PERIOD: Duration = Duration::from_millis(500);
+/// An attempt that must be repeated may have held the write lock. The pause before the next is so many times as long.
+const PAUSE_FACTOR: u32 = 20;
 /// The copy of a table, its new indexes and the log of both take at most so many times the size of the database.
 const SPACE_FACTOR: u64 = 4;
 
@@ -59,7 +62,7 @@ async fn attend(
     left: &watch::Sender<Vec<EarlyTable>>,
 ) -> Result<(), WireError> {
     let mut has_tried = None;
-    let mut examined = None;
+    let (mut examined, mut next) = (None, Instant::now());
     loop {
         let version = engine.schema_version();
         if examined != Some(version) {
@@ -77,9 +80,14 @@ async fn attend(
             has_tried = Some(blocking(engine, Engine::has_tried_mysql_tables).await?);
         }
         let is_upgraded = engine.options().members.lowest() >= Protocol::V6;
-        if has_tried == Some(false) && is_upgraded && engine.role() == Role::Primary {
-            let tables = left.borrow().clone();
+        if has_tried == Some(false)
+            && is_upgraded
+            && engine.role() == Role::Primary
+            && next <= Instant::now()
+        {
+            let (tables, began) = (left.borrow().clone(), Instant::now());
             has_tried = Some(convert(server, engine, &tables).await?);
+            next = Instant::now() + began.elapsed() * PAUSE_FACTOR;
         }
         tokio::time::sleep(PERIOD).await;
     }
@@ -112,12 +120,11 @@ async fn convert(
 }
 
 async fn force(server: &Arc<MysqlServer>, table: &str) -> Result<(), MysqlError> {
-    let database = &server.config.database;
     let mut script = Box::pin(Script::open(
         server.clone(),
         Who::ANYBODY,
         Scope::ALL,
-        database,
+        DEFAULT,
     ))
     .await?;
     let outcome = Box::pin(script.run(&format!("ALTER TABLE {} FORCE", quote_name(table)))).await;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use lru::LruCache;
 use parking_lot::{Mutex, MutexGuard};
+use tidegate_engine::Missing;
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
 use tidegate_engine::{Engine, Params, PlanShare, Value};
@@ -411,7 +412,13 @@ async fn read_definitions(
     };
     match session.execute(&sql, Params::default(), true).await {
         Ok(own) => Ok(own.rows),
-        Err(error) if error.message.contains("no such") => Ok(Vec::new()),
+        Err(error)
+            if [Missing::Table, Missing::Column]
+                .iter()
+                .any(|it| it.is_in(&error.message)) =>
+        {
+            Ok(Vec::new())
+        }
         // A node that is overloaded or hands over has them all the same.
         Err(error) => Err(error),
     }

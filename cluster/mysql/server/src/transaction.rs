@@ -25,6 +25,7 @@ mod temporary;
 
 use std::sync::Arc;
 use tidegate_databases::Id;
+use tidegate_engine::Missing;
 use tidegate_engine::StatementOptions;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::memory::Reservation;
@@ -438,12 +439,10 @@ impl Transaction {
         let ran = self
             .run(session, &format!("{words} {}", names::quote(name)))
             .await;
-        ran.map_err(
-            |refusal| match refusal.message.contains("no such savepoint") {
-                true => no_savepoint(name),
-                false => refusal,
-            },
-        )?;
+        ran.map_err(|refusal| match Missing::Savepoint.is_in(&refusal.message) {
+            true => no_savepoint(name),
+            false => refusal,
+        })?;
         match words {
             "SAVEPOINT" | "RELEASE" => Ok(()),
             _ => Box::pin(self.restore_temporary(session)).await,

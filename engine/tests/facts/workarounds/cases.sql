@@ -61,7 +61,7 @@ SELECT key FROM json_tree('{"\u0061":1}'); -- engine: NULL; '\u0061'
 -- ## HeldFunctions
 -- Indexes of earlier releases hold the engine's wrong results. If the engine stops giving them, the upgrade from those
 -- releases needs another way (ADR 300).
--- in: adapter/held.rs adapter/dependent.rs adapter/resolution.rs#is_corrected corrections.rs
+-- in: adapter/held.rs adapter/dependent.rs adapter/resolution.rs#is_corrected migrate/corrections.rs
 CREATE TABLE t (a);
 CREATE UNIQUE INDEX i ON t (concat_ws('-', a));
 INSERT INTO t VALUES (x'61'), (x'62'); -- engine: error: UNIQUE constraint failed: t.concat_ws ('-', a)
@@ -149,7 +149,7 @@ SELECT a ->> 0 FROM t ORDER BY 1; -- engine: -1
 
 -- ## StoredRewrites
 -- Triggers and tables of imports and of earlier releases lack the gate's rewrites.
--- in: renewal.rs corrections/tables.rs
+-- in: migrate/triggers.rs migrate/corrections/tables.rs
 -- gate: ArrowOperands TriggerRows
 
 -- ## PartialKeys
@@ -162,7 +162,7 @@ UPDATE t SET a = 'no JSON'; -- engine: error: malformed JSON
 
 -- ## RowIdConditions
 -- The engine fails the writes of a table whose partial index names the row id.
--- in: corrections/duplicates.rs#other_rows
+-- in: migrate/corrections/duplicates.rs#other_rows
 -- bare
 CREATE TABLE t (a);
 CREATE UNIQUE INDEX i ON t (a) WHERE rowid NOT IN (7);
@@ -374,7 +374,7 @@ ALTER TABLE t ADD COLUMN p INT DEFAULT 7 REFERENCES t; -- engine: done
 
 -- ## AddedDefaults
 -- The engine does not convert the default that stands for a missing value.
--- in: defaults.rs
+-- in: migrate/short_rows.rs
 CREATE TABLE t (a);
 INSERT INTO t VALUES (1);
 ALTER TABLE t ADD COLUMN b DECIMAL DEFAULT 0.0;

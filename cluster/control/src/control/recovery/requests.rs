@@ -139,8 +139,7 @@ impl Control {
                 Ok(survivor) => drop(answers.insert(name, survivor?)),
                 Err(error) if roster.contains_key(&name) && self.who_is_at(&url).await.is_ok() => {
                     return Err(format!(
-                        "{name} is running, but cannot take part ({error}): try again, and upgrade it if it runs an \
-                         earlier version"
+                        "{name} is running, but cannot take part ({error}): try again"
                     ));
                 }
                 Err(_) => {}

@@ -38,7 +38,7 @@ pub struct Finding {
     pub problem: Option<String>,
 }
 
-/// A finding as a replica reports it. Release 0.3.0 sends and reads only the fields of [`Finding`].
+/// A finding as a replica reports it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Found {
     #[serde(flatten)]

@@ -1,0 +1,108 @@
+"""The MySQL tables of releases 0.1.0 and 0.2.0 at the upgrade: test_early_tables.py [DAEMON OF THE PREVIOUS RELEASE]"""
+
+import random
+import re
+import sys
+import time
+from contextlib import ExitStack
+
+from harness import servers
+from harness.mysql import MySql
+from harness.waiting import wait_for
+from nodes import Node, recorded, succeeds, unpack_case
+
+LEFT = ["clash", "shared", "stamped", "twice"]
+CONVERTED = "converted a MySQL table"
+
+
+def named(node):
+    alarm = node.status()["alarms"].get("early_tables", "")
+    return re.findall(r"`([^`]+)`", alarm.split(". When")[0])
+
+
+def has_its_rows(node, case):
+    with MySql(node.mysql_port) as session:
+        for table, rows in recorded(case).items():
+            assert sorted(map(repr, session.run(f"SELECT * FROM `{table}`"))) == rows, table
+    assert node.mysql("SELECT count(*), min(word), max(word) FROM bulk") == [(8192, "Ärger", "Ärger")]
+
+
+def is_converted(node, case):
+    wait_for("the conversion", lambda: named(node) == LEFT)
+    has_its_rows(node, case)
+    assert node.mysql("SELECT id FROM people WHERE name = 'émile'") == [(1,)]
+    assert node.mysql("SELECT count(*) FROM bulk WHERE word = 'arger'") == [(8192,)]
+    assert node.mysql("INSERT INTO prefixed VALUES ('abc9')")[0] == 1062
+    for table in "stamped", "shared", "other":
+        assert node.mysql(f"SELECT name FROM {table} WHERE name = 'émile'") == [], table
+
+
+def converts_and_names_the_rest(stack):
+    case = unpack_case(stack, "early-tables")
+    primary = Node(stack, case / "n1")
+    replica = Node(stack, case / "n2", primary=primary)
+    for node in primary, replica:
+        is_converted(node, case)
+    primary.converge()
+    assert "SET time_zone" in succeeds("status", primary.url)
+    assert "clash" not in primary.health("/readyz?verbose")
+    assert primary.mysql("INSERT INTO people (name) VALUES ('new')", "SELECT LAST_INSERT_ID()") == [(10,)]
+
+    # A failed conversion holds up the writes only once.
+    wait_for("the last attempt", lambda: primary.log().count("stays as it is") == 2)
+    assert primary.mysql("DELETE FROM twice WHERE s = 'abc2'", "DELETE FROM clash LIMIT 1") == []
+    primary.stop()
+    primary.start()
+    primary.wait_ready()
+    time.sleep(2)
+    assert named(primary) == LEFT
+    for table in LEFT:
+        assert primary.mysql(f"ALTER TABLE {table} FORCE") == []
+    wait_for("the end of the alarm", lambda: named(primary) == named(replica) == [])
+
+
+def survives_crashes(stack):
+    case, dice = unpack_case(stack, "early-tables"), random.Random(205)
+    node = Node(stack, case / "n1")
+    for _ in range(12):
+        time.sleep(dice.uniform(0, 0.6))
+        node.kill()
+        node.start()
+        node.wait_ready()
+    is_converted(node, case)
+    assert node.sqlite("PRAGMA integrity_check") == [("ok",)]
+
+
+def waits_for_the_previous_release(stack, previous):
+    case = unpack_case(stack, "early-tables")
+    replica = servers.Node("n2", program=previous, data=case / "n2")
+    with servers.Node("n1", program=previous, data=case / "n1") as old:
+        old.wait_ready()
+        replica.command.append(f"--primary={old.peer_url}")
+        stack.enter_context(replica).wait_ready()
+        old.stop()
+        old.command[0] = servers.Node("today").command[0]
+        old.start()
+        old.wait_ready()
+        wait_for("the alarm", lambda: "people" in named(old))
+        time.sleep(3)
+        assert CONVERTED not in old.log()
+        replica.stop()
+        replica.command[0] = old.command[0]
+        replica.start()
+        wait_for("the conversion", lambda: named(old) == LEFT)
+        replica.wait_ready()
+        old.converge()
+
+
+def main():
+    with ExitStack() as stack:
+        if sys.argv[1:]:
+            waits_for_the_previous_release(stack, sys.argv[1])
+        else:
+            converts_and_names_the_rest(stack)
+            survives_crashes(stack)
+    print("early tables: converted, or named")
+
+
+main()
