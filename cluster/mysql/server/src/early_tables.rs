@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_access::auth::{Scope, Who};
-use tidegate_databases::DEFAULT;
 use tidegate_engine::builtins::DEFINITIONS_TABLE;
 use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error, Role, disk};
@@ -124,7 +123,7 @@ async fn force(server: &Arc<MysqlServer>, table: &str) -> Result<(), MysqlError>
         server.clone(),
         Who::ANYBODY,
         Scope::ALL,
-        DEFAULT,
+        server.default_name(),
     ))
     .await?;
     let outcome = Box::pin(script.run(&format!("ALTER TABLE {} FORCE", quote_name(table)))).await;

@@ -666,7 +666,7 @@ impl Session {
 
     /// Lets it write to no database but this one.
     pub(crate) fn confine_to(&mut self, database: &str) {
-        self.selection.confined_to = Some(database.to_owned());
+        self.selection.confined_to = Some(self.root.proper_name(database).to_owned());
     }
 
     /// Notes that a statement has used the database in which it is.
