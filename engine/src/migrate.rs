@@ -175,15 +175,14 @@ impl Engine {
         meta::has_tried_mysql_tables(&mut *self.store().kept_reader()?)
     }
 
-    /// Notes on a primary that it has, so that a conversion that fails holds up the writes only once. Blocks.
+    /// Notes on a primary that it has. A conversion that fails then holds up the writes only once, and a table that a
+    /// dump makes loose later stays so. Blocks.
     pub fn note_mysql_tables_tried(&self) -> Result<()> {
-        self.with_own_connection(|connection, shared| {
-            connection.execute("BEGIN IMMEDIATE", &[])?;
-            let mut ledger = Ledger::begin(connection)?;
-            meta::note_mysql_tables_tried(connection)?;
-            ledger.wrote(0, false);
-            commit(connection, ledger, shared).map_err(CommitFailure::into_error)?;
-            Ok(())
+        self.with_own_connection(|_, shared| {
+            shared
+                .store
+                .internal()?
+                .in_transaction(meta::note_mysql_tables_tried)
         })
     }
 }

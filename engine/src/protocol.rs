@@ -5,7 +5,7 @@
 //! | A new form that is | asks |
 //! |---|---|
 //! | sent to one peer | the protocol of that peer |
-//! | sent to any member | [`Members::require`] |
+//! | sent to any member | [`Engine::require_members`](crate::Engine::require_members) |
 //! | stored | [`Engine::begin_storing`](crate::Engine::begin_storing) |
 //!
 //! The next release raises the floor, and deletes those questions.
@@ -98,13 +98,19 @@ impl Members {
         })
     }
 
-    /// Refuses a feature with `older_member` unless every member has this protocol.
-    pub fn require(&self, protocol: Protocol, feature: &str) -> Result<()> {
+    /// Refuses a feature with `older_member` unless every member has this protocol, and the `expected` ones are known.
+    fn require(
+        &self,
+        protocol: Protocol,
+        expected: impl IntoIterator<Item = String>,
+        feature: &str,
+    ) -> Result<()> {
         let members = self.0.read();
         let older = match &*members {
             Some(all) => {
                 let older = all.iter().filter(|(_, it)| **it < protocol);
-                older.map(|(node, _)| node.clone()).collect()
+                let unknown = expected.into_iter().filter(|node| !all.contains_key(node));
+                older.map(|(node, _)| node.clone()).chain(unknown).collect()
             }
             None => vec!["members that are not known yet".to_owned()],
         };
@@ -134,14 +140,19 @@ mod tests {
     fn a_feature_waits_for_each_older_member_and_for_unknown_ones() {
         let members = Members::unknown();
         assert_eq!(members.lowest(), Protocol::FLOOR);
-        assert!(members.require(Protocol::CURRENT, "it").is_err());
+        assert!(members.require(Protocol::CURRENT, [], "it").is_err());
         let all = [("n2", Protocol::FLOOR), ("n3", Protocol::CURRENT)];
         members.set(all.map(|(node, it)| (node.to_owned(), it)).into());
         assert_eq!(members.lowest(), Protocol::FLOOR);
-        let refused = members.require(Protocol::CURRENT, "it").unwrap_err();
+        let refused = members.require(Protocol::CURRENT, [], "it").unwrap_err();
         assert!(refused.to_string().starts_with("it on n2: "), "{refused}");
         members.set([("n3".to_owned(), Protocol::new(99))].into());
         assert_eq!(members.lowest(), Protocol::CURRENT);
-        assert!(members.require(Protocol::CURRENT, "it").is_ok());
+        assert!(members.require(Protocol::CURRENT, [], "it").is_ok());
+        assert!(
+            members
+                .require(Protocol::CURRENT, ["n4".into()], "it")
+                .is_err()
+        );
     }
 }

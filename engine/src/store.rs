@@ -510,6 +510,10 @@ impl Store {
                 connection.execute(&statement, &[])?;
             }
             texts::adopt(connection)?;
+            // An imported file may have early tables, and a new one has none.
+            if !table_exists(connection, crate::builtins::DEFINITIONS_TABLE)? {
+                crate::log::meta::note_mysql_tables_tried(connection)?;
+            }
             for object in texts::objects(connection, None)? {
                 crate::log::meta::note_marker(connection, &object.sql)?;
             }

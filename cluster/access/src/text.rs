@@ -21,10 +21,12 @@ pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<String, 
         return Err((line, format!("the text is not {}", encoding.name())));
     };
     // UTF-16 without a mark, and UTF-32, can pass for valid text.
-    match text.lines().next().is_some_and(|line| line.contains('\0')) && named.is_none() {
+    match text.lines().next().is_some_and(|line| line.contains('\0'))
+        && (named.is_none() || mark > 0)
+    {
         true => Err((
             1,
-            "the text has a zero byte, as UTF-16 without a byte order mark has".to_owned(),
+            "the text has a zero byte, as UTF-32 and unmarked UTF-16 have".to_owned(),
         )),
         false => Ok(text.into_owned()),
     }

@@ -11,12 +11,12 @@ from harness.mysql import MySql
 from harness.waiting import wait_for
 from nodes import Node, recorded, succeeds, unpack_case
 
-LEFT = ["clash", "shared", "stamped", "twice"]
+LEFT = ["clash", "coded", "shared", "stamped", "twice"]
 CONVERTED = "converted a MySQL table"
 
 
 def named(node):
-    alarm = node.status()["alarms"].get("early_tables", "")
+    alarm = node.status().get("alarms", {}).get("early_tables", "")
     return re.findall(r"`([^`]+)`", alarm.split(". When")[0])
 
 
@@ -33,7 +33,8 @@ def is_converted(node, case):
     assert node.mysql("SELECT id FROM people WHERE name = 'émile'") == [(1,)]
     assert node.mysql("SELECT count(*) FROM bulk WHERE word = 'arger'") == [(8192,)]
     assert node.mysql("INSERT INTO prefixed VALUES ('abc9')")[0] == 1062
-    for table in "stamped", "shared", "other":
+    assert node.sqlite("SELECT name FROM coded WHERE code = 'ab'") == [("Émile",)]
+    for table in "stamped", "coded", "shared", "other":
         assert node.mysql(f"SELECT name FROM {table} WHERE name = 'émile'") == [], table
 
 
@@ -73,6 +74,17 @@ def survives_crashes(stack):
     assert node.sqlite("PRAGMA integrity_check") == [("ok",)]
 
 
+def a_later_loose_table_stays(stack):
+    node = Node(stack, unpack_case(stack, "early-tables") / "new")
+    loose = """SECONDARY_ENGINE_ATTRIBUTE='{"constraints": "loose"}'"""
+    assert node.mysql(f"CREATE TABLE t (s VARCHAR(9), UNIQUE (s(3))) {loose}") == []
+    node.stop()
+    node.start()
+    wait_for("the alarm", lambda: node.is_ready() and named(node) == ["t"])
+    time.sleep(1)
+    assert node.mysql("INSERT INTO t VALUES ('abc1'), ('abc2')") == []
+
+
 def waits_for_the_previous_release(stack, previous):
     case = unpack_case(stack, "early-tables")
     replica = servers.Node("n2", program=previous, data=case / "n2")
@@ -102,6 +114,7 @@ def main():
         else:
             converts_and_names_the_rest(stack)
             survives_crashes(stack)
+            a_later_loose_table_stays(stack)
     print("early tables: converted, or named")
 
 

@@ -137,13 +137,15 @@ def loose_constraints() -> Recorded:
 
 def early_tables() -> Recorded:
     """Returns the rows of each table, as text."""
-    kinds = "big BIGINT UNSIGNED, amount DECIMAL(30,10), code VARBINARY(8), padded CHAR(4), y YEAR, made DATETIME"
+    kinds = "big BIGINT UNSIGNED, amount DECIMAL(30,10), padded CHAR(4), y YEAR, made DATETIME"
     with running("0.1.0") as node:
         mysql(
             node,
             f"CREATE TABLE people (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(20) UNIQUE, {kinds})",
-            "INSERT INTO people VALUES (1, 'Émile', 9223372036854775807, 19.99, 'ab', 'a', 2024, '2024-06-01 12:00:00')",
-            "INSERT INTO people (id, name, code) VALUES (2, 'Zoë ', x'FF00'), (3, '', ''), (9, 'gone', NULL)",
+            "INSERT INTO people VALUES (1, 'Émile', 9223372036854775807, 19.99, 'a', 2024, '2024-06-01 12:00:00')",
+            "INSERT INTO people (id, name) VALUES (2, 'Zoë '), (3, ''), (9, 'gone')",
+            "CREATE TABLE coded (name VARCHAR(9), code VARBINARY(8))",
+            "INSERT INTO coded VALUES ('Émile', 'ab'), ('', x'FF00')",
             "DELETE FROM people WHERE id = 9",
             "CREATE TABLE `pets of` (name VARCHAR(9) CHARACTER SET latin1, owner INT, "
             "FOREIGN KEY (owner) REFERENCES people (id) ON DELETE CASCADE)",

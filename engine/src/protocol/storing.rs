@@ -5,12 +5,25 @@ use crate::engine::Engine;
 use crate::error::Result;
 use crate::log::logged::{self, Ledger};
 use crate::log::meta;
+use crate::log::slots::{SlotState, slots};
 use crate::threads::commit::{CommitFailure, commit};
 
 impl Engine {
     /// Returns the other members of this node's cluster.
     pub fn members(&self) -> &Members {
         &self.options().members
+    }
+
+    /// Refuses a feature with `older_member` unless every member has this protocol. Blocks.
+    ///
+    /// Just after a start, [`Members`] may lack a replica that only its slot names.
+    pub fn require_members(&self, protocol: Protocol, feature: &str) -> Result<()> {
+        let _pass = self.store().gate().enter();
+        let slots = slots(&mut *self.store().kept_reader()?)?.into_iter();
+        let replicas = slots
+            .filter(|it| it.state == SlotState::Active)
+            .map(|it| it.node);
+        self.members().require(protocol, replicas, feature)
     }
 
     /// Lets this database hold forms that releases before `protocol` would misread. A primary calls it before it writes
@@ -22,7 +35,7 @@ impl Engine {
         if self.needed_protocol() >= protocol {
             return Ok(());
         }
-        self.members().require(protocol, feature)?;
+        self.require_members(protocol, feature)?;
         self.with_own_connection(move |connection, shared| {
             connection.execute("BEGIN IMMEDIATE", &[])?;
             let ledger = Ledger::begin(connection)?;

@@ -24,7 +24,7 @@ use tidegate_proto::peer::v1 as pb;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tonic::{Streaming};
+use tonic::Streaming;
 
 use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, admit};

@@ -325,8 +325,14 @@ async fn a_new_stored_form_and_a_follower_of_the_previous_release_exclude_each_o
     assert!(refused.starts_with("it on n2: "), "{refused}");
     assert_eq!(engine.needed_protocol(), Protocol::FLOOR);
 
-    // A follower that the primary does not count loses its stream, and gets no other.
+    // A replica that only its slot names counts as one of the previous release.
     engine.members().set([].into());
+    begin().unwrap_err();
+
+    // A follower that the primary takes for a later one loses its stream, and gets no other.
+    engine
+        .members()
+        .set([("n2".into(), Protocol::CURRENT)].into());
     begin().unwrap();
     assert_eq!(engine.needed_protocol(), Protocol::CURRENT);
     let ended = last_word(stream).await;

@@ -163,15 +163,21 @@ pub fn early_tables(definitions: &Definitions) -> Vec<EarlyTable> {
     let examine = |old: &Table| {
         let (new, kept) = converted(old, definitions);
         let changed = Vec::from_iter(changed_columns(old, &new).filter(|it| is_own(it)));
+        let gains = |form| {
+            changed
+                .iter()
+                .any(|it| it.form != form && old.current_form(it) == form)
+        };
         let obstacle = if changed.is_empty() && !old.has_loose_rules() {
             return None;
         } else if !old.columns.iter().all(is_own) {
             Some("another client has changed its columns")
-        } else if changed
-            .iter()
-            .any(|it| it.form != Form::Utc && old.current_form(it) == Form::Utc)
-        {
+        } else if gains(Form::Utc) {
             Some("SET time_zone to the zone of its TIMESTAMP values first")
+        } else if gains(Form::Bytes) {
+            Some(
+                "its binary strings become blobs, which other clients' views, triggers and queries must expect",
+            )
         } else if !kept.is_empty() {
             Some("drop its foreign key on a binary, TIMESTAMP or YEAR(2) column first")
         } else {

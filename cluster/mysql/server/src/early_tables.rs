@@ -12,16 +12,20 @@ use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error, Role, disk};
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::upgrade::{EarlyTable, early_tables};
 use tokio::sync::watch;
 
 use crate::{MysqlServer, Script};
 
-/// While early tables remain, the role, the members and the schema are looked at so often.
+/// The role, the members and the schema are looked at so often.
 const PERIOD: Duration = Duration::from_millis(500);
-/// An attempt that must be repeated may have held the write lock. The pause before the next is so many times as long.
+/// A pause is so many times as long as the work before it, which may have held the write lock or read a large schema.
 const PAUSE_FACTOR: u32 = 20;
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// After so many errors that may or may not pass, the next one is final.
+const SETBACKS_MAX: u32 = 2;
 /// The copy of a table, its new indexes and the log of both take at most so many times the size of the database.
 const SPACE_FACTOR: u64 = 4;
 
@@ -54,16 +58,17 @@ pub async fn convert_early_tables(
     Ok(())
 }
 
-/// Returns when the database has no early table.
+/// Returns when this node is the primary, and the database has no early table. A replica may yet receive some.
 async fn attend(
     server: &Arc<MysqlServer>,
     engine: &Arc<Engine>,
     left: &watch::Sender<Vec<EarlyTable>>,
 ) -> Result<(), WireError> {
-    let mut has_tried = None;
+    let (mut has_tried, mut setbacks) = (false, 0);
     let (mut examined, mut next) = (None, Instant::now());
     loop {
-        let version = engine.schema_version();
+        let (leads, version) = (engine.role() == Role::Primary, engine.schema_version());
+        let began = Instant::now();
         if examined != Some(version) {
             let tables = match engine.has_name(DEFINITIONS_TABLE) {
                 true => early_tables(&*server.plans.definitions(engine).await?),
@@ -72,23 +77,24 @@ async fn attend(
             left.send_replace(tables);
             examined = Some(version);
         }
-        if left.borrow().is_empty() {
+        let pause = PERIOD.max(began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX);
+        if leads && left.borrow().is_empty() {
+            let has_tables = engine.has_name(DEFINITIONS_TABLE);
+            if has_tables && !blocking(engine, Engine::has_tried_mysql_tables).await? {
+                blocking(engine, Engine::note_mysql_tables_tried).await?;
+            }
             return Ok(());
         }
-        if has_tried.is_none() {
-            has_tried = Some(blocking(engine, Engine::has_tried_mysql_tables).await?);
+        if leads && !has_tried && next <= Instant::now() {
+            has_tried = blocking(engine, Engine::has_tried_mysql_tables).await?;
+            let is_upgraded = |it: &Engine| it.require_members(Protocol::V6, "a conversion");
+            if !has_tried && blocking(engine, is_upgraded).await.is_ok() {
+                let (tables, began) = (left.borrow().clone(), Instant::now());
+                has_tried = convert(server, engine, &tables, &mut setbacks).await?;
+                next = Instant::now() + began.elapsed() * PAUSE_FACTOR;
+            }
         }
-        let is_upgraded = engine.options().members.lowest() >= Protocol::V6;
-        if has_tried == Some(false)
-            && is_upgraded
-            && engine.role() == Role::Primary
-            && next <= Instant::now()
-        {
-            let (tables, began) = (left.borrow().clone(), Instant::now());
-            has_tried = Some(convert(server, engine, &tables).await?);
-            next = Instant::now() + began.elapsed() * PAUSE_FACTOR;
-        }
-        tokio::time::sleep(PERIOD).await;
+        tokio::time::sleep(pause).await;
     }
 }
 
@@ -97,6 +103,7 @@ async fn convert(
     server: &Arc<MysqlServer>,
     engine: &Arc<Engine>,
     tables: &[EarlyTable],
+    setbacks: &mut u32,
 ) -> Result<bool, WireError> {
     for EarlyTable { name, .. } in tables.iter().filter(|it| it.obstacle.is_none()) {
         if !blocking(engine, has_space).await? {
@@ -105,6 +112,10 @@ async fn convert(
         match force(server, name).await {
             Ok(()) => tracing::info!(table = name, "converted a MySQL table of an early release"),
             Err(error) if is_passing(&error) => return Ok(false),
+            Err(error) if may_pass(&error) && *setbacks < SETBACKS_MAX => {
+                *setbacks += 1;
+                return Ok(false);
+            }
             Err(error) => {
                 tracing::warn!(
                     table = name,
@@ -133,8 +144,12 @@ async fn force(server: &Arc<MysqlServer>, table: &str) -> Result<(), MysqlError>
 
 /// Returns whether the error comes from a change of roles, from absent replicas or from a client's locks.
 fn is_passing(error: &MysqlError) -> bool {
-    use tidegate_mysql_functions::errors::{LOCK_WAIT_TIMEOUT, SERVER_SHUTDOWN};
-    error.is(LOCK_WAIT_TIMEOUT) || error.is(SERVER_SHUTDOWN)
+    error.is(errors::LOCK_WAIT_TIMEOUT) || error.is(errors::SERVER_SHUTDOWN)
+}
+
+/// Returns whether the error may come from a lapsed lease, but also from a table that is too large.
+fn may_pass(error: &MysqlError) -> bool {
+    error.is(errors::LOCK_DEADLOCK) || error.is(errors::RECORD_FILE_FULL)
 }
 
 fn has_space(engine: &Engine) -> Result<bool, Error> {
