@@ -9,15 +9,18 @@ use axum::http::{Extensions, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde::Deserialize;
-use serde_json::{Value, json};
 use tidegate_engine::activity::statistics::{self, SHAPES_MAX, Totals};
 use tidegate_engine::activity::{self, Listed, Scope, Viewer, millis};
 use tidegate_engine::log::meta::ClusterId;
 use tidegate_front::authentication::sender;
-use tidegate_front::kill::{KillError, Killed, viewer};
+use tidegate_front::kill::{KillError, viewer};
 use tidegate_front::routes::Mount;
 use tidegate_front::{Frontend, error_reply};
+use tidegate_node::bodies::activity::{
+    Activity, Blocker, Kill, KillOutcome, KillScope, Killed, Session, Shape, Statistics, WriteLock,
+};
+
+use crate::admin::told;
 
 /// Sessions in one answer.
 const SESSIONS_MAX: usize = 500;
@@ -45,23 +48,6 @@ const MEASURES: [(&str, Measure); 7] = [
     }),
 ];
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Kill {
-    id: u32,
-    #[serde(default)]
-    scope: KillScope,
-    statement: Option<u64>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum KillScope {
-    #[default]
-    Statement,
-    Session,
-}
-
 /// The routes.
 pub(crate) fn router(frontend: Arc<Frontend>) -> Router {
     Router::new()
@@ -87,48 +73,36 @@ async fn sessions(State(frontend): State<Arc<Frontend>>, extensions: Extensions)
         let status = frontend.status.borrow();
         (status.node.clone(), status.primary.clone())
     };
-    let mut body = json!({
-        "node": node,
-        "primary": primary,
-        "sees_all": viewer == Viewer::Admin,
-        "omitted": omitted,
-        "sessions": listed.iter().map(session).collect::<Vec<_>>(),
-    });
-    add_locks_in(&mut body, database_of(&frontend));
+    let (write_lock, blocker) = locks_in(database_of(&frontend));
+    let body = Activity {
+        node,
+        primary,
+        sees_all: viewer == Viewer::Admin,
+        omitted,
+        sessions: listed.into_iter().map(session).collect(),
+        write_lock,
+        blocker,
+    };
     Json(body).into_response()
 }
 
-/// Adds who holds the write lock and who keeps others waiting. `/status` needs no token, so they have only numbers.
-pub(crate) fn add_locks(body: &mut Value) {
-    add_locks_in(body, None);
-}
-
-/// The same for any database.
-pub(crate) fn add_locks_in(body: &mut Value, database: Option<ClusterId>) {
-    let write_lock = activity::write_lock_holder_in(database)
-        .map(|(holder, held)| json!({"session": holder.id(), "held_ms": millis(held)}));
-    let blocker = activity::main_blocker_in(database).map(|blocker| {
-        json!({
-            "session": blocker.session,
-            "state": blocker.phase.as_str(),
-            "waiting": blocker.waiting,
-            "longest_ms": millis(blocker.longest),
-        })
+/// Returns who holds the write lock and who keeps others waiting. `/status` needs no token, so they have only numbers.
+pub(crate) fn locks_in(database: Option<ClusterId>) -> (Option<WriteLock>, Option<Blocker>) {
+    let write_lock = activity::write_lock_holder_in(database).map(|(holder, held)| WriteLock {
+        session: holder.id(),
+        held_ms: millis(held),
     });
-    body["write_lock"] = json!(write_lock);
-    body["blocker"] = json!(blocker);
+    let blocker = activity::main_blocker_in(database).map(|it| Blocker {
+        session: it.session,
+        state: it.phase.as_str().to_owned(),
+        waiting: it.waiting,
+        longest_ms: millis(it.longest),
+    });
+    (write_lock, blocker)
 }
 
 fn database_of(frontend: &Frontend) -> Option<ClusterId> {
     frontend.engine.tenant().map(|tenant| tenant.id())
-}
-
-/// What belongs to `default` has no such field.
-fn with_database(mut body: Value, database: Option<&str>) -> Value {
-    if let Some(name) = database {
-        body["database"] = name.into();
-    }
-    body
 }
 
 fn shorten_texts(listed: &mut [Listed]) {
@@ -145,28 +119,28 @@ fn shorten_texts(listed: &mut [Listed]) {
     }
 }
 
-fn session(session: &Listed) -> Value {
+fn session(session: Listed) -> Session {
     let (client, age) = (&session.client, millis(session.age));
-    let body = json!({
-        "id": session.id,
-        "protocol": client.protocol.as_str(),
-        "client": client.address.map(|address| address.to_string()),
-        "token": client.token.as_deref(),
-        "via": client.origin.as_ref().map(|origin| &*origin.node),
-        "state": session.phase.as_str(),
-        "statement": session.statement,
-        "statement_ms": session.is_running.then_some(age),
-        "idle_ms": (!session.is_running).then_some(age),
-        "transaction_ms": session.transaction.map(millis),
-        "write_lock_ms": session.write_lock.map(millis),
-        "blocked_by": session.blocked_by,
-        "waits_for": session.waits_for,
-        "session_locks": session.has_session_locks,
-        "killed": session.is_killed,
-        "text": session.text,
-        "truncated": session.is_truncated,
-    });
-    with_database(body, session.database.as_deref())
+    Session {
+        id: session.id,
+        database: session.database,
+        protocol: client.protocol.as_str().to_owned(),
+        client: client.address.map(|address| address.to_string()),
+        token: client.token.as_deref().map(str::to_owned),
+        via: client.origin.as_ref().map(|origin| origin.node.to_string()),
+        state: session.phase.as_str().to_owned(),
+        statement: session.statement,
+        statement_ms: session.is_running.then_some(age),
+        idle_ms: (!session.is_running).then_some(age),
+        transaction_ms: session.transaction.map(millis),
+        write_lock_ms: session.write_lock.map(millis),
+        blocked_by: session.blocked_by,
+        waits_for: session.waits_for,
+        session_locks: session.has_session_locks,
+        killed: session.is_killed,
+        text: session.text,
+        truncated: session.is_truncated,
+    }
 }
 
 async fn kill(
@@ -196,38 +170,29 @@ async fn kill(
         KillScope::Statement => Scope::Statement,
         KillScope::Session => Scope::Session,
     };
-    let killed = match frontend.kill(&who, id, scope, statement).await {
-        Ok(killed) => killed,
+    let outcome = match frontend.kill(&who, id, scope, statement).await {
+        Ok(outcome) => outcome,
         Err(error @ KillError::Unknown(_)) => {
             return told(StatusCode::NOT_FOUND, error.to_string());
         }
         Err(error) => return told(StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
     };
-    let (outcome, what) = match killed {
-        Killed::Stopped => ("stopped", "the statement was stopped"),
-        Killed::Completed => (
-            "completed",
-            "the statement ended by itself before the kill took effect",
-        ),
-        Killed::Idle if statement.is_some() => {
-            ("idle", "that statement has ended; nothing was stopped")
+    let what = match outcome {
+        KillOutcome::Stopped => "the statement was stopped",
+        KillOutcome::Completed => "the statement ended by itself before the kill took effect",
+        KillOutcome::Idle if statement.is_some() => "that statement has ended; nothing was stopped",
+        KillOutcome::Idle => {
+            "no statement is running; kill the session to end its transaction and locks"
         }
-        Killed::Idle => (
-            "idle",
-            "no statement is running; kill the session to end its transaction and locks",
-        ),
-        Killed::Ended => ("ended", "killed; any open transaction was rolled back"),
-        Killed::Pending => (
-            "pending",
-            "the kill has not taken effect yet; a commit is never interrupted",
-        ),
+        KillOutcome::Ended => "killed; any open transaction was rolled back",
+        KillOutcome::Pending => "the kill has not taken effect yet; a commit is never interrupted",
     };
-    let status = match killed {
-        Killed::Pending => StatusCode::ACCEPTED,
+    let status = match outcome {
+        KillOutcome::Pending => StatusCode::ACCEPTED,
         _ => StatusCode::OK,
     };
-    let body = json!({"outcome": outcome, "message": format!("session {id}: {what}")});
-    (status, Json(body)).into_response()
+    let message = format!("session {id}: {what}");
+    (status, Json(Killed { outcome, message })).into_response()
 }
 
 async fn statements(State(frontend): State<Arc<Frontend>>, uri: Uri) -> Response<Body> {
@@ -241,16 +206,17 @@ async fn statements(State(frontend): State<Arc<Frontend>>, uri: Uri) -> Response
     };
     let shapes = &mut snapshot.shapes;
     shapes.sort_by_key(|totals| std::cmp::Reverse((measure(totals), totals.total)));
-    let body = json!({
-        "node": frontend.status.borrow().node,
-        "since_ms": millis(snapshot.age),
-        "shapes": shapes.len(),
-        "calls": shapes.iter().map(|totals| totals.calls).sum::<u64>(),
-        "total_ms": millis(shapes.iter().map(|totals| totals.total).sum()),
-        "evicted": snapshot.evicted,
-        "slow_ms": (frontend.slow_statement != Duration::MAX).then(|| millis(frontend.slow_statement)),
-        "statements": shapes.iter().take(limit).map(totals).collect::<Vec<_>>(),
-    });
+    let body = Statistics {
+        node: frontend.status.borrow().node.clone(),
+        since_ms: millis(snapshot.age),
+        shapes: shapes.len(),
+        calls: shapes.iter().map(|totals| totals.calls).sum(),
+        total_ms: millis(shapes.iter().map(|totals| totals.total).sum()),
+        evicted: snapshot.evicted,
+        slow_ms: (frontend.slow_statement != Duration::MAX)
+            .then(|| millis(frontend.slow_statement)),
+        statements: shapes.drain(..).take(limit).map(shape).collect(),
+    };
     Json(body).into_response()
 }
 
@@ -275,21 +241,21 @@ fn read_query(query: &str) -> Result<(Measure, usize), String> {
     Ok((measure, limit))
 }
 
-fn totals(totals: &Totals) -> Value {
-    let body = json!({
-        "id": format!("{:016x}", totals.id),
-        "source": totals.source.as_str(),
-        "shape": totals.shape,
-        "calls": totals.calls,
-        "errors": totals.errors,
-        "rows": totals.rows,
-        "rows_scanned": totals.rows_scanned,
-        "total_ms": millis(totals.total),
-        "mean_ms": millis(totals.total.div_f64(totals.calls as f64)),
-        "p99_ms": millis(totals.p99),
-        "max_ms": millis(totals.max),
-    });
-    with_database(body, totals.database.as_deref())
+fn shape(totals: Totals) -> Shape {
+    Shape {
+        id: format!("{:016x}", totals.id),
+        database: totals.database,
+        source: totals.source.as_str().to_owned(),
+        shape: totals.shape,
+        calls: totals.calls,
+        errors: totals.errors,
+        rows: totals.rows,
+        rows_scanned: totals.rows_scanned,
+        total_ms: millis(totals.total),
+        mean_ms: millis(totals.total.div_f64(totals.calls as f64)),
+        p99_ms: millis(totals.p99),
+        max_ms: millis(totals.max),
+    }
 }
 
 async fn reset(State(frontend): State<Arc<Frontend>>) -> Response<Body> {
@@ -298,8 +264,4 @@ async fn reset(State(frontend): State<Arc<Frontend>>) -> Response<Body> {
         StatusCode::OK,
         "the statement statistics were reset".to_owned(),
     )
-}
-
-fn told(code: StatusCode, message: String) -> Response<Body> {
-    (code, Json(json!({"message": message}))).into_response()
 }

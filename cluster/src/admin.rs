@@ -18,13 +18,14 @@ use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 use tidegate_backup::copy::{self, Refused};
 use tidegate_control::control::Control;
-use tidegate_control::orders::{self, AdminCommand, Asked, Outcome};
+use tidegate_control::orders::{self, AdminCommand, Asked, Outcome, Promotion};
 use tidegate_control::roles::promotion::Accept;
 use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
+use tidegate_node::bodies::admin::{Backup, Drain, Forget, Message, Switchover};
 use tidegate_node::config::BackupConfig;
 use tidegate_node::history;
 use tidegate_node::mounted::EngineSlot;
@@ -78,10 +79,10 @@ pub fn router(admin: Arc<Admin>) -> Router {
 /// not kept for it. In a managed cluster it is a member no more. 404 when nothing is known of it, 409
 /// while it is connected, or must stay a member.
 async fn forget(State(admin): State<Arc<Admin>>, body: String) -> Response<Body> {
-    let asked = serde_json::from_str::<serde_json::Value>(&body).unwrap_or_default();
-    let Ok(node) = NodeId::new(asked["node"].as_str().unwrap_or_default()) else {
+    let asked = serde_json::from_str::<Map<String, Value>>(&body).and_then(Forget::deserialize);
+    let Some(node) = asked.ok().and_then(|it| NodeId::new(it.node.as_str()).ok()) else {
         let form = r#"the body must be {"node": "NAME"}, with a node's name"#;
-        return told(StatusCode::BAD_REQUEST, form.into());
+        return told(StatusCode::BAD_REQUEST, form);
     };
     let left = match admin.dismiss(node.as_str()).await {
         Ok(left) => left,
@@ -90,7 +91,7 @@ async fn forget(State(admin): State<Arc<Admin>>, body: String) -> Response<Body>
     let Some(engine) = admin.engine.get() else {
         let closed =
             "this node has no database open at the moment; try again soon, or ask another one";
-        return told(StatusCode::SERVICE_UNAVAILABLE, closed.into());
+        return told(StatusCode::SERVICE_UNAVAILABLE, closed);
     };
     let (followers, name) = (admin.followers.clone(), node.clone());
     let forget = move || slots::forget(&engine, &followers, &name);
@@ -119,20 +120,6 @@ async fn forget(State(admin): State<Arc<Admin>>, body: String) -> Response<Body>
     }
 }
 
-/// What `promote` takes: nothing, or the loss that is accepted, or that it shall only be told.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Promotion {
-    accept: Option<Accept>,
-    dry_run: bool,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Drain {
-    off: bool,
-}
-
 /// Makes this replica the primary of a new epoch:
 /// `{"accept": {"transactions": N} | "any", "dry_run": false}`. 409 with what would be lost when
 /// that is not accepted, or with the reason why it may not lead.
@@ -157,14 +144,6 @@ async fn promote(State(admin): State<Arc<Admin>>, body: String) -> Response<Body
     }
 }
 
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Switchover {
-    to: Option<String>,
-    #[serde(default)]
-    accept_loss: bool,
-}
-
 /// Has another node lead, without loss: `{"to": "n2"}`, or `{}`. In a managed cluster any member takes it,
 /// in a static one the primary. 409 when it was not done, with the reason.
 async fn switchover(State(admin): State<Arc<Admin>>, body: String) -> Response<Body> {
@@ -178,7 +157,7 @@ async fn switchover(State(admin): State<Arc<Admin>>, body: String) -> Response<B
         }
     };
     match (&admin.control, to) {
-        (_, None) if accept_loss => told(StatusCode::BAD_REQUEST, "accept_loss needs `to`".into()),
+        (_, None) if accept_loss => told(StatusCode::BAD_REQUEST, "accept_loss needs `to`"),
         (Some(control), Some(to)) => moved(control.move_to(&to, accept_loss).await),
         (Some(control), None) => moved(control.move_to_any().await),
         (None, to) => match to.map_or_else(|| orders::successor(&admin.status.borrow()), Ok) {
@@ -224,12 +203,12 @@ async fn history_of(State(admin): State<Arc<Admin>>) -> Response<Body> {
     let Some(engine) = admin.engine.get() else {
         let closed =
             "this node has no database open at the moment; try again soon, or ask another one";
-        return told(StatusCode::SERVICE_UNAVAILABLE, closed.into());
+        return told(StatusCode::SERVICE_UNAVAILABLE, closed);
     };
     let status = admin.status.borrow().clone();
     let read = blocking(move || history::read(&engine)).await;
     match read {
-        Ok(past) => axum::Json(history::json(&status, &past)).into_response(),
+        Ok(past) => axum::Json(history::body(&status, &past)).into_response(),
         Err(error) => told(StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
     }
 }
@@ -243,7 +222,7 @@ async fn copy(State(admin): State<Arc<Admin>>, uri: Uri) -> Response<Body> {
     };
     match streamed {
         Ok(answer) => answer,
-        Err(error) => told(StatusCode::SERVICE_UNAVAILABLE, error.into()),
+        Err(error) => told(StatusCode::SERVICE_UNAVAILABLE, String::from(error)),
     }
 }
 
@@ -280,7 +259,7 @@ async fn backup(
         .unwrap_or_else(|error| Err(Refused::Now(error.to_string())))
     {
         Ok((found, named)) => {
-            let mut body = copy::told(&found.base, Some(found.dir()));
+            let base = copy::told(&found.base, Some(found.dir()));
             let (rows, at) = (found.base.holds.rows(), found.base.position);
             let more = named
                 .map(|count| match count {
@@ -293,8 +272,7 @@ async fn backup(
                 "backed up {rows} {noun}, position {at}, into {}{more}",
                 found.dir()
             );
-            body["message"] = Value::String(text);
-            axum::Json(body).into_response()
+            axum::Json(Backup::new(text, Some(base))).into_response()
         }
         Err(Refused::Now(why)) => told(StatusCode::SERVICE_UNAVAILABLE, why),
         Err(Refused::ByPlace(why)) => told(StatusCode::INTERNAL_SERVER_ERROR, why),
@@ -316,8 +294,9 @@ pub(crate) fn read_body<T: Default + serde::de::DeserializeOwned>(
     })
 }
 
-pub(crate) fn told(code: StatusCode, message: String) -> Response<Body> {
-    (code, axum::Json(json!({"message": message}))).into_response()
+pub(crate) fn told(code: StatusCode, message: impl ToString) -> Response<Body> {
+    let message = message.to_string();
+    (code, axum::Json(Message { message })).into_response()
 }
 
 impl Admin {
@@ -341,15 +320,13 @@ impl Admin {
         }
         let done = match orders::ask(&self.orders, order).await {
             Ok(done) => done,
-            Err(why) => return told(StatusCode::SERVICE_UNAVAILABLE, why.into()),
+            Err(why) => return told(StatusCode::SERVICE_UNAVAILABLE, why),
         };
         let code = match done.outcome {
             Outcome::Done => StatusCode::OK,
             Outcome::Refused => StatusCode::CONFLICT,
             Outcome::Failed => StatusCode::INTERNAL_SERVER_ERROR,
         };
-        let mut body = done.more;
-        body["message"] = Value::String(done.message);
-        (code, axum::Json(body)).into_response()
+        (code, axum::Json(done)).into_response()
     }
 }

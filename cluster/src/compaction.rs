@@ -9,13 +9,15 @@ use axum::extract::State;
 use axum::http::{Extensions, Response, StatusCode};
 use axum::response::IntoResponse;
 use axum::routing::get;
-use serde::Deserialize;
-use serde_json::{Value, json};
 use tidegate_databases::{Database, Databases, Hold};
 use tidegate_engine::compaction::{Limits, Report, Step};
 use tidegate_engine::{Engine, Error, Role};
 use tidegate_front::routes::Mount;
+use tidegate_node::bodies::admin::{Compaction, CompactionLimits};
+use tidegate_node::bodies::status::DatabaseStatus;
 use tidegate_node::mounted::EngineSlot;
+
+use crate::admin::{read_body, told};
 
 /// A shorter pause does not cover the syncs of the swap.
 const PAUSE_MS_MIN: u64 = 100;
@@ -38,21 +40,14 @@ pub fn router(engine: EngineSlot) -> Router {
 }
 
 /// The `database` field of `/status`.
-pub fn database_json(engine: &Engine) -> Value {
+pub fn database_status(engine: &Engine) -> DatabaseStatus {
     let usage = engine.last_usage();
-    json!({
-        "bytes": usage.bytes,
-        "free_bytes": usage.free_bytes,
-        "compaction": engine.compaction().as_ref().map(report_json),
-    })
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Request {
-    max_pause_ms: Option<u64>,
-    wait_ms: Option<u64>,
-    max_wal_bytes: Option<u64>,
+    DatabaseStatus {
+        bytes: usage.bytes,
+        free_bytes: Some(usage.free_bytes),
+        compaction: engine.compaction().as_ref().map(body_of),
+        ..DatabaseStatus::default()
+    }
 }
 
 async fn start(
@@ -60,17 +55,9 @@ async fn start(
     extensions: Extensions,
     body: String,
 ) -> Response<Body> {
-    let request = match body.trim() {
-        "" => Request::default(),
-        body => match serde_json::from_str(body) {
-            Ok(request) => request,
-            Err(error) => {
-                return told(
-                    StatusCode::BAD_REQUEST,
-                    &format!("invalid request body: {error}"),
-                );
-            }
-        },
+    let request: CompactionLimits = match read_body(body.trim()) {
+        Ok(request) => request,
+        Err(bad) => return *bad,
     };
     let (pause, wait) = (request.max_pause_ms, request.wait_ms);
     if pause.is_some_and(|ms| ms < PAUSE_MS_MIN) || pause.max(wait) > Some(LIMIT_MS_MAX) {
@@ -107,18 +94,18 @@ async fn start(
         let why = format!(
             "database `{other}` is being compacted on this node: try again when that has ended"
         );
-        return told(StatusCode::CONFLICT, &why);
+        return told(StatusCode::CONFLICT, why);
     }
     match tokio::task::spawn_blocking(move || engine.start_compaction(limits)).await {
         Ok(Ok(report)) => {
             if let Some(hold) = hold {
                 tokio::spawn(keep_open(slot, hold));
             }
-            (StatusCode::ACCEPTED, axum::Json(report_json(&report))).into_response()
+            (StatusCode::ACCEPTED, axum::Json(body_of(&report))).into_response()
         }
-        Ok(Err(error @ Error::Refused { .. })) => told(StatusCode::CONFLICT, &error.to_string()),
-        Ok(Err(error)) => told(StatusCode::SERVICE_UNAVAILABLE, &error.to_string()),
-        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
+        Ok(Err(error @ Error::Refused { .. })) => told(StatusCode::CONFLICT, error),
+        Ok(Err(error)) => told(StatusCode::SERVICE_UNAVAILABLE, error),
+        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, error),
     }
 }
 
@@ -146,7 +133,7 @@ async fn keep_open(slot: EngineSlot, _hold: Hold) {
 
 async fn follow(State(slot): State<EngineSlot>) -> Response<Body> {
     match slot.get().and_then(|engine| engine.compaction()) {
-        Some(report) => axum::Json(report_json(&report)).into_response(),
+        Some(report) => axum::Json(body_of(&report)).into_response(),
         None => told(
             StatusCode::NOT_FOUND,
             "no compaction has run since this node opened its database",
@@ -154,26 +141,22 @@ async fn follow(State(slot): State<EngineSlot>) -> Response<Body> {
     }
 }
 
-fn report_json(report: &Report) -> Value {
+fn body_of(report: &Report) -> Compaction {
     let message = match (&report.error, report.step) {
         (Some(error), _) => error,
         (None, Step::Done) => "the database is compacted",
         (None, _) => "the compaction is running",
     };
-    json!({
-        "id": report.id,
-        "step": report.step.word(),
-        "bytes": report.bytes,
-        "expected_bytes": report.expected,
-        "passes": report.passes,
-        "bytes_before": report.bytes_before,
-        "bytes_after": (report.step == Step::Done).then_some(report.bytes_after),
-        "longest_pause_ms": report.longest_pause.as_millis(),
-        "took_ms": report.took.as_millis(),
-        "message": message,
-    })
-}
-
-fn told(code: StatusCode, message: &str) -> Response<Body> {
-    (code, axum::Json(json!({"message": message}))).into_response()
+    Compaction {
+        id: report.id,
+        step: report.step.word().to_owned(),
+        bytes: report.bytes,
+        expected_bytes: report.expected,
+        passes: report.passes,
+        bytes_before: report.bytes_before,
+        bytes_after: (report.step == Step::Done).then_some(report.bytes_after),
+        longest_pause_ms: report.longest_pause.as_millis() as u64,
+        took_ms: report.took.as_millis() as u64,
+        message: message.to_owned(),
+    }
 }

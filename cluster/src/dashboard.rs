@@ -7,6 +7,7 @@
 //! | file | what |
 //! |---|---|
 //! | `assets` | the page's files, and their content security policy |
+//! | `bodies` | the identity of the node, and the session of the user |
 //! | `origins` | which pages count as the cluster's own, and where browsers reach a node |
 //! | `calls` | what the page may ask of a node, and the node that answers |
 //! | `relay` | the same between nodes |
@@ -16,6 +17,7 @@
 //! has pointed at this node.
 
 mod assets;
+pub(crate) mod bodies;
 mod calls;
 mod origins;
 mod relay;
@@ -32,7 +34,6 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Redirect};
 use axum::routing::{any, get, post};
 use axum::{Json, Router};
-use serde_json::json;
 use tidegate_front::authentication::{Selected, sender};
 use tidegate_front::routes::Mount;
 use tidegate_front::{OwnPage, error_reply, json_reply};
@@ -41,6 +42,7 @@ use tidegate_node::status::StatusReceiver;
 use tidegate_replica::settings::Settings;
 use tonic::service::Routes;
 
+use bodies::{DashboardSession, DashboardUser, Identity};
 use calls::{Answer, Call, Callee};
 use origins::Origins;
 use relay::Relay;
@@ -129,7 +131,11 @@ async fn page(State(this): Shared) -> Response<Body> {
 /// A page sends its token only to an address that answers this with its own cluster.
 async fn identity(State(this): Shared) -> Response<Body> {
     let status = this.status.borrow();
-    Json(json!({"cluster_id": status.cluster_id, "role": status.role})).into_response()
+    Json(Identity {
+        cluster_id: status.cluster_id.clone(),
+        role: status.role,
+    })
+    .into_response()
 }
 
 async fn session(State(this): Shared, extensions: Extensions) -> Response<Body> {
@@ -139,12 +145,15 @@ async fn session(State(this): Shared, extensions: Extensions) -> Response<Body> 
     };
     let peers = this.relay.peers();
     let status = this.status.borrow();
-    let session = json!({
-        "node": status.node,
-        "cluster_id": status.cluster_id,
-        "user": {"name": who.name.as_deref(), "role": who.role.as_str()},
-        "peers": peers,
-    });
+    let session = DashboardSession {
+        node: status.node.clone(),
+        cluster_id: status.cluster_id.clone(),
+        user: DashboardUser {
+            name: who.name.as_deref().map(str::to_owned),
+            role: who.role.as_str(),
+        },
+        peers,
+    };
     Json(session).into_response()
 }
 

@@ -1,30 +1,26 @@
 //! `GET /openapi.json`: the table of routes as an OpenAPI 3.1 document. `docs/openapi.json` is a copy of it.
 //!
-//! The files in `openapi/` hold the schemas and parameters that the rows name. The suite `e2e/clients/openapi` fails
-//! when an answer has a field that they lack.
+//! The schemas that the rows name are derived from the types of the bodies, except those of Hrana. The suite
+//! `e2e/clients/openapi` fails when an answer has a field that its schema lacks.
 
-mod admin;
-mod health;
+mod plain;
+mod schemas;
 
 use std::sync::LazyLock;
 
 use axum::Router;
 use axum::http::{Method, StatusCode, header};
 use axum::routing::get;
-use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 use tidegate_access::routes::{Content, Listener, Need, Operation, ROUTES, Reach, Route};
 use tidegate_front::routes::Mount;
 
 /// The document without its paths and schemas.
 const FRAME: &str = include_str!("openapi/frame.json");
-const SCHEMAS: [&str; 4] = [
-    include_str!("openapi/admin.json"),
-    include_str!("openapi/databases.json"),
-    include_str!("openapi/clients.json"),
-    include_str!("openapi/status.json"),
-];
+/// The schemas of Hrana and of its errors are written by hand. For speed, its answers go straight into bytes and have no
+/// types. Its requests are read into borrowing types that also hold the fields of WebSocket messages, and that leave
+/// the checks of kinds and values to later code.
+const HRANA: &str = include_str!("openapi/clients.json");
 
 static TEXT: LazyLock<String> = LazyLock::new(|| format!("{:#}\n", document()));
 
@@ -39,9 +35,8 @@ fn document() -> Value {
     };
     let mut document = Value::Object(parse(FRAME));
     document["info"]["version"] = env!("CARGO_PKG_VERSION").into();
-    document["components"]["schemas"] = (SCHEMAS.into_iter().flat_map(parse))
-        .chain(Schemas::all())
-        .collect();
+    document["components"]["schemas"] =
+        parse(HRANA).into_iter().chain(schemas::derived()).collect();
     for route in ROUTES.iter().filter(|it| it.listener != Listener::Relay) {
         for operation in route.operations {
             document["paths"][route.path.replace('*', "")][operation.method.to_lowercase()] =
@@ -49,38 +44,6 @@ fn document() -> Value {
         }
     }
     document
-}
-
-/// Collects the schemas that the rows name, and those that they refer to.
-struct Schemas {
-    requests: SchemaGenerator,
-    responses: SchemaGenerator,
-}
-
-impl Schemas {
-    fn all() -> impl Iterator<Item = (String, Value)> {
-        let settings = SchemaSettings::draft2020_12()
-            .with(|it| it.definitions_path = "/components/schemas".into());
-        let mut schemas = Self {
-            requests: settings.clone().for_deserialize().into_generator(),
-            responses: settings.for_serialize().into_generator(),
-        };
-        admin::add(&mut schemas);
-        health::add(&mut schemas);
-        // A type that travels both ways is described as a request, in which fewer fields are required.
-        let responses = schemas.responses.take_definitions(true);
-        responses
-            .into_iter()
-            .chain(schemas.requests.take_definitions(true))
-    }
-
-    fn request<T: JsonSchema>(&mut self) {
-        self.requests.subschema_for::<T>();
-    }
-
-    fn response<T: JsonSchema>(&mut self) {
-        self.responses.subschema_for::<T>();
-    }
 }
 
 fn describe(route: &Route, operation: &Operation) -> Value {

@@ -10,11 +10,11 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Response, header};
 use serde::Serialize;
-use serde_json::{Value, json};
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::exits::{Condition, Purpose, Ruling};
 use tidegate_engine::snapshot::{CHUNK_BYTES, Snapshot};
 use tidegate_engine::{Engine, ReadView};
+use tidegate_node::bodies::admin::BaseBackup;
 use tidegate_node::exits;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::NodeStatus;
@@ -195,16 +195,16 @@ pub async fn off_thread<T: Send + 'static>(
 }
 
 /// What is told of one, for programs.
-pub fn told(base: &Base, place: Option<String>) -> Value {
-    json!({
-        "cluster": base.cluster,
-        "position": base.position,
-        "epoch": base.epoch,
-        "committed_ms": base.committed_ms,
-        "bytes": base.bytes,
-        "rows": base.holds.rows(),
-        "place": place,
-    })
+pub fn told(base: &Base, place: Option<String>) -> BaseBackup {
+    BaseBackup {
+        cluster: base.cluster.clone(),
+        position: base.position,
+        epoch: base.epoch,
+        committed_ms: base.committed_ms,
+        bytes: base.bytes,
+        rows: base.holds.rows(),
+        place,
+    }
 }
 
 fn require_fit(status: &NodeStatus, purpose: Purpose) -> Result<(), Error> {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, MutexGuard};
+use tidegate_node::bodies::admin::Backup;
 
 use super::base::Base;
 use super::copy::off_thread;
@@ -175,12 +176,10 @@ fn step(
 }
 
 /// Describes a base backup that was requested, for the answer to an operator.
-pub fn report(found: &Found) -> serde_json::Value {
+pub fn report(found: &Found) -> Backup {
     let (at, dir) = (found.base.position, found.dir());
-    let mut report = super::copy::told(&found.base, Some(dir.clone()));
-    report["message"] =
-        format!("the archive continues from the base backup of position {at}, in {dir}").into();
-    report
+    let message = format!("the archive continues from the base backup of position {at}, in {dir}");
+    Backup::new(message, Some(super::copy::told(&found.base, Some(dir))))
 }
 
 /// Finds the newest base backup if it is at this epoch and position or later, and either `is_new` or is read back whole.

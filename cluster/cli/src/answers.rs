@@ -16,15 +16,15 @@ pub(crate) fn read<T: DeserializeOwned>(answer: &Value) -> Result<T, Failure> {
     })
 }
 
+pub(crate) async fn get<T: DeserializeOwned>(node: &Node, path: &str) -> Result<T, Failure> {
+    read(&node.get_json(path).await?)
+}
+
 /// `query` is empty, or begins with `?`.
 pub(crate) async fn databases(node: &Node, query: &str) -> Result<DatabaseList, Failure> {
-    read(
-        &node
-            .get_json(&format!("/admin/v1/databases{query}"))
-            .await?,
-    )
+    get(node, &format!("/admin/v1/databases{query}")).await
 }
 
 pub(crate) async fn shards(node: &Node) -> Result<ShardList, Failure> {
-    read(&node.get_json("/admin/v1/shards").await?)
+    get(node, "/admin/v1/shards").await
 }

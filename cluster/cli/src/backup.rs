@@ -295,7 +295,7 @@ async fn write_file(
     let ignored = shown(|it| export.shown_by(it.clone()).finish(&base)).map_err(Failure::failed)?;
     let warnings = Vec::from_iter(warning.as_deref().into_iter().chain(ignored));
     if output == Output::Json {
-        let mut report = told_of(&base, Some(place.to_owned()));
+        let mut report = json!(told_of(&base, Some(place.to_owned())));
         report["warnings"] = json!(warnings);
         return Ok(report.to_string());
     }
@@ -410,7 +410,7 @@ async fn copy(node: &Node, path: &str, to: &Destination) -> Result<(Value, Strin
             "an intact backup of position {} exists there already",
             base.position
         );
-        return Ok((told_of(&base, None), found));
+        return Ok((json!(told_of(&base, None)), found));
     };
     download
         .pour(|chunk| writer.append(chunk).map_err(Failure::failed))
@@ -422,5 +422,5 @@ async fn copy(node: &Node, path: &str, to: &Destination) -> Result<(Value, Strin
         found.base.position,
         found.dir()
     );
-    Ok((told_of(&found.base, Some(found.dir())), text))
+    Ok((json!(told_of(&found.base, Some(found.dir()))), text))
 }

@@ -21,11 +21,15 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
+use tidegate_node::bodies::checks::{Agreement, CheckStarted, Finding, Kept};
+use tidegate_node::bodies::status::Status;
 use tidegate_node::convergence::{BROKEN_OFF, Passes, ROLE_ENDED, TRIES_MAX};
+use tidegate_node::status::Verdict;
 use tidegate_replica::proof::objects::names_missing_table;
 
 use self::report::report;
 use super::address::Node;
+use super::answers::{get, read};
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output};
 
@@ -83,12 +87,11 @@ async fn run_until(args: ConvergeArgs, deadline: Instant, output: Output) -> Res
     if let Some(table) = &args.table {
         must_exist(&node, table).await?;
     }
-    let status = node.get_json("/status").await?;
+    let status: Status = get(&node, "/status").await?;
     let chosen = shards::chosen(&entry, &status, &args).await?;
     let is_local = chosen.is_none();
-    let may_miss = status["databases"]["shard"].is_object()
-        && args.table.is_none()
-        && args.address.database().is_none();
+    let may_miss =
+        status.shard().is_some() && args.table.is_none() && args.address.database().is_none();
     let before = match may_miss {
         true => Some(moves::list(&entry, is_local).await),
         false => None,
@@ -125,36 +128,36 @@ async fn run_until(args: ConvergeArgs, deadline: Instant, output: Output) -> Res
 /// What a check has found.
 #[derive(Clone, Default)]
 struct Found {
-    verdicts: Vec<Value>,
+    verdicts: Vec<Finding>,
     /// How many there should be.
     expected: usize,
     /// Why nothing was compared.
     note: String,
     /// Who agrees with whom, for each database that differs.
-    agreement: Vec<Value>,
+    agreement: Vec<Agreement>,
     /// Where a repair has put what it overwrote.
-    kept: Vec<Value>,
+    kept: Vec<Kept>,
 }
 
 /// Checks one cluster, and repairs it if that is asked for.
 async fn check(
     node: &Node,
-    status: &Value,
+    status: &Status,
     args: &ConvergeArgs,
     deadline: Instant,
     output: Output,
     before_repair: impl Fn(&Found),
 ) -> Result<Found, Failure> {
-    let is_named = status["database"]["name"].is_string();
+    let is_named = status.selected().is_some();
     let mut found = match is_named {
         true => Found::default(),
         false => compare_default(node, deadline, output).await?,
     };
-    if !found.note.is_empty() || found.verdicts.iter().any(|it| it["detail"] == ROLE_ENDED) {
+    if !found.note.is_empty() || found.verdicts.iter().any(|it| it.detail == ROLE_ENDED) {
         return Ok(found);
     }
     let covers_all = !is_named
-        && status["databases"].is_object()
+        && status.databases.is_some()
         && args.table.is_none()
         && args.address.database().is_none();
     let path = if is_named { "" } else { "databases/" };
@@ -167,7 +170,7 @@ async fn check(
         )
         .await?;
         found.add_named(
-            named::follow(node, path, &started, deadline).await?,
+            named::follow(node, path, &read(&started)?, deadline).await?,
             covers_all,
         );
     }
@@ -190,13 +193,12 @@ async fn check(
 
 impl Found {
     /// If the check `covers_all`, each node of these verdicts must also have one on `default`.
-    fn add_named(&mut self, others: Vec<Value>, covers_all: bool) {
+    fn add_named(&mut self, others: Vec<Finding>, covers_all: bool) {
         for other in others.iter().filter(|_| covers_all) {
-            if self.verdicts.iter().all(|it| it["node"] != other["node"]) {
+            if self.verdicts.iter().all(|it| it.node != other.node) {
                 self.expected += 1;
-                self.verdicts.push(
-                    json!({"node": other["node"], "verdict": "inconclusive", "detail": BROKEN_OFF}),
-                );
+                self.verdicts
+                    .push(Finding::inconclusive(&other.node, BROKEN_OFF));
             }
         }
         self.expected += others.len();
@@ -215,10 +217,6 @@ async fn order(
     answer.map_err(|_| late(node.base()))?
 }
 
-fn list_of(array: &Value) -> Vec<Value> {
-    array.as_array().cloned().unwrap_or_default()
-}
-
 /// The verdicts on `default`.
 async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Result<Found, Failure> {
     // A replica that has left by the next try keeps its verdict.
@@ -226,14 +224,16 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
     for _ in 0..TRIES_MAX {
         let asked = Instant::now();
         let (_, started) = order(node, "converge", &json!({}), deadline + GRACE).await?;
+        let started: CheckStarted = read(&started)?;
         let waiting = Passes::of_check(&started, asked);
         if waiting.is_empty() {
             if !verdicts.is_empty() {
                 break;
             }
             let none = "no replica is attached, so nothing was compared: see `tidegate status`";
-            let note = started["message"]
-                .as_str()
+            let note = started
+                .message
+                .as_deref()
                 .filter(|it| !it.is_empty())
                 .unwrap_or(none)
                 .to_owned();
@@ -244,7 +244,7 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
         }
         nodes.extend(waiting.nodes().cloned());
         let newer = wait(node, &waiting, deadline, output).await?;
-        let is_whole = newer.iter().all(|v| v["detail"] != BROKEN_OFF);
+        let is_whole = newer.iter().all(|v| v.detail != BROKEN_OFF);
         merge(&mut verdicts, newer);
         if is_whole || Instant::now() > deadline {
             break;
@@ -257,9 +257,9 @@ async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Resu
     })
 }
 
-fn merge(verdicts: &mut Vec<Value>, newer: Vec<Value>) {
+fn merge(verdicts: &mut Vec<Finding>, newer: Vec<Finding>) {
     for verdict in newer {
-        match verdicts.iter_mut().find(|v| v["node"] == verdict["node"]) {
+        match verdicts.iter_mut().find(|v| v.node == verdict.node) {
             Some(before) => *before = verdict,
             None => verdicts.push(verdict),
         }
@@ -290,16 +290,16 @@ async fn wait(
     waiting: &Passes,
     deadline: Instant,
     output: Output,
-) -> Result<Vec<Value>, Failure> {
+) -> Result<Vec<Finding>, Failure> {
     let bar = progress_bar(output);
     let mut rows_before = None;
     loop {
-        let status = node.get_json("/status").await?;
+        let status: Status = get(node, "/status").await?;
         let asked = waiting.replicas(&status);
-        let rows: u64 = asked.iter().filter_map(|r| r["pass_rows"].as_u64()).sum();
+        let rows: u64 = asked.iter().filter_map(|r| r.pass_rows).sum();
         // The pass before tells how much there is, roughly.
         let before = *rows_before.get_or_insert_with(|| {
-            let proofs = asked.iter().filter_map(|r| r["proof"]["rows"].as_u64());
+            let proofs = asked.iter().filter_map(|r| Some(r.proof.as_ref()?.rows));
             proofs.sum::<u64>()
         });
         bar.set_length(before.max(rows).max(1));
@@ -314,45 +314,48 @@ async fn wait(
 }
 
 /// What a verdict says of one table.
-fn of_table(verdict: &Value, table: &str) -> Value {
-    let differing: Vec<&str> = verdict["differing"]
-        .as_array()
-        .map(|names| names.iter().filter_map(Value::as_str).collect())
-        .unwrap_or_default();
-    if verdict["verdict"] != "diverged" || differing.iter().any(|t| t.eq_ignore_ascii_case(table)) {
-        return verdict.clone();
+fn of_table(found: &Finding, table: &str) -> Finding {
+    let differing = found.tables().unwrap_or_default();
+    if found.verdict != Verdict::Diverged || differing.iter().any(|t| t.eq_ignore_ascii_case(table))
+    {
+        return found.clone();
     }
-    let mut told = verdict.clone();
-    if names_missing_table(verdict["detail"].as_str().unwrap_or_default(), table) {
-        told["detail"] = json!(format!("no such table on this node: {table}"));
-        return told;
-    }
-    let others = differing.iter().map(|name| match *name {
+    let others = differing.iter().map(|name| match name.as_str() {
         "" => "the schema, sequences, header values, or tables that were not compared",
         name => name,
     });
     let others = others.collect::<Vec<_>>().join(", ");
-    let (word, detail) = match differing.contains(&"") {
-        _ if !verdict["differing"].is_array() => (
-            "inconclusive",
-            "the database differs, but no tables were named: try again without --table, or upgrade nodes that run 0.3.0".to_owned(),
-        ),
-        true => (
-            "inconclusive",
+    let (verdict, detail) = if names_missing_table(&found.detail, table) {
+        (
+            Verdict::Diverged,
+            format!("no such table on this node: {table}"),
+        )
+    } else if found.tables().is_none() {
+        let why = "the database differs, but no tables were named: try again without --table";
+        (Verdict::Inconclusive, why.to_owned())
+    } else if differing.iter().any(String::is_empty) {
+        (
+            Verdict::Inconclusive,
             format!("{table} is not among the reported differences: {others}"),
-        ),
-        false => ("equal", format!("{table} is equal; these differ: {others}")),
+        )
+    } else {
+        (
+            Verdict::Equal,
+            format!("{table} is equal; these differ: {others}"),
+        )
     };
-    told["verdict"] = json!(word);
-    told["detail"] = json!(detail);
-    told
+    Finding {
+        verdict,
+        detail,
+        ..found.clone()
+    }
 }
 
-fn exit_of(verdicts: &[Value], expected: usize) -> Exit {
-    let all = |word: &str| verdicts.iter().all(|v| v["verdict"] == word);
-    if verdicts.iter().any(|v| v["verdict"] == "diverged") {
+fn exit_of(verdicts: &[Finding], expected: usize) -> Exit {
+    let are_equal = verdicts.iter().all(|v| v.verdict == Verdict::Equal);
+    if verdicts.iter().any(|v| v.verdict == Verdict::Diverged) {
         Exit::Failure
-    } else if verdicts.len() == expected && expected > 0 && all("equal") {
+    } else if verdicts.len() == expected && expected > 0 && are_equal {
         Exit::Success
     } else {
         Exit::Inconclusive
@@ -373,8 +376,8 @@ fn progress_bar(output: Output) -> ProgressBar {
 mod tests {
     use super::*;
 
-    fn verdict(word: &str) -> Value {
-        json!({"node": "n2", "verdict": word})
+    fn verdict(word: &str) -> Finding {
+        read(&json!({"node": "n2", "verdict": word})).unwrap()
     }
 
     #[test]
@@ -390,29 +393,31 @@ mod tests {
 
     #[test]
     fn one_tables_answer_is_its_own() {
+        let of_table =
+            |found: &Value, table| of_table(&read(found).unwrap(), table).verdict.as_str();
         let pass = json!({"verdict": "diverged", "detail": "row 3", "differing": ["note"]});
-        assert_eq!(of_table(&pass, "Note")["verdict"], "diverged");
-        assert_eq!(of_table(&pass, "other")["verdict"], "equal");
+        assert_eq!(of_table(&pass, "Note"), "diverged");
+        assert_eq!(of_table(&pass, "other"), "equal");
         let schema = json!({"verdict": "diverged", "differing": ["", "note"]});
-        assert_eq!(of_table(&schema, "other")["verdict"], "inconclusive");
+        assert_eq!(of_table(&schema, "other"), "inconclusive");
         let many: Vec<String> = (0..100).map(|n| format!("t{n}")).collect();
         let many = json!({"verdict": "diverged", "differing": many});
-        assert_eq!(of_table(&many, "other")["verdict"], "equal");
+        assert_eq!(of_table(&many, "other"), "equal");
         let doubt = json!({"verdict": "inconclusive", "differing": []});
-        assert_eq!(of_table(&doubt, "other")["verdict"], "inconclusive");
+        assert_eq!(of_table(&doubt, "other"), "inconclusive");
     }
 
     #[test]
     fn a_dry_run_says_what_a_repair_of_each_node_does() {
         let differs = json!({"node": "n2", "verdict": "diverged", "repair": "fetches 2 rows of t"});
-        let repairs = |verdicts: &[Value]| {
+        let repairs = |verdicts: &[Finding]| {
             let found = Found {
                 verdicts: verdicts.to_vec(),
                 ..Found::default()
             };
             repair::preview(&found, None)
         };
-        let said = repairs(&[verdict("equal"), differs]);
+        let said = repairs(&[verdict("equal"), read(&differs).unwrap()]);
         assert_eq!(said, "a repair of n2 fetches 2 rows of t");
         assert!(repairs(&[verdict("equal")]).contains("nothing"));
     }

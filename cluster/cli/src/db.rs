@@ -159,12 +159,18 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             at,
             shard,
         } => {
-            let mut body = ForkDatabase::new(target.name.clone(), from, at);
-            body.shard = shard;
+            let name = target.name.clone();
+            let body = ForkDatabase {
+                name,
+                from,
+                at,
+                shard,
+            };
             return copy(&target, "fork", &json!(body), output).await;
         }
         DbCommand::Restore { target, at } => {
-            let body = json!(RestoreDatabase::new(target.name.clone(), at));
+            let name = target.name.clone();
+            let body = json!(RestoreDatabase { name, at });
             return copy(&target, "restore", &body, output).await;
         }
         DbCommand::Erase(args) => return erase::run(args, output).await,
@@ -200,7 +206,11 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             (
                 via,
                 "create",
-                json!(CreateDatabase::new(name, size_limit, shard)),
+                json!(CreateDatabase {
+                    name,
+                    size_limit,
+                    shard
+                }),
                 Some(hint),
             )
         }
@@ -208,7 +218,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             let hint = format!(
                 "`tidegate db restore {name}` brings it back, until databases.keep_dropped has passed."
             );
-            (via, "drop", json!(DropDatabase::new(name)), Some(hint))
+            (via, "drop", json!(DropDatabase { name }), Some(hint))
         }
         DbCommand::Set {
             target: Target { name, via },
@@ -217,9 +227,12 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             no_sync,
             strict_quotes,
         } => {
-            let mut body =
-                SetDatabase::new(name, size_limit, (sync || no_sync).then_some(Some(sync)));
-            body.strict_quotes = strict_quotes.map(|it| (it != "node").then_some(it == "on"));
+            let body = SetDatabase {
+                name,
+                size_limit,
+                sync: (sync || no_sync).then_some(Some(sync)),
+                strict_quotes: strict_quotes.map(|it| (it != "node").then_some(it == "on")),
+            };
             (via, "set", json!(body), None)
         }
     };

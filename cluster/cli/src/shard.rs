@@ -100,7 +100,11 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
                 "`tidegate db move NAME --to {}` moves a database there.",
                 target.name
             );
-            let body = |name| AddShard::new(name, peer_url, replace);
+            let body = |name| AddShard {
+                name,
+                url: peer_url,
+                replace,
+            };
             (target.order("add", body).await?, (!replace).then_some(hint))
         }
         ShardCommand::Remove {
@@ -108,7 +112,7 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
             accept_loss,
         } => (
             target
-                .order("remove", |name| RemoveShard::new(name, accept_loss))
+                .order("remove", |name| RemoveShard { name, accept_loss })
                 .await?,
             None,
         ),
@@ -118,7 +122,7 @@ pub async fn run(command: ShardCommand, output: Output) -> Result<Exit, Failure>
             no_wait,
         } => {
             let begun = target
-                .order("drain", |name| DrainShard::new(name, cancel))
+                .order("drain", |name| DrainShard { name, cancel })
                 .await?;
             match cancel || no_wait {
                 true => (begun, no_wait.then(|| moving::SEE_LIST.to_owned())),

@@ -2,7 +2,8 @@
 //!
 //! Who asks needs this page only. The keeper of the node's role carries orders out, one after the other.
 
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use tidegate_node::status::{NodeStatus, State};
 use tokio::sync::{mpsc, oneshot};
 
@@ -78,15 +79,38 @@ pub enum AdminCommand {
     },
 }
 
-/// How an order ended.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Promotion {
+    #[schemars(with = "Accept")]
+    pub accept: Option<Accept>,
+    pub dry_run: bool,
+}
+
+/// The answer says how an order has ended.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "RoleChange")]
 pub struct Told {
-    /// The kind.
+    #[serde(skip)]
     pub outcome: Outcome,
-    /// What happened and what to do, for people.
+    /// The text tells people what has happened, and what to do.
     pub message: String,
-    /// More, for programs: an object.
-    pub more: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loss: Option<Loss>,
+    /// What named databases lose.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub databases: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub epoch: Option<u64>,
+    /// The position at which the primary stepped down.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seq: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub writes_stopped_ms: Option<u64>,
+    /// After a failure, this tells whether the node is the primary.
+    #[schemars(skip)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leads: Option<bool>,
 }
 
 /// The kinds of endings.
@@ -106,13 +130,18 @@ impl Told {
         Self {
             outcome,
             message: message.into(),
-            more: json!({}),
+            loss: None,
+            databases: Vec::new(),
+            epoch: None,
+            seq: None,
+            writes_stopped_ms: None,
+            leads: None,
         }
     }
 
     /// Adds what the command loses.
     pub fn with_loss(mut self, loss: &Loss) -> Self {
-        self.more = json!({"loss": loss});
+        self.loss = Some(loss.clone());
         self
     }
 }

@@ -11,4 +11,4 @@ pub use crate::model::{map, rules, travel};
 pub use crate::peers::shard_messages::{Capacity, Progress, ShardOrder};
 pub use crate::routing::locations::{Location, Pass};
 pub use crate::routing::primaries::Route;
-pub use crate::status::shards::{ShardReport, ShardSummary};
+pub use crate::status::shards::ShardReport;

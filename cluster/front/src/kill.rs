@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use tidegate_access::auth::{Role, Who};
 use tidegate_engine::activity::{self, Activity, Client, Progress, Scope, Viewer};
 use tidegate_engine::tenant::Tenant;
+use tidegate_node::bodies::activity::KillOutcome;
 
 use crate::Frontend;
 
@@ -12,21 +13,6 @@ use crate::Frontend;
 const WAIT_MAX: Duration = Duration::from_secs(1);
 /// The pause between two looks doubles up to this.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
-
-/// What a kill has done.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Killed {
-    /// The statement was interrupted.
-    Stopped,
-    /// The statement ended by itself first.
-    Completed,
-    /// No statement was running, or another one than was meant.
-    Idle,
-    /// The session has no statement, transaction or lock any more.
-    Ended,
-    /// It has not taken effect yet.
-    Pending,
-}
 
 /// Why a kill has done nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -67,7 +53,7 @@ impl Frontend {
         id: u32,
         scope: Scope,
         only: Option<u64>,
-    ) -> Result<Killed, KillError> {
+    ) -> Result<KillOutcome, KillError> {
         let found = activity::find_where(id, &|client, database| self.shows(who, client, database));
         self.kill_found(who, found.ok_or(KillError::Unknown(id))?, scope, only)
             .await
@@ -80,7 +66,7 @@ impl Frontend {
         activity: Activity,
         scope: Scope,
         only: Option<u64>,
-    ) -> Result<Killed, KillError> {
+    ) -> Result<KillOutcome, KillError> {
         // A kill is forwarded over a session of this database.
         let _open = match activity.forwarded_key(scope) {
             Some(_) => self.engine.acquire().await.ok(),
@@ -104,14 +90,14 @@ impl Frontend {
                     if activity.has_local_transaction() || activity.has_session_locks() => {}
                 (Scope::Session, _) => {
                     activity.note_no_transaction();
-                    return Ok(Killed::Ended);
+                    return Ok(KillOutcome::Ended);
                 }
-                (Scope::Statement, Some(Progress::Stopped)) => return Ok(Killed::Stopped),
-                (Scope::Statement, Some(_)) => return Ok(Killed::Completed),
-                (Scope::Statement, None) => return Ok(Killed::Idle),
+                (Scope::Statement, Some(Progress::Stopped)) => return Ok(KillOutcome::Stopped),
+                (Scope::Statement, Some(_)) => return Ok(KillOutcome::Completed),
+                (Scope::Statement, None) => return Ok(KillOutcome::Idle),
             }
             if began.elapsed() > WAIT_MAX {
-                return Ok(Killed::Pending);
+                return Ok(KillOutcome::Pending);
             }
             tokio::time::sleep(pause).await;
             pause = (2 * pause).min(PAUSE_MAX);

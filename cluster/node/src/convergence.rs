@@ -1,14 +1,16 @@
 //! Judges a consistency check that an operator has asked for. It does no I/O.
 //!
-//! A check of any database gives [`Verdicts`]. The replicas of a named database report theirs. Those of `default` are
-//! read from the node's status by [`Passes`], which works on JSON so that a command can use it with nodes of any release.
+//! A check of any database gives [`Findings`]. The replicas of a named database report theirs. Those of `default` are
+//! read from the node's status by [`Passes`], which works on the body of `/status` so that a command can use it too.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use serde::Serialize;
-use serde_json::{Value, json};
+
+use crate::bodies::checks::{CheckStarted, Finding, Findings};
+use crate::bodies::status::{Replica, Status};
+use crate::status::{Role, Verdict};
 
 /// The detail for a replica whose pass gave no verdict.
 pub const BROKEN_OFF: &str = "no consistency check was completed; try again";
@@ -24,15 +26,6 @@ pub const KEPT_MAX: usize = 32;
 /// The status shows a replica that has just attached within this time.
 const STATUS_AGE_MAX: Duration = Duration::from_secs(2);
 
-/// What a check has found so far.
-#[derive(Debug, Clone, Serialize)]
-pub struct Verdicts {
-    /// No verdict will change any more.
-    pub ended: bool,
-    /// Each has at least `node`, `verdict` and `detail`.
-    pub nodes: Vec<Value>,
-}
-
 /// The passes over `default` that a request has started.
 #[derive(Debug)]
 pub struct Passes {
@@ -41,28 +34,18 @@ pub struct Passes {
     asked: Instant,
     /// A repair begins long after it was asked for, because its source is scrubbed first.
     begun: Instant,
-    /// The role and epoch of the node when it was asked. The request ends with either. Earlier releases tell no epoch.
-    role: Value,
-    epoch: Value,
+    /// The role and epoch of the node when it was asked. The request ends with either.
+    role: Role,
+    epoch: u64,
     /// A repair ends the stream, and may take long before its pass begins.
     is_repair: bool,
     /// When work was last seen.
     busy: Mutex<Instant>,
 }
 
-impl Verdicts {
-    /// Collects the verdicts of a check.
-    pub fn new(ended: bool, nodes: impl Iterator<Item = Value>) -> Self {
-        Self {
-            ended,
-            nodes: nodes.collect(),
-        }
-    }
-}
-
 impl Passes {
     /// Reads the answer to `POST /admin/v1/converge`.
-    pub fn of_check(started: &Value, asked: Instant) -> Self {
+    pub fn of_check(started: &CheckStarted, asked: Instant) -> Self {
         Self {
             is_repair: false,
             ..Self::of_repair(started, asked)
@@ -70,20 +53,15 @@ impl Passes {
     }
 
     /// Reads the answer to `POST /admin/v1/repair`. The pass follows the repair, on a new stream.
-    pub fn of_repair(started: &Value, asked: Instant) -> Self {
-        let nodes = started["nodes"].as_array().into_iter().flatten();
-        let before = nodes
-            .filter(|node| node["started"] == true)
-            .filter_map(|node| {
-                let name = node["node"].as_str()?.to_owned();
-                Some((name, node["passes_before"].as_u64()?))
-            });
+    pub fn of_repair(started: &CheckStarted, asked: Instant) -> Self {
+        let nodes = started.nodes.iter().flatten().filter(|it| it.started);
+        let before = nodes.map(|it| (it.node.clone(), it.passes_before));
         Self {
             before: before.collect(),
             asked,
             begun: Instant::now(),
-            role: started["role"].clone(),
-            epoch: started["epoch"].clone(),
+            role: started.role.unwrap_or_default(),
+            epoch: started.epoch.unwrap_or_default(),
             is_repair: true,
             busy: Mutex::new(asked),
         }
@@ -100,62 +78,70 @@ impl Passes {
     }
 
     /// Returns their entries in a node's `/status`.
-    pub fn replicas<'a>(&self, status: &'a Value) -> Vec<&'a Value> {
-        let all = status["replicas"].as_array().into_iter().flatten();
-        all.filter(|replica| self.passes_before(replica).is_some())
+    pub fn replicas<'a>(&self, status: &'a Status) -> Vec<&'a Replica> {
+        let all = status.replicas.iter();
+        all.filter(|it| self.before.contains_key(&it.node))
             .collect()
     }
 
     /// Judges by a node's `/status`. The check ends when each replica has ended one more pass, or its request is lost.
-    pub fn judge(&self, status: &Value, now: Instant) -> Verdicts {
-        if status["role"] != self.role {
-            let ended =
-                |node| json!({"node": node, "verdict": "inconclusive", "detail": ROLE_ENDED});
-            return Verdicts::new(true, self.nodes().map(ended));
+    pub fn judge(&self, status: &Status, now: Instant) -> Findings {
+        if status.role != self.role {
+            let nodes = self.nodes().map(|it| Finding::inconclusive(it, ROLE_ENDED));
+            return Findings {
+                ended: true,
+                nodes: nodes.collect(),
+            };
         }
         let (replicas, age) = (self.replicas(status), now - self.asked);
-        let is_old = |it: &Value| it["proof"]["age_seconds"].as_f64() > Some(age.as_secs_f64());
-        let has_passed = |it: &Value| it["passes"].as_u64() > self.passes_before(it);
+        let is_old = |it: &Replica| {
+            it.proof
+                .as_ref()
+                .is_some_and(|it| it.age_seconds > age.as_secs_f64())
+        };
+        let has_passed = |it: &Replica| it.passes > self.before[&it.node];
         // A repair breaks off the pass that it meets, and that pass is counted too.
-        let is_done = |it: &Value| {
-            let is_amid = it["state"] == "disconnected" || it["pass_rows"].is_u64();
+        let is_done = |it: &Replica| {
+            let is_amid = it.is_disconnected() || it.pass_rows.is_some();
             has_passed(it) && !(self.is_repair && (is_old(it) || is_amid))
         };
-        let is_lost = |it: &Value| {
-            let is_away = it["state"] == "disconnected" && age > STATUS_AGE_MAX;
+        let is_lost = |it: &Replica| {
+            let is_away = it.is_disconnected() && age > STATUS_AGE_MAX;
             match self.is_repair {
                 // It has stalled again.
-                true => it["reason"] == "apply" && now - self.begun > IDLE_MAX,
-                false => is_away || status["stalled"].is_string(),
+                true => it.is_stalled() && now - self.begun > IDLE_MAX,
+                false => is_away || status.stalled.is_some(),
             }
         };
         let is_busy = replicas.iter().any(|it| match self.is_repair {
             true => !has_passed(it) || is_old(it) && is_in_repair(it, status),
             false => !has_passed(it) && is_busy(it, status),
         });
-        let is_over =
-            self.is_idle(is_busy, now) || self.epoch.is_u64() && status["epoch"] != self.epoch;
+        let is_over = self.is_idle(is_busy, now) || status.epoch != self.epoch;
         // A pass that was broken off ends too, and leaves the verdict of the pass before.
-        let judge = |it: &&Value| {
-            let counts = !is_old(it) || it["proof"]["verdict"] != "equal";
-            let mut verdict = verdict_of(it, has_passed(it) && counts);
+        let judge = |it: &&Replica| {
+            let was_equal = it
+                .proof
+                .as_ref()
+                .is_some_and(|it| it.verdict == Verdict::Equal);
+            let mut found = verdict_of(it, has_passed(it) && !(is_old(it) && was_equal));
             // An old divergence still holds, but it does not show that the other tables are equal now.
-            if is_old(it) && verdict["verdict"] == "diverged" {
-                verdict["differing"] = Value::Null;
+            if is_old(it) && found.verdict == Verdict::Diverged {
+                found.differing = Some(None);
             }
-            let reported = (it["reason"] == "apply").then_some("its own status has the reason");
-            if let Some(why) = status["stalled"].as_str().or(reported) {
-                verdict["detail"] = json!(format!("it cannot apply the primary's changes: {why}"));
-                verdict["repair"] = json!("copies the whole database");
+            let reported = it.is_stalled().then_some("its own status has the reason");
+            if let Some(why) = status.stalled.as_deref().or(reported) {
+                found.detail = format!("it cannot apply the primary's changes: {why}");
+                found.repair = Some(Some("copies the whole database".to_owned()));
             }
-            verdict
+            found
         };
-        Verdicts::new(
-            is_over
+        Findings {
+            ended: is_over
                 || replicas.len() == self.before.len()
                     && replicas.iter().all(|it| is_done(it) || is_lost(it)),
-            replicas.iter().map(judge),
-        )
+            nodes: replicas.iter().map(judge).collect(),
+        }
     }
 
     fn is_idle(&self, is_busy: bool, now: Instant) -> bool {
@@ -165,48 +151,44 @@ impl Passes {
         }
         now - *busy > IDLE_MAX
     }
-
-    fn passes_before(&self, replica: &Value) -> Option<u64> {
-        self.before.get(replica["node"].as_str()?).copied()
-    }
 }
 
 /// Returns whether a replica is being compared, or has work that comes before its pass.
-fn is_busy(replica: &Value, status: &Value) -> bool {
-    let is_behind = replica["lag"]["seconds"].as_f64() > Some(STATUS_AGE_MAX.as_secs_f64());
-    let is_attached = replica["state"] != "disconnected" && status["link"]["attached"] != false;
-    replica["pass_rows"].is_u64() || replica["state"] == "snapshotting" || is_behind && is_attached
+fn is_busy(replica: &Replica, status: &Status) -> bool {
+    let is_behind = replica.lag.seconds > STATUS_AGE_MAX.as_secs_f64();
+    let is_attached =
+        !replica.is_disconnected() && status.link.as_ref().is_none_or(|it| it.attached);
+    replica.pass_rows.is_some() || replica.state == "snapshotting" || is_behind && is_attached
 }
 
 /// Returns whether a replica has left its stream for a repair, or is not through with what follows that.
-fn is_in_repair(replica: &Value, status: &Value) -> bool {
-    replica["state"] == "disconnected" || is_busy(replica, status)
+fn is_in_repair(replica: &Replica, status: &Status) -> bool {
+    replica.is_disconnected() || is_busy(replica, status)
 }
 
-fn verdict_of(replica: &Value, ended: bool) -> Value {
-    let proof = &replica["proof"];
-    let verdict = match ended {
-        true => proof["verdict"].as_str().unwrap_or("inconclusive"),
-        false => "inconclusive",
-    };
-    let detail = match ended {
-        true => proof["detail"].as_str().unwrap_or_default(),
-        false => BROKEN_OFF,
-    };
-    json!({
-        "node": replica["node"],
-        "verdict": verdict,
-        "at_seq": proof["at_seq"],
-        "applied_seq": replica["applied_seq"],
-        "detail": detail,
-        "differing": proof["differing"],
-        "repair": proof["repair"].as_str().filter(|_| ended),
-    })
+fn verdict_of(replica: &Replica, ended: bool) -> Finding {
+    let proof = replica.proof.as_ref();
+    let new = proof.filter(|_| ended);
+    let otherwise = if ended { "" } else { BROKEN_OFF };
+    Finding {
+        verdict: new.map_or(Verdict::Inconclusive, |it| it.verdict),
+        at_seq: Some(proof.map(|it| it.at_seq)),
+        applied_seq: Some(Some(replica.applied_seq)),
+        differing: Some(proof.map(|it| it.differing.clone())),
+        repair: Some(new.and_then(|it| it.repair.clone())),
+        ..Finding::inconclusive(&replica.node, new.map_or(otherwise, |it| &it.detail))
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
+
+    fn read<T: serde::de::DeserializeOwned>(body: &Value) -> T {
+        T::deserialize(body).unwrap()
+    }
 
     #[test]
     fn an_earlier_divergence_clears_no_other_table() {
@@ -215,10 +197,10 @@ mod tests {
         for (age, differing) in [(1, json!(["a"])), (9, Value::Null)] {
             let proof = json!({"verdict": "diverged", "age_seconds": age, "differing": ["a"]});
             let status = json!({"replicas": [{"node": "n2", "passes": 2, "proof": proof}]});
-            let found =
-                Passes::of_check(&started, asked).judge(&status, asked + Duration::from_secs(5));
-            assert_eq!(found.nodes[0]["verdict"], "diverged");
-            assert_eq!(found.nodes[0]["differing"], differing);
+            let found = Passes::of_check(&read(&started), asked)
+                .judge(&read(&status), asked + Duration::from_secs(5));
+            assert_eq!(found.nodes[0].verdict, Verdict::Diverged);
+            assert_eq!(json!(found.nodes[0].differing), differing);
         }
     }
 
@@ -236,10 +218,10 @@ mod tests {
             let replicas = json!([{"node": "n2", "passes": 1, "pass_rows": rows}]);
             let status = json!({"role": role, "epoch": epoch, "replicas": replicas});
             let asked = Instant::now();
-            let found = Passes::of_check(&started, asked)
-                .judge(&status, asked + Duration::from_secs(seconds));
+            let found = Passes::of_check(&read(&started), asked)
+                .judge(&read(&status), asked + Duration::from_secs(seconds));
             assert_eq!(found.ended, ended, "{status}");
-            assert_eq!(found.nodes[0]["verdict"], "inconclusive");
+            assert_eq!(found.nodes[0].verdict, Verdict::Inconclusive);
         }
     }
 
@@ -259,8 +241,8 @@ mod tests {
             let proof = json!({"verdict": verdict, "age_seconds": proof_age});
             let replica = json!({"node": "n2", "passes": 2, "state": state, "proof": proof});
             let asked = Instant::now();
-            let found = Passes::of_repair(&started, asked).judge(
-                &json!({"replicas": [replica]}),
+            let found = Passes::of_repair(&read(&started), asked).judge(
+                &read(&json!({"replicas": [replica]})),
                 asked + Duration::from_secs(seconds),
             );
             assert_eq!(found.ended, ended, "{replica}");
@@ -270,7 +252,10 @@ mod tests {
     #[test]
     fn an_earlier_verdict_is_not_the_answer() {
         let replica = json!({"node": "n2", "proof": {"verdict": "equal", "at_seq": 3}});
-        assert_eq!(verdict_of(&replica, false)["verdict"], "inconclusive");
-        assert_eq!(verdict_of(&replica, true)["verdict"], "equal");
+        assert_eq!(
+            verdict_of(&read(&replica), false).verdict,
+            Verdict::Inconclusive
+        );
+        assert_eq!(verdict_of(&read(&replica), true).verdict, Verdict::Equal);
     }
 }

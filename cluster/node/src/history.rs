@@ -1,30 +1,12 @@
 //! The history as people and programs read it: epochs, who opened each, when and why.
 
-use serde::Serialize;
-use serde_json::{Value, json};
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::log::openings;
 use tidegate_engine::snapshot::quarantine;
 use tidegate_engine::{Engine, Opening, Seq};
 
+use crate::bodies::admin::{Epoch, EpochRecord, History, QuarantineFile};
 use crate::status::NodeStatus;
-
-/// One epoch.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Epoch {
-    /// Its number.
-    pub epoch: u64,
-    /// Who leads in it.
-    pub node: String,
-    /// Its first position.
-    pub first_seq: u64,
-    /// When it was opened, milliseconds since 1970 by that node's clock.
-    pub opened_ms: i64,
-    /// Why, and what was lost.
-    pub why: String,
-    /// How often its primary was started in it, the first time included.
-    pub starts: u64,
-}
 
 /// What one node can tell of the past.
 #[derive(Debug, Clone)]
@@ -78,34 +60,30 @@ pub fn epochs(openings: &[Opening]) -> Vec<Epoch> {
 }
 
 /// The answer of `GET /admin/v1/history`.
-pub fn json(status: &NodeStatus, past: &Past) -> Value {
-    let file = |file: &quarantine::Quarantined| {
-        json!({
-            "file": file.path.display().to_string(),
-            "transactions": file.counts.transactions,
-            "statements": file.counts.statements,
-            "rows": file.counts.rows,
-            "deleted": file.counts.deleted,
-        })
+pub fn body(status: &NodeStatus, past: &Past) -> History {
+    let file = |file: &quarantine::Quarantined| QuarantineFile {
+        file: file.path.display().to_string(),
+        transactions: file.counts.transactions,
+        statements: file.counts.statements,
+        rows: file.counts.rows,
+        deleted: file.counts.deleted,
     };
-    let each = |opening: &Opening| {
-        json!({
-            "epoch": opening.epoch,
-            "nonce": hex::encode(opening.nonce),
-            "first_seq": opening.first_seq.get(),
-            "node": opening.node,
-            "opened_ms": opening.opened_ms,
-            "why": opening.why,
-        })
+    let each = |opening: &Opening| EpochRecord {
+        epoch: opening.epoch,
+        nonce: hex::encode(opening.nonce),
+        first_seq: opening.first_seq.get(),
+        node: opening.node.clone(),
+        opened_ms: opening.opened_ms,
+        why: opening.why.clone(),
     };
-    json!({
-        "cluster_id": status.cluster_id,
-        "node": status.node,
-        "role": status.role,
-        "epochs": epochs(&past.openings),
-        "openings": past.openings.iter().map(each).collect::<Vec<_>>(),
-        "quarantine": past.quarantine.iter().map(file).collect::<Vec<_>>(),
-    })
+    History {
+        cluster_id: status.cluster_id.clone(),
+        node: status.node.clone(),
+        role: status.role,
+        epochs: epochs(&past.openings),
+        openings: past.openings.iter().map(each).collect(),
+        quarantine: past.quarantine.iter().map(file).collect(),
+    }
 }
 
 #[cfg(test)]

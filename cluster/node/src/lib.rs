@@ -6,6 +6,7 @@
 //! | [`identity`], [`history`], [`seen`] | this node's cluster and epochs, and what its peers last reported |
 //! | [`mounted`], [`unfinished`] | the open database, and the marker of an incomplete restore or import |
 //! | [`status`], [`underway`] | the node's status and readiness checks, and the progress of its copies |
+//! | [`bodies`] | the JSON of the HTTP API, which nodes and commands share |
 //! | `stderr` | the queue between a node and the reader of its log |
 //! | `deadlines` | the threads of leases, Raft and probes |
 //! | `exits` | the conditions of a node that keep its rows from leaving |
@@ -19,6 +20,7 @@
 pub mod archive_end;
 pub mod autosize;
 pub mod blocking;
+pub mod bodies;
 pub mod capacity;
 pub mod config;
 pub mod convergence;

@@ -4,6 +4,7 @@
 //! `/status`, `/lag`, metrics, the client listener (for the epoch in batons).
 
 mod backup;
+mod body;
 pub mod damage;
 mod members;
 pub mod readiness;
@@ -14,8 +15,8 @@ pub use words::{Reason, Role, State, Verdict};
 
 use std::time::{Duration, Instant};
 
-use serde::{Serialize, Serializer};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use tidegate_access::auth::AuthStatus;
 use tidegate_access::enforcement::Enforcement;
 use tidegate_access::tls::TlsStatus;
@@ -24,6 +25,7 @@ use tidegate_replica::proof::counts::{Passes, Taken};
 use tidegate_replica::source::transfer::TransferProgress;
 use tokio::sync::watch;
 
+use crate::bodies::status::ProbedMember;
 pub use backup::BackupStatus;
 
 /// Everything a node knows of itself at one moment.
@@ -97,7 +99,8 @@ pub struct NodeStatus {
 }
 
 /// A position with the time of its commit on the primary's clock.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
 pub struct Position {
     /// The position.
     pub seq: u64,
@@ -106,7 +109,8 @@ pub struct Position {
 }
 
 /// How far a replica is behind. Never negative.
-#[derive(Debug, Clone, Copy, PartialEq, Default, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
 pub struct Lag {
     /// Changes not applied yet.
     pub changes: u64,
@@ -119,7 +123,7 @@ pub struct Lag {
 }
 
 /// A replica as the primary sees it.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct ReplicaStatus {
     /// Its name.
     pub node: String,
@@ -134,36 +138,32 @@ pub struct ReplicaStatus {
     /// How far behind.
     pub lag: Lag,
     /// Since its last sign of life.
-    #[serde(rename = "heartbeat_age_seconds", serialize_with = "age")]
     pub heartbeat: Instant,
     /// Its last verdict.
     pub proof: Option<Proof>,
     /// Whether it reports ready.
     pub ready: bool,
     /// Convergence passes that ended.
-    #[serde(serialize_with = "ended")]
     pub passes: Passes,
     /// Rows compared by the pass under way.
     pub pass_rows: Option<u64>,
     /// Bytes of batches and of snapshots that this node sent to it.
-    #[serde(skip)]
     pub sent: (u64, u64),
     /// What of the log is kept for it, as its primary knows.
     pub slot: Option<SlotStatus>,
 }
 
 /// What of the log is kept for a replica.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotStatus {
     /// `active`, or `needs_snapshot` when it is kept no longer.
-    #[serde(serialize_with = "slot_state")]
     pub state: SlotState,
     /// Everything after this position is kept.
     pub from_seq: u64,
 }
 
 /// Another node, as this one sees it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerStatus {
     /// Its name, from itself or from the configuration.
     pub node: Option<String>,
@@ -188,14 +188,13 @@ pub struct PeerStatus {
 }
 
 /// A managed cluster, as this member knows it.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct ControlStatus {
     /// The newest that was granted.
     pub epoch: u64,
     /// All members, by name.
     pub members: Vec<MemberStatus>,
     /// On the primary: for how long it may speak.
-    #[serde(rename = "lease_remaining_seconds", serialize_with = "lease_left")]
     pub lease: Option<Lease>,
     /// On a primary that goes on although replicas are away: for how many writes wait instead of
     /// `cluster.ack`.
@@ -203,7 +202,8 @@ pub struct ControlStatus {
 }
 
 /// A member of a managed cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct MemberStatus {
     /// Its name.
     pub node: String,
@@ -219,6 +219,15 @@ pub struct MemberStatus {
     pub leads: bool,
     /// The next primary may be chosen from it.
     pub in_sync: bool,
+    /// Only the body of `/status` has these fields.
+    #[serde(flatten)]
+    pub probed: Option<ProbedMember>,
+}
+
+impl MemberStatus {
+    pub fn probed(&self) -> ProbedMember {
+        self.probed.unwrap_or_default()
+    }
 }
 
 impl ControlStatus {
@@ -229,14 +238,13 @@ impl ControlStatus {
 }
 
 /// A replica's stream.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct LinkStatus {
     /// Whom it follows.
     pub peer: String,
     /// Whether the stream is attached.
     pub attached: bool,
     /// Since the last message.
-    #[serde(rename = "heartbeat_age_seconds", serialize_with = "age")]
     pub heartbeat: Instant,
     /// Streams opened since the start.
     pub connects: u64,
@@ -247,24 +255,21 @@ pub struct LinkStatus {
     /// Times that changes of its own were given up by rows, since this node follows.
     pub rejoins: u64,
     /// The snapshot on its way to this node.
-    #[serde(serialize_with = "transfer")]
     pub transfer: Option<TransferProgress>,
     /// What came through it, for metrics.
-    #[serde(skip)]
     pub taken: Taken,
     /// The last reason why there is none.
     pub error: Option<String>,
 }
 
 /// The last verdict of the convergence gate.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct Proof {
     /// The verdict.
     pub verdict: Verdict,
     /// Where both sides were compared.
     pub at_seq: u64,
     /// Since then.
-    #[serde(rename = "age_seconds", serialize_with = "age")]
     pub at: Instant,
     /// What differs, or why there is no verdict.
     pub detail: String,
@@ -298,7 +303,7 @@ pub struct Probe {
 }
 
 /// Space of a file system.
-#[derive(Debug, Clone, Copy, Default, Serialize)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Disk {
     /// Free for this process.
     pub free_bytes: u64,
@@ -307,7 +312,7 @@ pub struct Disk {
 }
 
 /// Files of the data directory's quarantine.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Quarantine {
     /// How many there are.
     pub files: u64,
@@ -397,17 +402,6 @@ impl NodeStatus {
         self.stalled = None;
     }
 
-    /// What `/lag` answers: the primary's view of its replicas, or the replica's of itself.
-    pub fn lag_json(&self) -> Value {
-        json!({
-            "cluster_id": self.cluster_id,
-            "epoch": self.epoch,
-            "primary": self.primary,
-            "head": self.primary_head.unwrap_or(self.head),
-            "replicas": self.replica_list(),
-        })
-    }
-
     /// The replicas this node can speak of: a replica speaks of itself.
     pub fn replica_list(&self) -> Vec<ReplicaStatus> {
         match (&self.link, self.role) {
@@ -440,44 +434,6 @@ impl NodeStatus {
     pub fn log_records(&self) -> u64 {
         self.head.seq.saturating_sub(self.log_floor)
     }
-
-    /// What `/status` answers.
-    pub fn json(&self) -> Value {
-        let mut all = self.lag_json();
-        let own = json!({
-            "node": self.node,
-            "cluster_name": self.cluster_name,
-            "role": self.role,
-            "state": self.state,
-            "reason": self.reason,
-            "detail": self.detail,
-            "started": self.started,
-            "draining": self.draining,
-            "applied_seq": self.head.seq,
-            "log": {"floor_seq": self.log_floor, "records": self.log_records()},
-            "lag": self.lag,
-            "link": self.link,
-            "proof": self.proof,
-            "stalled": self.stalled,
-            "control": self.control,
-            "peers": self.peers,
-            "disk": self.disk,
-            "quarantine": self.quarantine,
-            "tls": self.tls.as_ref().map(|tls| tls.json("peer_mode")),
-            "client_tls": self.client_tls.as_ref().map(|tls| tls.json("mode")),
-            "auth": self.auth.as_ref().map(AuthStatus::json),
-            "backup": self.backup,
-            "uptime_seconds": seconds(self.since),
-            "version": env!("CARGO_PKG_VERSION"),
-            "keys_fingerprint": tidegate_engine::keys_fingerprint(),
-            "time_zones": tidegate_engine::functions::zones::version(),
-        });
-        let (Value::Object(all_fields), Value::Object(own)) = (&mut all, own) else {
-            unreachable!("both are objects");
-        };
-        all_fields.extend(own);
-        all
-    }
 }
 
 impl ReplicaStatus {
@@ -506,50 +462,10 @@ impl Default for Probe {
     }
 }
 
-fn ended<S: Serializer>(passes: &Passes, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_u64(passes.ended())
-}
-
-fn slot_state<S: Serializer>(state: &SlotState, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(state.as_str())
-}
-
-fn lease_left<S: Serializer>(lease: &Option<Lease>, serializer: S) -> Result<S::Ok, S::Error> {
-    let left = lease.as_ref().and_then(|lease| lease.left(Instant::now()));
-    match left {
-        Some(left) => serializer.serialize_f64((left.as_secs_f64() * 1e3).round() / 1e3),
-        None => serializer.serialize_none(),
-    }
-}
-
-fn transfer<S: Serializer>(
-    progress: &Option<TransferProgress>,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    let progress = progress.map(|progress| {
-        let rate = progress.rate();
-        json!({
-            "step": progress.step.word(),
-            "bytes": progress.bytes,
-            "total_bytes": progress.expected,
-            "bytes_per_second": rate.map(|(rate, _)| rate.round()),
-            "seconds_left": rate.map(|(_, left)| left.round()),
-        })
-    });
-    progress.serialize(serializer)
-}
-
-fn age<S: Serializer>(at: &Instant, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_f64(seconds(*at))
-}
-
-/// Seconds since then, in milliseconds' precision.
-fn seconds(since: Instant) -> f64 {
-    (since.elapsed().as_secs_f64() * 1e3).round() / 1e3
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -565,7 +481,7 @@ mod tests {
     #[test]
     fn a_replica_speaks_of_itself() {
         let mut status = NodeStatus::starting("n2", "c");
-        assert_eq!(status.lag_json()["replicas"], json!([]));
+        assert!(status.lags().replicas.is_empty());
         status.role = Role::Replica;
         status.link = Some(LinkStatus {
             peer: "http://n1:9070".into(),
@@ -579,7 +495,7 @@ mod tests {
             taken: Taken::default(),
             error: None,
         });
-        let json = status.json();
+        let json = json!(status.body());
         assert_eq!(json["replicas"][0]["node"], "n2");
         assert_eq!(json["state"], "starting");
     }
@@ -600,9 +516,9 @@ mod tests {
             differing: vec!["t".to_owned()],
             repair: Some(told.to_owned()),
         });
-        assert!(status.json().to_string().contains("7261"));
+        assert!(json!(status.body()).to_string().contains("7261"));
         status.hide_keys();
-        let shown = status.json().to_string();
+        let shown = json!(status.body()).to_string();
         assert!(
             !shown.contains("7261") && shown.contains("\"t\""),
             "{shown}"

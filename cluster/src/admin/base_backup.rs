@@ -12,13 +12,13 @@ use axum::extract::State;
 use axum::http::{Extensions, Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use futures_util::{StreamExt, stream};
-use serde_json::{Value, json};
 use tidegate_access::auth::Role;
 use tidegate_backup::{COPY_DAMAGED, renewal};
 use tidegate_databases::catalog::State as Life;
 use tidegate_databases::{Databases, Id, Name};
 use tidegate_front::authentication::authorize_in;
 use tidegate_front::error::WireError;
+use tidegate_node::bodies::admin::Backup;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::status::State as NodeState;
 
@@ -31,7 +31,7 @@ const FAILURES_MAX: usize = 5;
 /// The alarm `backup` may take so long to end after its cause.
 const ALARM_DELAY: Duration = Duration::from_secs(3);
 
-type Answer = (StatusCode, Json<Value>);
+type Answer = (StatusCode, Json<Backup>);
 
 /// Decides how long an answer waits. It holds the databases whose backups prolong the wait.
 struct Patience(Option<Arc<Databases>>);
@@ -47,7 +47,7 @@ impl Patience {
         line.split(',').next().map(str::to_owned)
     }
 
-    async fn take(&self, databases: &Databases, id: Id) -> Result<Option<Value>, WireError> {
+    async fn take(&self, databases: &Databases, id: Id) -> Result<Option<Backup>, WireError> {
         tokio::select! {
             report = databases.take_base_backup(id) => report,
             () = self.ended() => Ok(None),
@@ -88,7 +88,7 @@ pub(super) async fn take(
                 false => of_named(databases, name, &extensions, &patience).await,
             };
             let named = |(code, mut body): Answer| {
-                body["database"] = json!(name);
+                body.database = Some(name.to_owned());
                 (code, body)
             };
             answer.map(named).into_response()
@@ -186,7 +186,7 @@ async fn of_all(
     patience: &Patience,
 ) -> Result<Answer, WireError> {
     if !code.is_success() || !databases.is_enabled() {
-        body["databases"] = json!(0);
+        body.databases = Some(0);
         return Ok((code, body));
     }
     databases.refresh().await?;
@@ -223,7 +223,7 @@ async fn of_all(
         );
         return Ok(message(StatusCode::INTERNAL_SERVER_ERROR, &why));
     }
-    let of_default = body["message"].as_str().unwrap_or_default();
+    let of_default = &body.message;
     let mut text = format!("{of_default}; named databases with a current base backup: {done}");
     if running > 0 {
         (code, text) = (
@@ -231,13 +231,12 @@ async fn of_all(
             format!("{text}; still running: {running}"),
         );
     }
-    body["message"] = json!(text);
-    body["databases"] = json!(done);
+    (body.message, body.databases) = (text, Some(done));
     Ok((code, body))
 }
 
 /// Without a report, the base backup is still under way.
-fn answer(report: Option<Value>) -> Answer {
+fn answer(report: Option<Backup>) -> Answer {
     let text = "the base backup is requested, but not complete yet: see `tidegate backup list`, and the alarm `backup`";
     report.map_or_else(
         || message(StatusCode::ACCEPTED, text),
@@ -246,5 +245,5 @@ fn answer(report: Option<Value>) -> Answer {
 }
 
 fn message(code: StatusCode, text: &str) -> Answer {
-    (code, Json(json!({"message": text})))
+    (code, Json(Backup::new(text.to_owned(), None)))
 }

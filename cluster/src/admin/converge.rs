@@ -11,9 +11,11 @@ use axum::response::IntoResponse;
 use axum::routing::post;
 use axum::{Extension, Json, Router};
 use parking_lot::Mutex;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tidegate_front::routes::Mount;
-use tidegate_node::convergence::{KEPT_MAX, Passes, Verdicts};
+use tidegate_node::bodies::checks::{CheckStarted, CheckedNode, Findings};
+use tidegate_node::bodies::status::Status;
+use tidegate_node::convergence::{KEPT_MAX, Passes};
 use tidegate_node::status::{NodeStatus, Role, State as NodeState};
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
@@ -30,7 +32,7 @@ struct Check {
     id: u64,
     passes: Passes,
     /// What was answered when the check had ended.
-    outcome: Option<Verdicts>,
+    outcome: Option<Findings>,
 }
 
 pub(super) fn router() -> Router<Arc<Admin>> {
@@ -41,7 +43,7 @@ pub(super) fn router() -> Router<Arc<Admin>> {
 }
 
 /// Answers `GET …/converge?id=` for any database.
-pub(crate) fn verdicts_of(uri: &Uri, find: impl FnOnce(u64) -> Option<Verdicts>) -> Response<Body> {
+pub(crate) fn verdicts_of(uri: &Uri, find: impl FnOnce(u64) -> Option<Findings>) -> Response<Body> {
     let id = uri
         .query()
         .and_then(|it| it.strip_prefix("id=")?.parse().ok());
@@ -80,17 +82,16 @@ async fn repair(
         .filter(|replica| replica.state == NodeState::Diverged || replica.is_stalled())
         .map(|replica| replica.node)
         .collect();
-    let start = move |kept: Value| {
-        checks.begin(Passes::of_repair, || {
-            let mut started = admin.start_repair(&diverged);
-            started["kept"] = kept;
-            started
+    let start = move |kept| {
+        checks.begin(Passes::of_repair, || CheckStarted {
+            kept: Some(kept),
+            ..admin.start_repair(&diverged)
         })
     };
     match repairs {
         Some(Extension(it)) => it.with_consent(Scope::One(Target::Default), start).await,
         // A program that serves these routes by itself has no peers to ask.
-        None => start(json!([])),
+        None => start(Vec::new()),
     }
 }
 
@@ -99,7 +100,7 @@ async fn follow(
     checks: Extension<Checks>,
     uri: Uri,
 ) -> Response<Body> {
-    let status = admin.status.borrow().json();
+    let status = admin.status.borrow().body();
     verdicts_of(&uri, |id| checks.judge(id, &status))
 }
 
@@ -107,8 +108,8 @@ impl Checks {
     /// Runs `start`, and adds an id to its answer if it has started a pass.
     fn begin(
         &self,
-        read: fn(&Value, Instant) -> Passes,
-        start: impl FnOnce() -> Value,
+        read: fn(&CheckStarted, Instant) -> Passes,
+        start: impl FnOnce() -> CheckStarted,
     ) -> Response<Body> {
         // The id is random so that none from before a restart is known, and short so that it is exact in JSON.
         let id = match getrandom::u64() {
@@ -120,7 +121,7 @@ impl Checks {
         if passes.is_empty() {
             return (StatusCode::CONFLICT, Json(started)).into_response();
         }
-        started["id"] = json!(id);
+        started.id = Some(id);
         let mut all = self.0.lock();
         all.truncate(KEPT_MAX - 1);
         all.push_front(Check {
@@ -131,7 +132,7 @@ impl Checks {
         (StatusCode::ACCEPTED, Json(started)).into_response()
     }
 
-    fn judge(&self, id: u64, status: &Value) -> Option<Verdicts> {
+    fn judge(&self, id: u64, status: &Status) -> Option<Findings> {
         let mut all = self.0.lock();
         let check = all.iter_mut().find(|it| it.id == id)?;
         let outcome = check.outcome.take();
@@ -142,7 +143,7 @@ impl Checks {
 }
 
 impl Admin {
-    pub(crate) fn start_check(&self) -> Value {
+    pub(crate) fn start_check(&self) -> CheckStarted {
         let asked = |follower: &FollowerHandle| follower.request_pass("operator");
         // A stalled replica begins no pass, but it must get a verdict.
         self.start(asked, |followers| {
@@ -151,7 +152,7 @@ impl Admin {
     }
 
     /// A replica repairs itself, whichever nodes are named.
-    pub(crate) fn start_repair(&self, nodes: &[String]) -> Value {
+    pub(crate) fn start_repair(&self, nodes: &[String]) -> CheckStarted {
         let asked = |follower: &FollowerHandle| follower.request_repair("operator");
         self.start(asked, |followers| {
             let nodes = nodes.iter().filter_map(|node| NodeId::new(node).ok());
@@ -165,7 +166,7 @@ impl Admin {
         &self,
         of_replica: impl FnOnce(&FollowerHandle) -> bool,
         of_primary: impl FnOnce(&Followers) -> Vec<NodeId>,
-    ) -> Value {
+    ) -> CheckStarted {
         let status = self.status.borrow().clone();
         let follower = self.follower.borrow().clone();
         let passes_before = self.passes_before(&status);
@@ -205,19 +206,33 @@ fn answer(
     status: &NodeStatus,
     mut passes_before: BTreeMap<String, u64>,
     started: &[String],
-) -> Value {
+) -> CheckStarted {
     // The status may not show a replica that has just attached.
     for name in started {
         passes_before.entry(name.clone()).or_default();
     }
-    let nodes = Vec::from_iter(passes_before.into_iter().map(|(node, passes)| {
-        json!({"started": started.contains(&node), "node": node, "passes_before": passes})
-    }));
-    json!({"role": status.role, "epoch": status.epoch, "nodes": nodes})
+    let nodes =
+        Vec::from_iter(
+            passes_before
+                .into_iter()
+                .map(|(node, passes_before)| CheckedNode {
+                    started: started.contains(&node),
+                    node,
+                    passes_before,
+                }),
+        );
+    CheckStarted {
+        role: Some(status.role),
+        epoch: Some(status.epoch),
+        nodes: Some(nodes),
+        ..CheckStarted::default()
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -226,10 +241,10 @@ mod tests {
             &NodeStatus::starting("n1", "c"),
             BTreeMap::new(),
             &["n2".to_owned()],
-        )["nodes"]
-            .take();
+        )
+        .nodes;
         assert_eq!(
-            nodes,
+            json!(nodes),
             json!([{"node": "n2", "started": true, "passes_before": 0}])
         );
     }

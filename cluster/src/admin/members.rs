@@ -2,16 +2,18 @@
 
 use std::sync::Arc;
 
+use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
+use axum::response::Response;
 use axum::routing::post;
-use axum::{Json, Router};
-use serde_json::{Value, json};
 use tidegate_control::control::Control;
 use tidegate_control::control::membership::Change;
 use tidegate_control::orders::Outcome;
 use tidegate_front::routes::Mount;
 use tidegate_replica::ids::NodeId;
+
+use super::told;
 
 /// Every member stores each address.
 const URL_BYTES_MAX: usize = 300;
@@ -25,11 +27,7 @@ pub(super) fn router<S>(control: Option<Arc<Control>>) -> Router<S> {
 
 /// Takes a [`Change`], such as `{"action": "promote", "node": "n4"}`, on any member. 409 if it is refused and nothing
 /// was changed; 503 if it is not finished, and should be repeated.
-async fn change(
-    State(control): State<Option<Arc<Control>>>,
-    body: String,
-) -> (StatusCode, Json<Value>) {
-    let told = |code, message: String| (code, Json(json!({"message": message})));
+async fn change(State(control): State<Option<Arc<Control>>>, body: String) -> Response {
     let change: Change = match serde_json::from_str(&body) {
         Ok(change) => change,
         Err(error) => {

@@ -5,50 +5,33 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use axum::response::{IntoResponse, Response};
 use tidegate_backup::clock::utc;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::{Error, catch_up, destination};
 use tidegate_control::control::recovery::Archived;
 use tidegate_control::orders::Outcome;
+use tidegate_node::bodies::admin::Recovery;
 use tidegate_node::config::BackupConfig;
 
-use super::Admin;
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Order {
-    accept_loss: bool,
-    dry_run: bool,
-}
+use super::{Admin, read_body, told};
 
 /// Takes `{"accept_loss": false, "dry_run": false}`. 200 when the survivors have begun to start again; 409 if it is
 /// refused and nothing was changed; 503 if only some have begun, and it should be repeated.
-pub(super) async fn recover(
-    State(admin): State<Arc<Admin>>,
-    body: String,
-) -> (StatusCode, Json<Value>) {
-    let told = |code, message: &str| (code, Json(json!({"message": message})));
-    let order: Order = match serde_json::from_str(if body.trim().is_empty() { "{}" } else { &body })
-    {
+pub(super) async fn recover(State(admin): State<Arc<Admin>>, body: String) -> Response {
+    let order: Recovery = match read_body(&body) {
         Ok(order) => order,
-        Err(error) => {
-            return told(
-                StatusCode::BAD_REQUEST,
-                &format!("invalid request body: {error}"),
-            );
-        }
+        Err(bad) => return *bad,
     };
     let Some(control) = &admin.control else {
         let why = "this node belongs to a static cluster (cluster.mode), which has no quorum: use `tidegate promote`";
-        return told(StatusCode::CONFLICT, why);
+        return told(StatusCode::CONFLICT, why.to_owned());
     };
     let cluster = admin.status.borrow().cluster_id.clone();
     if cluster.is_empty() {
         let why = "this node is a witness, is empty, or is still opening its database: send the command to a survivor that does. If \
                    there is none, replace the cluster from the archive with `tidegate restore`";
-        return told(StatusCode::CONFLICT, why);
+        return told(StatusCode::CONFLICT, why.to_owned());
     }
     let (archived, epoch) = match admin.backup.clone() {
         None => (Archived::Nothing, 0),
@@ -58,16 +41,16 @@ pub(super) async fn recover(
             looked.unwrap_or_else(|why| (Archived::Unreadable(why.to_string()), 0))
         }
     };
-    let mut done = control
+    let (outcome, plan) = control
         .recover(archived, epoch, order.accept_loss, order.dry_run)
         .await;
-    done.more["message"] = json!(done.message);
-    let code = match done.outcome {
+
+    let code = match outcome {
         Outcome::Done => StatusCode::OK,
         Outcome::Refused => StatusCode::CONFLICT,
         Outcome::Failed => StatusCode::SERVICE_UNAVAILABLE,
     };
-    (code, Json(done.more))
+    (code, Json(plan)).into_response()
 }
 
 /// The archive's latest state, and the latest epoch that it names.

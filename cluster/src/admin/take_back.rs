@@ -7,12 +7,12 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::{Extensions, Response, StatusCode};
 use axum::response::IntoResponse;
-use serde_json::{Value, json};
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::take_back::{Claim, Taken};
 use tidegate_backup::{Error, destination};
 use tidegate_databases::{Databases, Name};
+use tidegate_node::bodies::admin::TakenBack;
 use tidegate_node::status::{Role, State as NodeState};
 
 use super::{Admin, told};
@@ -62,9 +62,14 @@ pub(super) async fn take_back(
     }
 }
 
-fn report(taken: Option<Taken>, shard: Option<Name>) -> Value {
+fn report(taken: Option<Taken>, shard: Option<Name>) -> TakenBack {
     let Some(taken) = taken else {
-        return json!({"message": "there is nothing to take back: the archive holds no other history", "archives": 0});
+        let message =
+            "there is nothing to take back: the archive holds no other history".to_owned();
+        return TakenBack {
+            message,
+            ..TakenBack::default()
+        };
     };
     let shard = shard.map(|it| format!(" --shard {it}")).unwrap_or_default();
     let message = format!(
@@ -73,5 +78,10 @@ fn report(taken: Option<Taken>, shard: Option<Name>) -> Value {
         taken.place,
         taken.committed_ms.div_euclid(1000)
     );
-    json!({"message": message, "archives": taken.archives, "discarded": taken.place, "discarded_ms": taken.committed_ms})
+    TakenBack {
+        message,
+        archives: taken.archives,
+        discarded: Some(taken.place),
+        discarded_ms: Some(taken.committed_ms),
+    }
 }

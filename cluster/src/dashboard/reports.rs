@@ -47,7 +47,7 @@ pub(crate) fn routes(
 /// For the database in a request's extensions.
 pub(crate) fn database_routes(health: Arc<Health>) -> Router {
     let report = async move |Extension(database): Extension<Arc<Database>>| {
-        let status = health.database_json(&database);
+        let status = health.database_status(&database);
         let stats = database
             .frontend
             .engine
@@ -55,7 +55,7 @@ pub(crate) fn database_routes(health: Arc<Health>) -> Router {
             .map(|engine| engine.stats())
             .unwrap_or_default();
         let mut engine = engine_json(&stats);
-        engine["database_bytes"] = status["database"]["bytes"].clone();
+        engine["database_bytes"] = json!(status.database.as_ref().map(|it| it.bytes));
         Json(json!({"status": status, "engine": engine, "now_ms": clock::now_ms()}))
     };
     Router::new().mount("/report", get(report))
@@ -80,11 +80,11 @@ async fn report(
         .get()
         .map(|engine| engine_json(&engine.stats()));
     let scope = scope(&extensions);
-    let mut status = health.status_json(&health.default_status(), &scope);
+    let mut status = health.status_body(&health.default_status(), &scope);
     health.add_setup(&uri, &scope, &mut status).await;
-    sources.versions.add_to(&mut status["peers"]);
+    sources.versions.add_to(&mut status.peers);
     if let Some(control) = health.metrics.control() {
-        control.add_to_status(&mut status["control"]);
+        control.add_to_status(&mut status);
     }
     Json(json!({"status": status, "engine": engine, "now_ms": clock::now_ms()}))
 }

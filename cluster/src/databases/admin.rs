@@ -64,11 +64,7 @@ pub(super) fn check_holds_data(databases: &Databases) -> Result<(), WireError> {
 }
 
 /// With shards: as their primaries have them, unless `?local` asks for this node's copies. `?name=` selects one name.
-async fn list(
-    State(databases): Shared,
-    extensions: Extensions,
-    uri: Uri,
-) -> Answer<serde_json::Value> {
+async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer<DatabaseList> {
     check_holds_data(&databases)?;
     let (mut is_local, mut only) = (false, None);
     for part in uri.query().unwrap_or_default().split_terminator('&') {
@@ -98,15 +94,13 @@ async fn list(
             && it.row.state.has_files()
             && only.as_ref().is_none_or(|only| *only == it.row.name)
     });
-    let list = DatabaseList::new(
-        is_enabled,
-        is_current && silent.is_empty(),
-        all,
-        databases.shard().map(|_| silent),
-    );
-    Ok(Json(
-        super::billing::with_access(&databases, list, is_local).await,
-    ))
+    super::billing::add_access(&databases, &mut all, is_local).await;
+    Ok(Json(DatabaseList {
+        enabled: is_enabled,
+        current: is_current && silent.is_empty(),
+        databases: all,
+        silent_shards: databases.shard().map(|_| silent),
+    }))
 }
 
 async fn enable(State(databases): Shared, body: Bytes) -> Answer {
@@ -146,7 +140,7 @@ async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> 
     databases.order(Order::Drop(name)).await.map(Json)
 }
 
-async fn set(State(databases): Shared, body: Bytes) -> Answer<serde_json::Value> {
+async fn set(State(databases): Shared, body: Bytes) -> Answer {
     let SetDatabase {
         name,
         size_limit,
@@ -165,6 +159,5 @@ async fn set(State(databases): Shared, body: Bytes) -> Answer<serde_json::Value>
             ));
         }
     };
-    let done = databases.order(order).await?;
-    Ok(Json(serde_json::json!(done)))
+    databases.order(order).await.map(Json)
 }

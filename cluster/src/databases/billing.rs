@@ -8,35 +8,21 @@ use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::http::{Extensions, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use tidegate_access::auth::Role;
-use tidegate_databases::bodies::DatabaseList;
-use tidegate_databases::{Databases, Name, Order};
+use tidegate_databases::bodies::{Access, SetAccess, UsageList};
+use tidegate_databases::report::Listed;
+use tidegate_databases::{Databases, Done, Name, Order};
 use tidegate_front::authentication::{authorize_in, scope};
 use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
+use super::libsql::NamespaceConfig;
 use super::namespaces::{malformed, permitted, size_limit_of};
 
 type Shared = State<Arc<Databases>>;
-type Answer = Result<Json<Value>, WireError>;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct SetAccess {
-    name: Name,
-    access: String,
-}
-
-#[derive(Deserialize)]
-struct Config {
-    block_reads: bool,
-    block_writes: bool,
-    #[serde(flatten)]
-    others: Map<String, Value>,
-}
+type Answer<T = Done> = Result<Json<T>, WireError>;
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -48,33 +34,22 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 }
 
 /// Adds `access` to each database whose shard tells it.
-pub(super) async fn with_access(
-    databases: &Databases,
-    list: DatabaseList,
-    is_local: bool,
-) -> Value {
-    let asked: Vec<Option<Name>> = list
-        .databases
-        .iter()
-        .map(|it| it.shard.clone().filter(|_| !is_local))
-        .collect();
-    let shards: BTreeSet<Option<Name>> = asked.iter().cloned().collect();
+pub(super) async fn add_access(databases: &Databases, all: &mut [Listed], is_local: bool) {
+    let shard_of = |it: &Listed| it.shard.clone().filter(|_| !is_local);
+    let shards: BTreeSet<Option<Name>> = all.iter().map(shard_of).collect();
     let mut known = BTreeMap::new();
     for shard in shards {
         let suspended = databases.suspensions(shard.as_ref()).await;
         known.insert(shard, suspended);
     }
-    let mut answer = json!(list);
-    for (at, (listed, shard)) in list.databases.iter().zip(&asked).enumerate() {
-        if let Some(Ok(suspended)) = known.get(shard) {
-            let access = suspended.get(&listed.row.name).cloned();
-            answer["databases"][at]["access"] = access.unwrap_or_else(|| json!("full"));
+    for listed in all {
+        if let Some(Ok(suspended)) = known.get(&shard_of(listed)) {
+            listed.access = Some(suspended.get(&listed.row.name).copied().unwrap_or_default());
         }
     }
-    answer
 }
 
-async fn usage(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer {
+async fn usage(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer<UsageList> {
     check_holds_data(&databases)?;
     let only = match uri.query().unwrap_or_default() {
         "" => None,
@@ -87,8 +62,10 @@ async fn usage(State(databases): Shared, extensions: Extensions, uri: Uri) -> An
     let (mut all, is_complete) = databases.usage(only).await?;
     let scope = scope(&extensions);
     all.retain(|name, _| scope.allows(name.as_str()));
-    let all: Vec<Value> = all.into_values().collect();
-    Ok(Json(json!({"complete": is_complete, "databases": all})))
+    Ok(Json(UsageList {
+        complete: is_complete,
+        databases: all.into_values().collect(),
+    }))
 }
 
 async fn set_access(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
@@ -101,17 +78,22 @@ async fn config(
     State(databases): Shared,
     Path(name): Path<String>,
     extensions: Extensions,
-) -> Answer {
+) -> Answer<NamespaceConfig> {
     let name = permitted(&databases, &extensions, &name, Role::Read)?;
     check_holds_data(&databases)?;
     let (mut all, _) = databases.usage(Some(name.clone())).await?;
-    let line = all.remove(&name).unwrap_or_default();
-    Ok(Json(json!({
-        "block_reads": line["access"] == "none",
-        "block_writes": line["access"] != "full",
-        "block_reason": null,
-        "max_db_size": line["size_limit"].as_u64().map(|bytes| bytes.to_string()),
-    })))
+    let line = all.remove(&name);
+    let (access, limit) = (
+        line.as_ref().map(|it| it.access),
+        line.and_then(|it| it.size_limit),
+    );
+    Ok(Json(NamespaceConfig {
+        block_reads: access == Some(Access::None),
+        block_writes: access != Some(Access::Full),
+        block_reason: Value::Null,
+        max_db_size: limit.map(|bytes| bytes.to_string()).into(),
+        others: Map::new(),
+    }))
 }
 
 async fn set_config(
@@ -121,14 +103,17 @@ async fn set_config(
     body: Bytes,
 ) -> Answer {
     let name = permitted(&databases, &extensions, &name, Role::Admin)?;
-    let config: Config = parse(&body)?;
+    let mut config: NamespaceConfig = parse(&body)?;
+    config
+        .others
+        .insert("block_reason".to_owned(), config.block_reason);
     // In libSQL, too, blocking reads blocks writes.
     let access = match (config.block_reads, config.block_writes) {
         (true, _) => "none",
         (false, true) => "read_only",
         (false, false) => "full",
     };
-    if let Some(bytes) = size_limit_of(config.others)? {
+    if let Some(bytes) = size_limit_of(config.max_db_size, config.others)? {
         databases
             .order(Order::Limit(name.clone(), Some(bytes)))
             .await?;

@@ -8,7 +8,6 @@ use axum::http::{Extensions, Uri};
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde_json::{Value, json};
 use tidegate_access::auth::Role;
 use tidegate_databases::bodies::{ForkDatabase, RestoreDatabase};
 use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order};
@@ -17,6 +16,7 @@ use tidegate_front::authentication::authorize_in;
 use tidegate_front::authentication::sender;
 use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
+use tidegate_node::bodies::admin::CopyProgress;
 
 use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
 
@@ -108,7 +108,7 @@ async fn progress(
     State(databases): Shared,
     extensions: Extensions,
     uri: Uri,
-) -> Result<Json<Value>, WireError> {
+) -> Result<Json<CopyProgress>, WireError> {
     let name = match uri.query() {
         None | Some("") => None,
         Some(_) => Some(Name::parse(parameter(&uri, "name=")?)?),
@@ -116,8 +116,8 @@ async fn progress(
     if let Some(name) = &name {
         authorize_in(&extensions, name.as_str(), Role::Admin)?;
     }
-    let line = databases.progress(name).await;
-    Ok(Json(json!({"progress": line})))
+    let progress = databases.progress(name).await;
+    Ok(Json(CopyProgress { progress }))
 }
 
 fn parameter<'a>(uri: &'a Uri, key: &str) -> Result<&'a str, WireError> {

@@ -1,6 +1,5 @@
 //! This route erases a dropped database.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::body::Bytes;
@@ -8,10 +7,9 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::Extensions;
 use axum::routing::post;
 use axum::{Json, Router};
-use serde::Deserialize;
-use serde_json::Value;
 use tidegate_access::auth::Role;
-use tidegate_databases::{Databases, Id, Name};
+use tidegate_databases::Databases;
+use tidegate_databases::bodies::{EraseDatabase, Erased};
 use tidegate_front::authentication::authorize_in;
 use tidegate_front::error::WireError;
 use tidegate_front::routes::Mount;
@@ -20,16 +18,6 @@ use super::admin::parse;
 
 /// A body of this size holds more than 1,000 ids.
 const BODY_BYTES_MAX: usize = 48 << 10;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct EraseDatabase {
-    name: Name,
-    id: Option<Id>,
-    confirm: Option<BTreeSet<Id>>,
-    #[serde(default)]
-    inherited: bool,
-}
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -42,11 +30,8 @@ async fn erase(
     State(databases): State<Arc<Databases>>,
     extensions: Extensions,
     body: Bytes,
-) -> Result<Json<Value>, WireError> {
+) -> Result<Json<Erased>, WireError> {
     let asked: EraseDatabase = parse(&body)?;
     authorize_in(&extensions, asked.name.as_str(), Role::Admin)?;
-    databases
-        .erase(asked.name, asked.id, asked.confirm, asked.inherited)
-        .await
-        .map(Json)
+    databases.erase(asked).await.map(Json)
 }

@@ -8,14 +8,14 @@ use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Extension, Json, Router};
-use serde_json::{Value, json};
-use tidegate_databases::ledger::{Fault, Finding};
+use tidegate_databases::ledger::{self, Fault};
 use tidegate_databases::{Database, Databases, Id};
 use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tidegate_front::error_reply;
 use tidegate_front::routes::Mount;
-use tidegate_node::convergence::Verdicts;
+use tidegate_node::bodies::checks::{CheckStarted, Finding, Findings};
+use tidegate_node::status::Verdict;
 
 use crate::admin::converge::verdicts_of;
 use crate::repairs::{self, Repairs, Scope, Target};
@@ -53,19 +53,23 @@ async fn start(
     }
     let (only, is_repair) = (selected.map(|it| it.id), uri.path().ends_with("/repair"));
     let databases = repairs.databases.clone();
-    let begin = move |mut started: Value| match databases.inspect(only, is_repair) {
+    let begin = move |kept| match databases.inspect(only, is_repair) {
         Ok(id) => {
-            started["id"] = json!(id);
+            let started = CheckStarted {
+                id: Some(id),
+                kept,
+                ..CheckStarted::default()
+            };
             (StatusCode::ACCEPTED, Json(started)).into_response()
         }
         Err(error) => error_reply(&error),
     };
     if !is_repair {
-        return begin(json!({}));
+        return begin(None);
     }
     let scope = only.map_or(Scope::Named, |id| Scope::One(Target::Named(id)));
     repairs
-        .with_consent(scope, move |kept| begin(json!({"kept": kept})))
+        .with_consent(scope, move |kept| begin(Some(kept)))
         .await
 }
 
@@ -75,15 +79,15 @@ async fn follow(State(databases): Shared, selected: Selected, uri: Uri) -> Respo
 }
 
 /// Returns what a check has found so far, if it is known here.
-pub(crate) fn findings(databases: &Databases, id: u64, only: Option<Id>) -> Option<Verdicts> {
+pub(crate) fn findings(databases: &Databases, id: u64, only: Option<Id>) -> Option<Findings> {
     let findings = databases.findings(id, only)?;
     let nodes = findings
         .iter()
         .flat_map(|(node, it)| verdicts(databases, id, only, node, it));
-    Some(Verdicts::new(
-        findings.iter().all(|(_, it)| it.has_ended),
-        nodes,
-    ))
+    Some(Findings {
+        ended: findings.iter().all(|(_, it)| it.has_ended),
+        nodes: nodes.collect(),
+    })
 }
 
 /// One for each database with a fault, and one for the others.
@@ -92,33 +96,48 @@ fn verdicts(
     check: u64,
     only: Option<Id>,
     node: &str,
-    finding: &Finding,
-) -> Vec<Value> {
+    finding: &ledger::Finding,
+) -> Vec<Finding> {
     let differing = databases.differing_tables(check, node);
     let of_fault = |(id, fault): &(Id, Fault)| {
         let label = databases.label(*id);
         let repair = (!matches!(fault, Fault::Missing(_)))
             .then(|| format!("copies {label} from the primary"));
         let verdict = if matches!(fault, Fault::Diverged(_)) {
-            "diverged"
+            Verdict::Diverged
         } else {
-            "inconclusive"
+            Verdict::Inconclusive
         };
-        json!({"node": node, "database": label, "verdict": verdict, "detail": fault.detail(), "differing": differing, "repair": repair})
+        Finding {
+            database: Some(label),
+            verdict,
+            differing: Some(differing.clone()),
+            repair: Some(repair),
+            ..Finding::inconclusive(node, fault.detail())
+        }
     };
-    let mut all: Vec<Value> = finding.faults.iter().map(of_fault).collect();
-    let Finding { equal, others, .. } = finding;
+    let mut all: Vec<Finding> = finding.faults.iter().map(of_fault).collect();
+    let ledger::Finding { equal, others, .. } = finding;
     let (verdict, detail) = match &finding.problem {
         _ if only.is_some() && !all.is_empty() => return all,
-        Some(problem) => ("inconclusive", problem.clone()),
+        Some(problem) => (Verdict::Inconclusive, problem.clone()),
         None if !finding.has_ended || *others > all.len() => (
-            "inconclusive",
+            Verdict::Inconclusive,
             format!("{equal} equal, {others} not proven equal"),
         ),
-        None if only.is_some() => ("equal", "all rows are equal".to_owned()),
-        None => ("equal", format!("named databases found equal: {equal}")),
+        None if only.is_some() => (Verdict::Equal, "all rows are equal".to_owned()),
+        None => (
+            Verdict::Equal,
+            format!("named databases found equal: {equal}"),
+        ),
     };
     let label = only.map_or_else(|| "*".to_owned(), |id| databases.label(id));
-    all.push(json!({"node": node, "database": label, "verdict": verdict, "detail": detail}));
+    all.push(Finding {
+        node: node.to_owned(),
+        database: Some(label),
+        verdict,
+        detail,
+        ..Finding::default()
+    });
     all
 }

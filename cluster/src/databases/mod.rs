@@ -5,6 +5,7 @@ mod billing;
 mod copies;
 mod erasure;
 mod inspecting;
+pub(crate) mod libsql;
 pub(crate) mod migrations;
 mod namespaces;
 mod resolver;

@@ -8,8 +8,7 @@ use axum::http::Extensions;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
 use axum::{Extension, Json, Router};
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use tidegate_access::auth::Role;
 use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
 use tidegate_engine::ErrorCode;
@@ -25,21 +24,10 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::admin::{BODY_BYTES_MAX, parse};
+use super::libsql::{CreateNamespace, DeleteNamespace, ForkNamespace, NamespaceStats};
 
 type Shared = State<Arc<Databases>>;
 type Answer = Result<Json<Done>, WireError>;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Fork {
-    timestamp: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Deletion {
-    keep_backup: Option<bool>,
-}
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -59,7 +47,8 @@ async fn create(
 ) -> Answer {
     let name = permitted(&databases, &extensions, &name, Role::Schema)?;
     databases.check_jwt(&sender(&extensions)?)?;
-    let size_limit = size_limit_of(parse(&body)?)?;
+    let asked: CreateNamespace = parse(&body)?;
+    let size_limit = size_limit_of(asked.max_db_size, asked.others)?;
     databases
         .order(Order::Create(name, size_limit))
         .await
@@ -67,8 +56,11 @@ async fn create(
 }
 
 /// Reads `max_db_size`, and refuses any other setting that is in use.
-pub(super) fn size_limit_of(mut settings: Map<String, Value>) -> Result<Option<u64>, WireError> {
-    let size_limit = match settings.remove("max_db_size").unwrap_or_default() {
+pub(super) fn size_limit_of(
+    max_db_size: Value,
+    mut settings: Map<String, Value>,
+) -> Result<Option<u64>, WireError> {
+    let size_limit = match max_db_size {
         Value::Null => None,
         Value::String(size) => Some(size),
         other => Some(other.to_string()),
@@ -93,7 +85,7 @@ async fn fork(
     body: Bytes,
 ) -> Answer {
     let from = permitted(&databases, &extensions, &from, Role::Schema)?;
-    let Fork { timestamp } = parse(&body)?;
+    let ForkNamespace { timestamp } = parse(&body)?;
     let (name, at) = (
         permitted(&databases, &extensions, &to, Role::Schema)?,
         timestamp.map(|time| format!("{}Z", time.trim_end_matches('Z'))),
@@ -117,7 +109,7 @@ async fn remove(
 ) -> Answer {
     let name = permitted(&databases, &extensions, &name, Role::Schema)?;
     databases.check_jwt(&sender(&extensions)?)?;
-    if parse::<Deletion>(&body)?.keep_backup == Some(false) {
+    if parse::<DeleteNamespace>(&body)?.keep_backup == Some(false) {
         return Err(malformed(
             "the backups of a dropped database are kept until they expire: omit `keep_backup`",
         ));
@@ -146,15 +138,18 @@ async fn stats(
     let position = engine.head().borrow().seq.get();
     let usage = blocking(move || engine.usage()).await?;
     let id = frontend.status.borrow().cluster_id.clone();
-    let mut stats =
-        json!({"id": id, "storage_bytes_used": usage.bytes, "replication_index": position});
-    if let Some(name) = named
-        && let Some(totals) = databases.usage_here(name).await
-    {
-        stats["rows_read_count"] = totals["rows_scanned"].clone();
-        stats["rows_written_count"] = totals["rows_written"].clone();
-        stats["query_count"] = totals["requests"].clone();
-    }
+    let totals = match named {
+        Some(name) => databases.usage_here(name).await,
+        None => None,
+    };
+    let stats = NamespaceStats {
+        id,
+        storage_bytes_used: usage.bytes,
+        replication_index: position,
+        rows_read_count: totals.as_ref().map(|it| it.rows_scanned),
+        rows_written_count: totals.as_ref().map(|it| it.rows_written),
+        query_count: totals.map(|it| it.requests),
+    };
     Ok(Json(stats).into_response())
 }
 

@@ -33,7 +33,10 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 async fn list(State(databases): Shared) -> Answer<ShardList> {
     check_holds_data(&databases)?;
     let shards = databases.shards().await;
-    Ok(Json(ShardList::new(databases.shard(), shards)))
+    Ok(Json(ShardList {
+        shard: databases.shard(),
+        shards,
+    }))
 }
 
 async fn add(State(databases): Shared, body: Bytes) -> Answer {

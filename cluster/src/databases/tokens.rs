@@ -1,6 +1,5 @@
 //! These routes sign tenants up and manage their tokens. A secret goes no further than the node that is asked.
 
-use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use axum::body::Bytes;
@@ -8,10 +7,11 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{Extensions, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use serde::Deserialize;
-use serde_json::{Value, json};
 use tidegate_access::auth::Role;
 use tidegate_access::auth::tenants::Key;
+use tidegate_databases::bodies::{
+    ConfirmTokens, CreateToken, IssuedToken, NewToken, RevokeTokens, Signup, TokenList,
+};
 use tidegate_databases::{Databases, Name, TokenOrder};
 use tidegate_engine::clock;
 use tidegate_front::authentication::authorize_in;
@@ -22,51 +22,7 @@ use super::admin::{BODY_BYTES_MAX, parse};
 use super::namespaces::malformed;
 
 type Shared = State<Arc<Databases>>;
-type Answer = Result<Json<Value>, WireError>;
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct NewToken {
-    label: Option<String>,
-    role: Option<Role>,
-    expires_in: Option<NonZeroU32>,
-    secret: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Signup {
-    name: Name,
-    template: Option<Name>,
-    size_limit: Option<u64>,
-    #[serde(default)]
-    token: NewToken,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Create {
-    name: Name,
-    #[serde(default)]
-    token: NewToken,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Revoke {
-    name: Name,
-    label: Option<String>,
-    #[serde(default)]
-    all: bool,
-    #[serde(default)]
-    jwts: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Confirm {
-    name: Name,
-}
+type Answer<T = TokenList> = Result<Json<T>, WireError>;
 
 pub(super) fn router(databases: Arc<Databases>) -> Router {
     Router::new()
@@ -79,18 +35,20 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
         .with_state(databases)
 }
 
-impl NewToken {
-    fn issue(self, name: &Name) -> Result<(String, Key), WireError> {
-        let label = self.label.unwrap_or_else(|| "app".to_owned());
-        let role = self.role.unwrap_or(Role::Write);
-        let expires_at = self
-            .expires_in
-            .map(|it| clock::now_ms() / 1000 + i64::from(it.get()));
-        Key::issue(name.as_str(), label, role, expires_at, self.secret).map_err(malformed)
-    }
+fn issue(new: NewToken, name: &Name) -> Result<(String, Key), WireError> {
+    let label = new.label.unwrap_or_else(|| "app".to_owned());
+    let role = new.role.unwrap_or(Role::Write);
+    let expires_at = new
+        .expires_in
+        .map(|it| clock::now_ms() / 1000 + i64::from(it.get()));
+    Key::issue(name.as_str(), label, role, expires_at, new.secret).map_err(malformed)
 }
 
-async fn sign_up(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
+async fn sign_up(
+    State(databases): Shared,
+    extensions: Extensions,
+    body: Bytes,
+) -> Answer<IssuedToken> {
     let Signup {
         name,
         template,
@@ -98,22 +56,34 @@ async fn sign_up(State(databases): Shared, extensions: Extensions, body: Bytes) 
         token,
     } = parse(&body)?;
     authorize_in(&extensions, name.as_str(), Role::Admin)?;
-    let (token, key) = token.issue(&name)?;
+    let (token, key) = issue(token, &name)?;
     let user = key.user(name.as_str());
-    let mut answer = databases.sign_up(name, template, size_limit, key).await?;
-    answer["token"] = json!(token);
-    answer["user"] = json!(user);
-    Ok(Json(answer))
+    let done = databases.sign_up(name, template, size_limit, key).await?;
+    Ok(Json(IssuedToken {
+        message: done.message,
+        token,
+        user,
+        database: Some(done.database),
+        shard: Some(done.shard),
+    }))
 }
 
-async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Create { name, token } = parse(&body)?;
-    let (token, key) = token.issue(&name)?;
+async fn create(
+    State(databases): Shared,
+    extensions: Extensions,
+    body: Bytes,
+) -> Answer<IssuedToken> {
+    let CreateToken { name, token } = parse(&body)?;
+    let (token, key) = issue(token, &name)?;
     let user = key.user(name.as_str());
     let Json(done) = send(&databases, &extensions, name, TokenOrder::Create(key)).await?;
-    Ok(Json(
-        json!({"message": done["message"], "token": token, "user": user}),
-    ))
+    Ok(Json(IssuedToken {
+        message: done.message.unwrap_or_default(),
+        token,
+        user,
+        database: None,
+        shard: None,
+    }))
 }
 
 async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer {
@@ -123,7 +93,7 @@ async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Ans
 }
 
 async fn revoke(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Revoke {
+    let RevokeTokens {
         name,
         label,
         all,
@@ -139,7 +109,7 @@ async fn revoke(State(databases): Shared, extensions: Extensions, body: Bytes) -
 }
 
 async fn confirm(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Confirm { name } = parse(&body)?;
+    let ConfirmTokens { name } = parse(&body)?;
     send(&databases, &extensions, name, TokenOrder::Confirm).await
 }
 

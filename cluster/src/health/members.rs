@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use serde_json::Value;
 use tidegate_control::control::Control;
+use tidegate_node::bodies::status::Status;
 
 /// A request extension of the routes of probes and `/status`. Empty in a static cluster, and while the node starts.
 #[derive(Clone, Default)]
@@ -14,9 +14,9 @@ impl MemberDetails {
         self.0.get()?.require_reached().err()
     }
 
-    pub(super) fn add_to(&self, control: &mut Value) {
+    pub(super) fn add_to(&self, status: &mut Status) {
         if let Some(details) = self.0.get() {
-            details.add_to_status(control);
+            details.add_to_status(status);
         }
     }
 }

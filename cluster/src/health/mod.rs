@@ -14,6 +14,7 @@ mod reading;
 mod setup;
 mod versions;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -22,9 +23,9 @@ use axum::extract::{Path, State};
 use axum::http::{Extensions, HeaderValue, Response, StatusCode, Uri, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
-use axum::{Extension, Router};
-use serde_json::{Value, json};
+use axum::{Extension, Json, Router};
 use tidegate_access::auth::Scope;
+use tidegate_databases::bodies::StatusWithShards;
 use tidegate_databases::tally::Figures;
 use tidegate_databases::{Database, Name};
 use tidegate_engine::damage::{Damage, Kind};
@@ -34,6 +35,7 @@ use tidegate_front::listener::spoke_tls_in_vain;
 use tidegate_front::routes::Mount;
 use tidegate_front::{authentication, error_reply};
 use tidegate_mysql_server::EarlyTable;
+use tidegate_node::bodies::status::{Convergence, Protocols, Replica, ReplicaProof, Status};
 use tidegate_node::deadlines;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::readiness::{self, Bounds, Check, LagBound};
@@ -179,55 +181,52 @@ impl Health {
             .map_or(0, |engine| engine.last_usage().reusable_bytes)
     }
 
-    /// The status of a named database as JSON.
-    pub(crate) fn database_json(&self, database: &Database) -> Value {
+    /// Returns the body of `/status` for a named database.
+    pub(crate) fn database_status(&self, database: &Database) -> Status {
         let checks = self.checks(&self.default_status());
         let all = self.metrics.databases();
-        let mut body = json!(all.map(|all| databases::status_json(all, database, &checks)));
-        if let Some(sync) = self.metrics.mirrors().status_of(&database.label()) {
-            body["sync"] = sync;
+        let body = all.map(|all| databases::status_body(all, database, &checks));
+        Status {
+            sync: self.metrics.mirrors().status_of(&database.label()),
+            ..body.unwrap_or_default()
         }
-        body
     }
 
-    /// The node's status as JSON, with what its checks say, given that of `default`.
-    pub(crate) fn status_json(&self, status: &NodeStatus, scope: &Scope) -> Value {
-        let mut body = self.covered(status.clone()).json();
+    /// Returns the body of `/status` for the node, given the status of `default`.
+    pub(crate) fn status_body(&self, status: &NodeStatus, scope: &Scope) -> Status {
+        let mut body = self.covered(status.clone()).body();
         let mut checks = self.checks(status);
         let names_tables = scope.allows(tidegate_databases::DEFAULT);
         if let Some(check) = early_tables::check(&self.early_tables.borrow(), names_tables) {
             replace(&mut checks, check);
         }
         let (passing, failing): (Vec<_>, Vec<_>) = checks.into_iter().partition(Check::passes);
-        body["ready"] = json!(failing.is_empty());
-        body["failing"] = reasons(failing);
-        body["alarms"] = reasons(passing);
-        if let Some(found) = self.damage() {
-            body["damage"] = damage::json(&found, status);
-        }
-        body["database"] = json!(
-            self.engine
-                .get()
-                .map(|engine| crate::compaction::database_json(&engine))
-        );
-        crate::activity::add_locks(&mut body);
-        if let Some(sync) = self.metrics.mirrors().status(|name| scope.allows(name)) {
-            body["sync"] = sync;
-        }
+        body.ready = failing.is_empty();
+        (body.failing, body.alarms) = (reasons(failing), reasons(passing));
+        body.damage = self
+            .damage()
+            .map(|found| damage::body(&found, damage::advice(&found, status)));
+        body.database = self
+            .engine
+            .get()
+            .as_deref()
+            .map(crate::compaction::database_status);
+        (body.write_lock, body.blocker) = crate::activity::locks_in(None);
+        body.sync = self.metrics.mirrors().status(|name| scope.allows(name));
         if let Some(all) = self.metrics.databases() {
-            body["databases"] = json!(all.summary());
-            databases::name_worst(all, status, scope, &mut body["replicas"]);
-            databases::name_faulty(all, scope, &mut body["alarms"]);
+            body.databases = Some(all.summary());
+            databases::name_worst(all, status, scope, &mut body.replicas);
+            databases::name_faulty(all, scope, &mut body.alarms);
         }
-        let node = self.metrics.all_databases();
-        if let Some(oldest) = node.and_then(|it| oldest_release::json(it, scope)) {
-            body["oldest_release"] = oldest;
+        if let Some(node) = self.metrics.all_databases() {
+            body.oldest_release = oldest_release::body(node, scope);
+            body.protocol = Some(Protocols {
+                own: Protocol::CURRENT.get(),
+                lowest: node.parts().mount.options().members.lowest().get(),
+            });
         }
-        if let Some(node) = node {
-            let lowest = node.parts().mount.options().members.lowest();
-            body["protocol"] = json!({"own": Protocol::CURRENT.get(), "lowest": lowest.get()});
-        }
-        body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
+        let warnings = self.guards.expiry_warnings().into_iter();
+        body.warnings = warnings.map(|(name, it)| (name.to_owned(), it)).collect();
         body
     }
 }
@@ -256,7 +255,7 @@ impl View {
         }
     }
 
-    fn name_worst(&self, extensions: &Extensions, replicas: &mut Value) -> Vec<Verdict> {
+    fn name_worst(&self, extensions: &Extensions, replicas: &mut [Replica]) -> Vec<Verdict> {
         let all = self
             .health
             .metrics
@@ -486,40 +485,29 @@ fn role_answer(view: &View, query: &Query, role: Role, extensions: &Extensions) 
 
 async fn lag(State(view): Shared, uri: Uri, extensions: Extensions) -> Answer {
     let query = Query::of(&uri);
-    let status = view.status_for(&extensions);
-    let mut body = status.lag_json();
-    let mut replicas = status.replica_list();
+    let mut body = view.status_for(&extensions).lags();
     if let Some(node) = query.one("node") {
-        replicas.retain(|replica| replica.node == node);
-        if replicas.is_empty() {
+        body.replicas.retain(|replica| replica.node == node);
+        if body.replicas.is_empty() {
             let known = format!("replica {node} is not known here");
             return Err(Rejection(StatusCode::NOT_FOUND, known));
         }
-        body["replicas"] = json!(replicas);
     }
-    view.name_worst(&extensions, &mut body["replicas"]);
-    let late = match query.lag_bound("max")? {
-        Some(bound) => replicas.iter().any(|replica| !bound.admits(&replica.lag)),
-        None => false,
-    };
-    Ok(json_answer(
-        if late {
+    view.name_worst(&extensions, &mut body.replicas);
+    let code = match query.lag_bound("max")? {
+        Some(bound) if body.replicas.iter().any(|it| !bound.admits(&it.lag)) => {
             StatusCode::SERVICE_UNAVAILABLE
-        } else {
-            StatusCode::OK
-        },
-        &body,
-    ))
+        }
+        _ => StatusCode::OK,
+    };
+    Ok((code, Json(body)).into_response())
 }
 
 async fn convergence(State(view): Shared, extensions: Extensions) -> Response<Body> {
-    let status = view.status_for(&extensions);
-    let replicas = status.replica_list();
-    let mut nodes: Value = replicas
-        .iter()
-        .map(|replica| json!({"node": replica.node, "proof": replica.proof}))
-        .collect();
-    let verdict = replicas
+    let mut lags = view.status_for(&extensions).lags();
+    let of_named = view.name_worst(&extensions, &mut lags.replicas);
+    let verdict = lags
+        .replicas
         .iter()
         .map(|replica| {
             replica
@@ -527,7 +515,7 @@ async fn convergence(State(view): Shared, extensions: Extensions) -> Response<Bo
                 .as_ref()
                 .map_or(Verdict::Inconclusive, |p| p.verdict)
         })
-        .chain(view.name_worst(&extensions, &mut nodes))
+        .chain(of_named)
         .max_by_key(|verdict| match verdict {
             Verdict::Equal => 0,
             Verdict::Running => 1,
@@ -545,13 +533,18 @@ async fn convergence(State(view): Shared, extensions: Extensions) -> Response<Bo
         Verdict::Inconclusive => StatusCode::FAILED_DEPENDENCY,
         Verdict::Diverged => StatusCode::CONFLICT,
     };
-    let body = json!({
-        "cluster_id": status.cluster_id,
-        "epoch": status.epoch,
-        "verdict": verdict,
-        "replicas": nodes,
-    });
-    json_answer(code, &body)
+    let proof = |it: Replica| ReplicaProof {
+        node: it.node,
+        proof: it.proof,
+        databases: it.databases,
+    };
+    let body = Convergence {
+        cluster_id: lags.cluster_id,
+        epoch: lags.epoch,
+        verdict,
+        replicas: lags.replicas.into_iter().map(proof).collect(),
+    };
+    (code, Json(body)).into_response()
 }
 
 async fn status(
@@ -560,38 +553,36 @@ async fn status(
     members: Option<Extension<MemberDetails>>,
     uri: Uri,
     extensions: Extensions,
-) -> Response<Body> {
-    let mut body = match selected(&extensions) {
-        Some(database) => view.health.database_json(database),
-        None => view
-            .health
-            .status_json(&view.default_status(), &view.scope(&extensions)),
+) -> Json<StatusWithShards> {
+    let scope = view.scope(&extensions);
+    let mut status = match selected(&extensions) {
+        Some(database) => view.health.database_status(database),
+        None => view.health.status_body(&view.default_status(), &scope),
     };
-    if let Some(all) = view.health.metrics.databases()
-        && body["databases"]["shard"].is_object()
-        && Query::of(&uri).has("shards")
-    {
-        body["shards"] = json!(all.shards().await);
-    }
+    let shards = match view.health.metrics.databases() {
+        Some(all) if status.shard().is_some() && Query::of(&uri).has("shards") => {
+            Some(all.shards().await)
+        }
+        _ => None,
+    };
     if selected(&extensions).is_none() {
-        let scope = view.scope(&extensions);
-        view.health.add_setup(&uri, &scope, &mut body).await;
+        view.health.add_setup(&uri, &scope, &mut status).await;
     }
     if let Some(Extension(versions)) = versions {
-        versions.add_to(&mut body["peers"]);
+        versions.add_to(&mut status.peers);
     }
     if let Some(Extension(members)) = members {
-        members.add_to(&mut body["control"]);
+        members.add_to(&mut status);
     }
-    json_answer(StatusCode::OK, &body)
+    Json(StatusWithShards { status, shards })
 }
 
 /// What is wrong, by check.
-fn reasons(checks: Vec<Check>) -> Value {
+fn reasons(checks: Vec<Check>) -> BTreeMap<String, String> {
     let wrong = checks
         .into_iter()
-        .filter_map(|check| Some((check.name.to_owned(), Value::String(check.outcome.err()?))));
-    Value::Object(wrong.collect())
+        .filter_map(|check| Some((check.name.to_owned(), check.outcome.err()?)));
+    wrong.collect()
 }
 
 async fn metrics(State(view): Shared, uri: Uri, extensions: Extensions) -> Response<Body> {
@@ -653,10 +644,6 @@ fn tell(checks: &[Check], endpoint: &str, passed: bool, verbose: bool) -> Respon
 
 fn text(status: StatusCode, body: String) -> Response<Body> {
     (status, body).into_response()
-}
-
-fn json_answer(status: StatusCode, body: &Value) -> Response<Body> {
-    (status, axum::Json(body)).into_response()
 }
 
 fn names(checks: &[Check]) -> String {

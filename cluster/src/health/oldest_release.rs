@@ -4,10 +4,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::{Value, json};
 use tidegate_access::auth::Scope;
 use tidegate_databases::{DEFAULT, Databases, Id};
 use tidegate_engine::protocol::Protocol;
+use tidegate_node::bodies::status::OldestRelease;
 use tokio_util::sync::CancellationToken;
 
 use super::databases::name_within;
@@ -23,13 +23,13 @@ fn highest(node: &Databases) -> Option<(Protocol, Option<Id>)> {
 }
 
 /// Returns the field `oldest_release` of a status.
-pub(super) fn json(node: &Databases, scope: &Scope) -> Option<Value> {
+pub(super) fn body(node: &Databases, scope: &Scope) -> Option<OldestRelease> {
     let (needed, id) = highest(node)?;
-    Some(json!({
-        "version": needed.release(),
-        "reason": (needed > Protocol::FLOOR).then_some(REASON),
-        "database": id.and_then(|id| name_within(node, scope, id)),
-    }))
+    Some(OldestRelease {
+        version: needed.release(),
+        reason: (needed > Protocol::FLOOR).then(|| REASON.to_owned()),
+        database: id.and_then(|id| name_within(node, scope, id)),
+    })
 }
 
 /// Logs a release above the floor at startup and whenever it rises, be it by a statement, by replication or by an import.

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
 use tidegate_node::threads;
 use tokio::sync::{Mutex, oneshot};
 
@@ -12,15 +11,15 @@ const READ_MAX: Duration = Duration::from_secs(3);
 const REUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The reading thread holds the lock, so a source that hangs occupies only one thread.
-pub(super) struct Reading(Mutex<Option<Known>>);
+pub(super) struct Reading<T>(Mutex<Option<Known<T>>>);
 
-struct Known {
+struct Known<T> {
     cluster: String,
     at: Instant,
-    fact: Option<Value>,
+    fact: Option<T>,
 }
 
-impl Reading {
+impl<T: Copy + Send + 'static> Reading<T> {
     pub(super) const fn new() -> Self {
         Self(Mutex::const_new(None))
     }
@@ -29,20 +28,20 @@ impl Reading {
     pub(super) async fn get(
         &'static self,
         cluster: String,
-        read: impl FnOnce() -> Option<Value> + Send + 'static,
-    ) -> Option<Value> {
+        read: impl FnOnce() -> Option<T> + Send + 'static,
+    ) -> Option<T> {
         let reading = async move {
             let mut last = self.0.lock().await;
             if let Some(known) = &*last
                 && known.cluster == cluster
                 && known.at.elapsed() < REUSE_MAX
             {
-                return known.fact.clone();
+                return known.fact;
             }
-            let (sender, receiver) = oneshot::channel::<Option<Value>>();
+            let (sender, receiver) = oneshot::channel::<Option<T>>();
             threads::spawn(move || {
                 let fact = read();
-                sender.send(fact.clone()).ok();
+                sender.send(fact).ok();
                 let at = Instant::now();
                 *last = Some(Known { cluster, at, fact });
             })

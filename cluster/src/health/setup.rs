@@ -4,11 +4,12 @@
 use std::time::Duration;
 
 use axum::http::Uri;
-use serde_json::{Value, json};
 use tidegate_access::auth::Scope;
 use tidegate_databases::{DEFAULT, Databases};
 use tidegate_engine::store::Synchronous;
 use tidegate_engine::{clock, locking};
+use tidegate_node::bodies::setup::Setup;
+use tidegate_node::bodies::status::Status;
 use tidegate_node::capacity;
 use tidegate_node::config::Transactions;
 
@@ -20,7 +21,7 @@ use crate::scrub::Figures;
 
 impl Health {
     /// Adds `setup` to a status if the query asks for it. It visits every database and the archive, which a poll must not.
-    pub(crate) async fn add_setup(&self, uri: &Uri, scope: &Scope, status: &mut Value) {
+    pub(crate) async fn add_setup(&self, uri: &Uri, scope: &Scope, status: &mut Status) {
         // A tenant must not learn the size of the largest database.
         if !Query::of(uri).has("setup") || !scope.allows(DEFAULT) {
             return;
@@ -29,7 +30,7 @@ impl Health {
             return;
         };
         let mut setup = settings(node, &scrubs);
-        setup["disk_free_min_bytes"] = json!(self.bounds.disk_free_min);
+        setup.disk_free_min_bytes = self.bounds.disk_free_min;
         let config = &node.parts().config;
         let cluster = self.status.borrow().cluster_id.clone();
         let engine = self.engine.get();
@@ -41,50 +42,60 @@ impl Health {
             let facts = archive::facts(backup, &config.node.data_dir, cluster.clone());
             let is_versioned = archive::is_versioned(backup, cluster);
             let (facts, is_versioned, epochs) = tokio::join!(facts, is_versioned, epochs);
-            setup["archive"] = json!(facts);
-            setup["bucket_is_versioned"] = json!(is_versioned);
+            setup.archive = Some(facts);
+            setup.bucket_is_versioned = Some(is_versioned);
             epochs
         } else {
             epochs.await
         };
-        setup["recent_epochs"] = json!(epochs);
-        setup["damage_found_ms"] = json!(past::observe_damage());
+        setup.recent_epochs = epochs;
+        setup.damage_found_ms = past::observe_damage();
         let is_serial = node.parts().config.sql.transactions == Transactions::Serial;
-        setup["turn_waits"] = json!(is_serial.then(locking::turn_waits));
-        setup["now_ms"] = json!(clock::now_ms());
-        status["setup"] = setup;
+        setup.turn_waits = is_serial.then(locking::turn_waits);
+        setup.now_ms = clock::now_ms();
+        status.setup = Some(setup);
     }
 }
 
-fn settings(node: &Databases, scrubs: &Figures) -> Value {
+fn settings(node: &Databases, scrubs: &Figures) -> Setup {
     let config = &node.parts().config;
     let named = node.live_ids();
     // After a start, the scrubber needs a while to look at `default` and at each of these.
     let is_surveyed = scrubs.copies > named.len();
+    let digests = agreement::digests(config).into_iter();
     let sizes = named.into_iter().map(|id| node.bytes_of(id));
-    json!({
-        "ack": config.cluster.ack,
-        "goes_on_alone": config.cluster.goes_on,
-        "syncs_commits": config.sql.synchronous == Synchronous::Full,
-        "lease_seconds": config.cluster.lease.as_secs_f64(),
-        "insecure_listen": config.is_open_to_others(),
-        "archives": config.backup.is_some(),
-        "encrypts": config.backup.as_ref().is_some_and(|it| it.access.keys.is_some()),
-        "exam_every_seconds": config.backup.as_ref().and_then(|it| interval(it.pace.exam_every)),
-        "checksums": config.scrub.checksums,
-        "scrub_every_seconds": interval(config.scrub.schedule.pages),
-        "checks_indexes": interval(config.scrub.schedule.indexes).is_some(),
-        "scrub_age_seconds": scrubs.age_seconds,
-        "awaits_first_scrub": scrubs.awaits_first || !is_surveyed,
-        "largest_named_bytes": sizes.max().unwrap_or(0),
-        "memory_bytes": config.node.memory,
-        "system_memory_bytes": LIMITS.memory,
-        "system_cpus": LIMITS.cpus,
-        "data_in_memory": machine::is_in_memory(&config.node.data_dir),
-        "digests": agreement::digests(config),
-        "shortages": capacity::shortages(),
-        "databases_max": config.databases.max,
-    })
+    Setup {
+        ack: config.cluster.ack,
+        goes_on_alone: config.cluster.goes_on,
+        syncs_commits: config.sql.synchronous == Synchronous::Full,
+        lease_seconds: config.cluster.lease.as_secs_f64(),
+        insecure_listen: config.is_open_to_others(),
+        archives: config.backup.is_some(),
+        encrypts: config
+            .backup
+            .as_ref()
+            .is_some_and(|it| it.access.keys.is_some()),
+        exam_every_seconds: config
+            .backup
+            .as_ref()
+            .and_then(|it| interval(it.pace.exam_every)),
+        checksums: config.scrub.checksums,
+        scrub_every_seconds: interval(config.scrub.schedule.pages),
+        checks_indexes: interval(config.scrub.schedule.indexes).is_some(),
+        scrub_age_seconds: scrubs.age_seconds,
+        awaits_first_scrub: scrubs.awaits_first || !is_surveyed,
+        largest_named_bytes: sizes.max().unwrap_or(0),
+        memory_bytes: config.node.memory,
+        system_memory_bytes: LIMITS.memory,
+        system_cpus: LIMITS.cpus,
+        data_in_memory: machine::is_in_memory(&config.node.data_dir),
+        digests: digests
+            .map(|(key, digest)| (key.to_owned(), digest))
+            .collect(),
+        shortages: capacity::shortages(),
+        databases_max: config.databases.max,
+        ..Setup::default()
+    }
 }
 
 /// Returns `None` for a schedule that is turned off.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use tidegate_databases::Databases;
-use tidegate_databases::report::Summary;
+use tidegate_node::bodies::summary::Summary;
 use tidegate_node::status::{NodeStatus, State, Verdict};
 
 use super::out::Out;

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::exits::Purpose;
 use tidegate_engine::{ReadView, Role, names};
 use tidegate_node::blocking::blocking;
+use tidegate_node::bodies::checks::{Agreement, Agreements, Finding};
 use tidegate_node::convergence::TRIES_MAX;
+use tidegate_node::status::Verdict;
 use tokio_util::sync::CancellationToken;
 
 use super::peers::Question;
@@ -45,8 +46,8 @@ impl Vote {
         self.differing.len() + self.unknown.len() > self.equal.len()
     }
 
-    fn note_tables(&mut self, verdict: &Value) {
-        let more = Vec::<String>::deserialize(&verdict["differing"]).unwrap_or_default();
+    fn note_tables(&mut self, found: Option<&Finding>) {
+        let more = found.and_then(Finding::tables).unwrap_or_default().to_vec();
         match &mut self.tables {
             Some(all) if !more.is_empty() && !more.contains(&String::new()) => all.extend(more),
             _ => self.tables = None,
@@ -56,22 +57,23 @@ impl Vote {
 
 impl Repairs {
     /// On the primary: describes each database of which a copy is known to differ.
-    pub(super) async fn agreement(&self, scope: Scope) -> Result<Value> {
+    pub(super) async fn agreement(&self, scope: Scope) -> Result<Agreements> {
         let mut all = Vec::new();
         for target in self.differing_in(scope).into_iter().take(DATABASES_MAX) {
             let vote = self.vote(target).await?;
             let (mut groups, ungrouped) = self.group(target, &vote).await;
             groups.insert(0, vote.equal.clone());
-            all.push(json!({
-                "database": self.label(target),
-                "primary": self.node(),
-                "groups": groups,
-                "ungrouped": ungrouped,
-                "unknown": vote.unknown,
-                "needs_from": vote.may_outvote_primary(),
-            }));
+            all.push(Agreement {
+                database: self.label(target),
+                primary: self.node(),
+                groups,
+                ungrouped,
+                needs_from: vote.may_outvote_primary(),
+                unknown: vote.unknown,
+                shard: None,
+            });
         }
-        Ok(json!({"databases": all}))
+        Ok(Agreements { databases: all })
     }
 
     /// Compares anew, because a replica's last `equal` may be older than the difference.
@@ -89,12 +91,12 @@ impl Repairs {
             ..Vote::default()
         };
         for node in voters {
-            let verdict = verdicts.iter().find(|it| it["node"] == node);
-            let verdict = verdict.unwrap_or(&Value::Null);
-            if verdict["verdict"] == "equal" {
+            let found = verdicts.iter().find(|it| it.node == node);
+            let verdict = found.map(|it| it.verdict);
+            if verdict == Some(Verdict::Equal) {
                 vote.equal.push(node);
-            } else if verdict["verdict"] == "diverged" || is_settled {
-                vote.note_tables(verdict);
+            } else if verdict == Some(Verdict::Diverged) || is_settled {
+                vote.note_tables(found);
                 vote.differing.push(node);
             } else {
                 vote.unknown.push(node);

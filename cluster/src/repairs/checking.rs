@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use serde_json::Value;
+use tidegate_node::bodies::checks::Finding;
 use tidegate_node::convergence::{Passes, TRIES_MAX};
 use tidegate_node::status::{State, Verdict};
 
@@ -56,7 +56,7 @@ impl Repairs {
     }
 
     /// Compares all replicas with this primary, or this replica with its source.
-    pub(super) async fn check(&self, scope: Scope) -> Result<Vec<Value>> {
+    pub(super) async fn check(&self, scope: Scope) -> Result<Vec<Finding>> {
         let mut verdicts = Vec::new();
         if scope.covers(Target::Default) {
             let asked = Instant::now();
@@ -68,19 +68,22 @@ impl Repairs {
     }
 
     /// Does the same, and repeats an inconclusive check.
-    pub(super) async fn check_patiently(&self, scope: Scope) -> Result<Vec<Value>> {
+    pub(super) async fn check_patiently(&self, scope: Scope) -> Result<Vec<Finding>> {
         for _ in 1..TRIES_MAX {
             let verdicts = self.check(scope).await?;
-            if verdicts.iter().all(|it| it["verdict"] != "inconclusive") {
+            if verdicts
+                .iter()
+                .all(|it| it.verdict != Verdict::Inconclusive)
+            {
                 return Ok(verdicts);
             }
         }
         self.check(scope).await
     }
 
-    pub(super) async fn await_passes(&self, passes: Passes) -> Vec<Value> {
+    pub(super) async fn await_passes(&self, passes: Passes) -> Vec<Finding> {
         loop {
-            let found = passes.judge(&self.status().json(), Instant::now());
+            let found = passes.judge(&self.status().body(), Instant::now());
             if found.ended {
                 return found.nodes;
             }
@@ -89,7 +92,7 @@ impl Repairs {
     }
 
     /// Checks or repairs the named databases of a scope.
-    pub(super) async fn inspect(&self, scope: Scope, repairs: bool) -> Result<Vec<Value>> {
+    pub(super) async fn inspect(&self, scope: Scope, repairs: bool) -> Result<Vec<Finding>> {
         let only = match scope {
             Scope::One(Target::Named(id)) => Some(id),
             Scope::Named | Scope::All if self.databases.is_enabled() => None,

@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
 use tidegate_control::orders::{self, AdminCommand, Outcome};
 use tidegate_databases::Hold;
 use tidegate_engine::Engine;
 use tidegate_node::blocking::blocking;
+use tidegate_node::bodies::checks::Repaired;
+use tidegate_node::status::Verdict;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::proof::trust::Trust;
 
@@ -42,7 +43,7 @@ impl Drop for Trusted {
 
 impl Repairs {
     /// Makes all copies equal to those of `source`, and returns the verdicts afterwards.
-    pub(super) async fn repair_from(&self, source: &str, scope: Scope) -> Result<Value> {
+    pub(super) async fn repair_from(&self, source: &str, scope: Scope) -> Result<Repaired> {
         if let Some(done) = self.ask(source, Question::Lead(scope)).await? {
             return Ok(done);
         }
@@ -54,15 +55,15 @@ impl Repairs {
             self.repair_default(&[]).await;
         }
         let order = Question::Overwrite(source.to_owned(), scope, BTreeSet::new());
-        let mut done: Value = self.ask_primary(order).await?;
-        if let Some(kept) = done["kept"].as_array_mut().filter(|_| is_stalled) {
-            kept.push(self.kept_by(Target::Default, &self.node()));
+        let mut done: Repaired = self.ask_primary(order).await?;
+        if is_stalled {
+            done.kept.push(self.kept_by(Target::Default, &self.node()));
         }
         Ok(done)
     }
 
     /// On the source: becomes the primary, and repairs the others. Returns `None` if the primary has the same rows.
-    pub(super) async fn lead(&self, scope: Scope) -> Result<Option<Value>> {
+    pub(super) async fn lead(&self, scope: Scope) -> Result<Option<Repaired>> {
         if self.is_primary() {
             return Ok(None);
         }
@@ -114,9 +115,11 @@ impl Repairs {
 
     async fn own_differences(&self, scope: Scope) -> Result<BTreeSet<Target>> {
         let (node, verdicts) = (self.node(), self.check_patiently(scope).await?);
-        let doubt = verdicts.iter().find(|it| it["verdict"] == "inconclusive");
+        let doubt = verdicts
+            .iter()
+            .find(|it| it.verdict == Verdict::Inconclusive);
         if verdicts.is_empty() || doubt.is_some() || self.status().stalled.is_some() {
-            let why = doubt.and_then(|it| it["detail"].as_str());
+            let why = doubt.map(|it| it.detail.as_str());
             return Err(format!(
                 "{node} could not be compared with the primary, so it cannot be the source: {}. See `tidegate status`",
                 why.unwrap_or("it does not replicate")

@@ -134,7 +134,7 @@ impl Repairs {
     async fn work(&self, question: Question) -> Result<Value> {
         let done = |()| Value::Null;
         match question {
-            Question::Agreement(scope) => self.agreement(scope).await,
+            Question::Agreement(scope) => self.agreement(scope).await.map(|it| json!(it)),
             Question::Digest(target, tables) => {
                 self.digest(target, tables).await.map(|it| json!(it))
             }
@@ -142,9 +142,10 @@ impl Repairs {
             Question::Scrub(target) => self.require_sound(target).await.map(done),
             Question::Lead(scope) => self.lead(scope).await.map(|it| json!(it)),
             Question::HandOver(to) => self.hand_over(&to).await.map(done),
-            Question::Overwrite(source, scope, sound) => {
-                self.overwrite(&source, scope, sound).await
-            }
+            Question::Overwrite(source, scope, sound) => self
+                .overwrite(&source, scope, sound)
+                .await
+                .map(|it| json!(it)),
         }
     }
 }

@@ -11,10 +11,10 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Extension, Json, Router};
-use serde::Deserialize;
-use serde_json::Value;
+use serde::Serialize;
 use tidegate_databases::Database;
 use tidegate_front::routes::Mount;
+use tidegate_node::bodies::checks::{Agreements, Comparison, Kept, RepairFrom};
 
 use super::peers::Question;
 use super::{REPAIR_MAX, Repairs, Result, Scope, Target};
@@ -23,20 +23,6 @@ use crate::admin::{read_body, told};
 const TIMEOUT_MS: u64 = 600_000;
 
 type Selected = Option<Extension<Arc<Database>>>;
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Comparison {
-    all: bool,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Repair {
-    node: String,
-    all: bool,
-    timeout_ms: Option<u64>,
-}
 
 pub(crate) fn router(repairs: Repairs) -> Router {
     Router::new()
@@ -50,7 +36,7 @@ impl Repairs {
     pub(crate) async fn with_consent(
         self,
         scope: Scope,
-        start: impl FnOnce(Value) -> Response + Send + 'static,
+        start: impl FnOnce(Vec<Kept>) -> Response + Send + 'static,
     ) -> Response {
         let work = tokio::spawn(async move { self.permit(scope).await.map_or_else(refuse, start) });
         work.await
@@ -69,11 +55,15 @@ async fn agreement(State(repairs): State<Repairs>, selected: Selected, body: Str
         Ok(scope) => scope,
         Err(bad) => return *bad,
     };
-    answer(repairs.ask_primary(Question::Agreement(scope)).await)
+    answer(
+        repairs
+            .ask_primary::<Agreements>(Question::Agreement(scope))
+            .await,
+    )
 }
 
 async fn repair_from(State(repairs): State<Repairs>, selected: Selected, body: String) -> Response {
-    let read = read_body(&body).and_then(|it: Repair| Ok((scope_of(selected, it.all)?, it)));
+    let read = read_body(&body).and_then(|it: RepairFrom| Ok((scope_of(selected, it.all)?, it)));
     let (scope, asked) = match read {
         Ok(read) => read,
         Err(bad) => return *bad,
@@ -103,6 +93,6 @@ fn scope_of(selected: Selected, all: bool) -> std::result::Result<Scope, Box<Res
     }
 }
 
-fn answer(outcome: Result<Value>) -> Response {
+fn answer(outcome: Result<impl Serialize>) -> Response {
     outcome.map_or_else(refuse, |body| Json(body).into_response())
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
 use tidegate_engine::damage::{Depth, Scrub};
+use tidegate_node::bodies::checks::{Finding, Kept, Repaired};
 use tidegate_node::convergence::Passes;
 use tidegate_node::status::State;
 use tidegate_replica::proof::repair::KEPT_DIR;
@@ -18,7 +18,7 @@ const ATTACHING_MAX: Duration = Duration::from_secs(10);
 
 impl Repairs {
     /// Asks for the consent to a repair whose source nobody has named. Returns where the overwritten rows will be kept.
-    pub(super) async fn permit(&self, scope: Scope) -> Result<Value> {
+    pub(super) async fn permit(&self, scope: Scope) -> Result<Vec<Kept>> {
         let mut permitted = BTreeSet::new();
         // More differences may be found while the source scrubs, and the repair would cover those too.
         loop {
@@ -72,7 +72,7 @@ impl Repairs {
         source: &str,
         scope: Scope,
         sound: BTreeSet<Target>,
-    ) -> Result<Value> {
+    ) -> Result<Repaired> {
         until(ATTACHING_MAX, || self.absent().is_empty()).await;
         // A replica that differed from the former primary is diverged until it is repaired, even if it equals this one.
         let mut copies = self.differing();
@@ -103,13 +103,17 @@ impl Repairs {
         }
         let mut verdicts = self.check_patiently(scope).await?;
         for node in self.voters() {
-            if verdicts.iter().all(|it| it["node"] != node) {
+            if verdicts.iter().all(|it| it.node != node) {
                 let detail =
                     "it does not replicate: start it, or run the command again with its address";
-                verdicts.push(json!({"node": node, "verdict": "inconclusive", "detail": detail}));
+                verdicts.push(Finding::inconclusive(&node, detail));
             }
         }
-        Ok(json!({"primary": self.node(), "nodes": verdicts, "kept": self.kept(&copies)}))
+        Ok(Repaired {
+            primary: self.node(),
+            nodes: verdicts,
+            kept: self.kept(&copies),
+        })
     }
 
     /// Repairs these replicas of this primary, or this replica, and waits for the checks that follow.
@@ -129,19 +133,23 @@ impl Repairs {
         absent
     }
 
-    fn kept(&self, copies: &BTreeSet<(Target, String)>) -> Value {
+    fn kept(&self, copies: &BTreeSet<(Target, String)>) -> Vec<Kept> {
         copies
             .iter()
             .map(|(target, node)| self.kept_by(*target, node))
             .collect()
     }
 
-    pub(super) fn kept_by(&self, target: Target, node: &str) -> Value {
+    pub(super) fn kept_by(&self, target: Target, node: &str) -> Kept {
         let dir = match target {
             Target::Default => KEPT_DIR.to_owned(),
             Target::Named(id) => format!("databases/{id}/{KEPT_DIR}"),
         };
-        json!({"node": node, "database": self.label(target), "dir": dir})
+        Kept {
+            node: node.to_owned(),
+            database: self.label(target),
+            dir,
+        }
     }
 }
 

@@ -8,14 +8,13 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
 use parking_lot::{Mutex, MutexGuard};
-use serde::Deserialize;
-use serde_json::{Value, json};
 use tidegate_databases::{Databases, Name};
 use tidegate_engine::damage::{self, Depth, Scrub, Scrubbed};
 use tidegate_engine::progress::Step;
 use tidegate_engine::{Engine, Error, Role, clock};
 use tidegate_front::routes::Mount;
 use tidegate_node::blocking::blocking;
+use tidegate_node::bodies::admin::{self, Message, ScrubEdit, ScrubFinding, ScrubOrder};
 use tidegate_node::config::SCRUB_RATE_MIN;
 use tidegate_node::tasks::Tasks;
 
@@ -25,17 +24,7 @@ use super::schedule::Scrubber;
 /// A report lists at most so many copies that are not sound. It counts all.
 const FINDINGS_MAX: usize = 1000;
 
-type Answer = (StatusCode, Json<Value>);
-
-#[derive(Default, Clone, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-struct Request {
-    database: Option<String>,
-    all: bool,
-    pages_only: bool,
-    accept: bool,
-    bytes_per_second: Option<u64>,
-}
+type Refusal = (StatusCode, Json<Message>);
 
 struct Orders {
     node: Arc<Databases>,
@@ -48,19 +37,12 @@ struct Orders {
 #[derive(Default)]
 struct Job {
     id: i64,
-    request: Request,
+    request: ScrubOrder,
     began: Option<Instant>,
     took: Option<Duration>,
     running: Option<(String, Arc<Scrub>)>,
-    databases: usize,
-    sound: usize,
-    damaged: usize,
-    unfinished: usize,
-    accepted: usize,
-    read_bytes: u64,
-    new_checksums: u64,
-    findings: Vec<Value>,
-    edits: Vec<Value>,
+    /// The report has its counts and findings here. Its other fields are filled in when it is asked for.
+    found: admin::Scrub,
 }
 
 pub(crate) fn router(node: Arc<Databases>, scrubber: Arc<Scrubber>, tasks: Tasks) -> Router {
@@ -75,7 +57,10 @@ pub(crate) fn router(node: Arc<Databases>, scrubber: Arc<Scrubber>, tasks: Tasks
         }))
 }
 
-async fn start(State(orders): State<Arc<Orders>>, body: String) -> Result<Answer, Answer> {
+async fn start(
+    State(orders): State<Arc<Orders>>,
+    body: String,
+) -> Result<(StatusCode, Json<admin::Scrub>), Refusal> {
     let request = parse(&body).map_err(|why| told(StatusCode::BAD_REQUEST, &why))?;
     let copies = orders.select(&request)?;
     let mut job = orders.lock();
@@ -84,7 +69,10 @@ async fn start(State(orders): State<Arc<Orders>>, body: String) -> Result<Answer
             id: clock::now_ms().max(job.id + 1),
             request: request.clone(),
             began: Some(Instant::now()),
-            databases: copies.len(),
+            found: admin::Scrub {
+                databases: copies.len(),
+                ..admin::Scrub::default()
+            },
             ..Job::default()
         };
         let (run, stopping) = (orders.clone().run(request, copies), orders.tasks.stopping());
@@ -98,20 +86,20 @@ async fn start(State(orders): State<Arc<Orders>>, body: String) -> Result<Answer
     Ok((StatusCode::ACCEPTED, Json(job.report())))
 }
 
-async fn follow(State(orders): State<Arc<Orders>>) -> Answer {
+async fn follow(State(orders): State<Arc<Orders>>) -> Result<Json<admin::Scrub>, Refusal> {
     let job = orders.lock();
     match job.id {
-        0 => told(
+        0 => Err(told(
             StatusCode::NOT_FOUND,
             "no scrub was requested since this node started",
-        ),
-        _ => (StatusCode::OK, Json(job.report())),
+        )),
+        _ => Ok(Json(job.report())),
     }
 }
 
-fn parse(body: &str) -> Result<Request, String> {
-    let request: Request = match body.trim() {
-        "" => Request::default(),
+fn parse(body: &str) -> Result<ScrubOrder, String> {
+    let request: ScrubOrder = match body.trim() {
+        "" => ScrubOrder::default(),
         body => serde_json::from_str(body).map_err(|why| format!("invalid request body: {why}"))?,
     };
     if request.all && request.database.is_some() {
@@ -124,7 +112,7 @@ fn parse(body: &str) -> Result<Request, String> {
 }
 
 impl Orders {
-    fn select(&self, request: &Request) -> Result<Vec<LocalCopy>, Answer> {
+    fn select(&self, request: &ScrubOrder) -> Result<Vec<LocalCopy>, Refusal> {
         let node = &self.node;
         match request
             .database
@@ -143,7 +131,7 @@ impl Orders {
         }
     }
 
-    async fn run(self: Arc<Self>, request: Request, copies: Vec<LocalCopy>) {
+    async fn run(self: Arc<Self>, request: ScrubOrder, copies: Vec<LocalCopy>) {
         for copy in copies {
             let (scrubbed, dir) = (self.scrub(&request, copy).await, copy.dir(&self.node));
             let read = move || Ok((damage::recorded(&dir), damage::unaccepted_edit(&dir)));
@@ -156,7 +144,7 @@ impl Orders {
         (job.running, job.took) = (None, job.began.map(|began| began.elapsed()));
     }
 
-    async fn scrub(&self, request: &Request, copy: LocalCopy) -> Result<Scrubbed, String> {
+    async fn scrub(&self, request: &ScrubOrder, copy: LocalCopy) -> Result<Scrubbed, String> {
         if request.accept {
             let has_primary = self.node.parts().primary.borrow().is_some();
             let accept = move |engine: &Engine| accept(engine, has_primary);
@@ -168,7 +156,7 @@ impl Orders {
                 is_accepted = accepted.map_err(|why| why.message)?;
             }
             is_accepted |= copy.with(&self.node, accept).await?;
-            self.lock().accepted += usize::from(is_accepted);
+            self.lock().found.accepted += usize::from(is_accepted);
         }
         let depth = match request.pages_only {
             true => Depth::Pages,
@@ -212,65 +200,61 @@ impl Job {
             Ok(found) => (found, None),
             Err(why) => (Scrubbed::default(), Some(why)),
         };
-        self.read_bytes += found.bytes;
-        self.new_checksums += found.new_checksums;
+        self.found.read_bytes += found.bytes;
+        self.found.new_checksums += found.new_checksums;
         let damage = found.damage.or(recorded);
         match (&damage, &error) {
-            (None, None) => return self.sound += 1,
-            (None, Some(_)) => self.unfinished += 1,
-            (Some(_), _) => self.damaged += 1,
+            (None, None) => return self.found.sound += 1,
+            (None, Some(_)) => self.found.unfinished += 1,
+            (Some(_), _) => self.found.damaged += 1,
         }
-        if self.findings.len() < FINDINGS_MAX {
-            self.findings.push(json!({
-                "database": name,
-                "kind": damage.as_ref().map(|it| it.kind.word()),
-                "detail": damage.map(|it| it.detail),
-                "damaged_pages": found.damaged_pages,
-                "pages": found.pages,
-                "error": error,
-            }));
+        if self.found.findings.len() < FINDINGS_MAX {
+            self.found.findings.push(ScrubFinding {
+                database: name.to_owned(),
+                kind: damage.as_ref().map(|it| it.kind.word().to_owned()),
+                detail: damage.map(|it| it.detail),
+                damaged_pages: found.damaged_pages,
+                pages: found.pages,
+                error,
+            });
         }
     }
 
     fn note_edit(&mut self, name: &str, edit: Option<damage::Damage>) {
-        if let Some(edit) = edit.filter(|_| self.edits.len() < FINDINGS_MAX) {
-            let at = damage::before_edit(edit.found_ms);
-            self.edits
-                .push(json!({"database": name, "detail": edit.detail, "restore_at": at}));
+        if let Some(edit) = edit.filter(|_| self.found.edits.len() < FINDINGS_MAX) {
+            self.found.edits.push(ScrubEdit {
+                database: name.to_owned(),
+                restore_at: damage::before_edit(edit.found_ms),
+                detail: edit.detail,
+            });
         }
     }
 
-    fn report(&self) -> Value {
+    fn report(&self) -> admin::Scrub {
         let running = self.running.as_ref();
         let moment = running
             .map(|(_, it)| it.progress().now())
             .unwrap_or_default();
         let took = self.took.or(self.began.map(|began| began.elapsed()));
-        json!({
-            "id": self.id,
-            "step": match (self.took, moment.step) {
-                (Some(_), _) => "done",
-                (None, Step::Checking) => "indexes",
-                (None, _) => "pages",
-            },
-            "database": running.map(|(name, _)| name),
-            "bytes": moment.bytes,
-            "expected_bytes": moment.expected,
-            "seconds_left": moment.rate().map(|(_, left)| left.ceil() as u64),
-            "took_ms": took.unwrap_or_default().as_millis(),
-            "databases": self.databases,
-            "sound": self.sound,
-            "damaged": self.damaged,
-            "unfinished": self.unfinished,
-            "accepted": self.accepted,
-            "read_bytes": self.read_bytes,
-            "new_checksums": self.new_checksums,
-            "findings": self.findings,
-            "edits": self.edits,
-        })
+        let step = match (self.took, moment.step) {
+            (Some(_), _) => "done",
+            (None, Step::Checking) => "indexes",
+            (None, _) => "pages",
+        };
+        admin::Scrub {
+            id: self.id,
+            step: step.to_owned(),
+            database: running.map(|(name, _)| name.clone()),
+            bytes: moment.bytes,
+            expected_bytes: moment.expected,
+            seconds_left: moment.rate().map(|(_, left)| left.ceil() as u64),
+            took_ms: took.unwrap_or_default().as_millis() as u64,
+            ..self.found.clone()
+        }
     }
 }
 
-fn told(code: StatusCode, message: &str) -> Answer {
-    (code, Json(json!({"message": message})))
+fn told(code: StatusCode, message: &str) -> Refusal {
+    let message = message.to_owned();
+    (code, Json(Message { message }))
 }

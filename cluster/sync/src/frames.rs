@@ -7,7 +7,9 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use axum::response::Response;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::json;
 use tidegate_engine::ErrorCode;
 use tidegate_engine::request_cost;
 use tidegate_front::error::WireError;
@@ -24,11 +26,27 @@ const ENOUGH_FRAMES: usize = 4_096;
 /// What a client reads of a frame's header. It computes the salts and checksums itself.
 const FIELDS_BYTES: usize = 8;
 
+#[derive(Serialize, JsonSchema)]
+pub struct Generation {
+    current_generation: u32,
+}
+
+/// The generation has no further frame.
+#[derive(Serialize, JsonSchema)]
+pub struct EndOfFrames {
+    generation: u32,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub struct FramesConfirmed {
+    status: &'static str,
+    generation: u32,
+    max_frame_no: u32,
+}
+
 pub(crate) async fn info(keeper: &Arc<Keeper>) -> Result<Response, WireError> {
-    Ok(reply(
-        200,
-        &json!({"current_generation": keeper.current().await?.files.generations.current}),
-    ))
+    let current_generation = keeper.current().await?.files.generations.current;
+    Ok(reply(200, &Generation { current_generation }))
 }
 
 pub(crate) async fn export(keeper: &Arc<Keeper>, generation: u32) -> Result<Response, WireError> {
@@ -62,7 +80,12 @@ pub(crate) async fn pull(
         if current == generation {
             keeper.rounds.close((generation, held));
         }
-        Ok(reply(400, &json!({"generation": current})))
+        Ok(reply(
+            400,
+            &EndOfFrames {
+                generation: current,
+            },
+        ))
     };
     if keeper.rounds.may_end((generation, held)).await {
         return ended(generation);
@@ -132,7 +155,11 @@ pub(crate) async fn push(
         keeper.rounds.close((generation, last));
         return Ok(reply(
             200,
-            &json!({"status": "ok", "generation": generation, "max_frame_no": last}),
+            &FramesConfirmed {
+                status: "ok",
+                generation,
+                max_frame_no: last,
+            },
         ));
     }
     let why = "Tidegate accepts no pushed pages: open the client without `offline`, so that it sends its writes as SQL. \
@@ -149,8 +176,8 @@ fn head(page: Page, out: &mut Vec<u8>) {
     out.extend([0; FRAME_HEADER_BYTES - FIELDS_BYTES]);
 }
 
-fn reply(status: u16, body: &Value) -> Response {
-    let mut response = json_reply(status, body.to_string().into_bytes());
+fn reply(status: u16, body: &impl Serialize) -> Response {
+    let mut response = json_reply(status, json!(body).to_string().into_bytes());
     crate::download::forbid_caching(&mut response);
     response
 }

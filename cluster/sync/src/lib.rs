@@ -31,8 +31,9 @@ mod routes;
 mod twins;
 mod updates;
 
+pub use frames::{EndOfFrames, FramesConfirmed, Generation};
 pub use keeper::Source;
 pub use mirrors::Mirrors;
 pub use node::Settings;
-pub use report::{MirrorReport, Report};
+pub use report::Report;
 pub use routes::{Routes, trim_slashes};

@@ -15,13 +15,14 @@ use tidegate_engine::{Rights, Role};
 use tidegate_front::Frontend;
 use tidegate_front::authentication::sender;
 use tidegate_front::error::WireError;
+use tidegate_node::bodies::status;
 use tidegate_node::tasks::Tasks;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::keeper::{Keeper, Source};
 use crate::node::{DOWNLOADS_MAX, Node, Settings};
 use crate::pages::State;
-use crate::report::{MirrorReport, Report};
+use crate::report::Report;
 use crate::{frames, updates};
 
 /// Mirrors are advanced this often without a request.
@@ -100,7 +101,7 @@ impl Mirrors {
     pub fn report(&self) -> Report {
         let describe = |keeper: &Arc<Keeper>| {
             let states = Vec::from_iter(keeper.with_plain().filter_map(|it| it.last()));
-            states.first().map(|state| MirrorReport {
+            states.first().map(|state| status::Mirror {
                 database: keeper.source.name.clone(),
                 generation: state.files.generations.current,
                 bytes: states.iter().map(State::bytes).sum(),

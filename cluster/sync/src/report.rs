@@ -1,16 +1,15 @@
 //! Figures for `status` and the metrics.
 
-use serde::Serialize;
-use serde_json::{Value, json};
+use tidegate_node::bodies::status::{Mirror, MirrorTotals, Mirrors};
 
 /// Mirrors that `/status` names.
 const LISTED_MAX: usize = 10;
 
 /// Of a node, since it started.
-#[derive(Debug, Clone, Default, Serialize)]
+#[derive(Debug, Clone, Default)]
 pub struct Report {
     /// Those that have sent the most come first.
-    pub mirrors: Vec<MirrorReport>,
+    pub mirrors: Vec<Mirror>,
     /// Mirrors that were built.
     pub builds: u64,
     /// Mirrors that were found to differ from their databases.
@@ -28,37 +27,34 @@ impl Report {
     }
 
     /// For `/status`, once a mirror was built. It names only the databases that the caller `may_know`.
-    pub fn status(mut self, may_know: impl Fn(&str) -> bool) -> Option<Value> {
+    pub fn status(mut self, may_know: impl Fn(&str) -> bool) -> Option<Mirrors> {
         let (count, bytes) = (self.mirrors.len(), self.bytes());
         self.mirrors.retain(|it| may_know(&it.database));
         self.mirrors.truncate(LISTED_MAX);
-        let mut status = json!(self);
-        (status["count"], status["bytes"]) = (count.into(), bytes.into());
-        (self.builds > 0).then_some(status)
+        let totals = MirrorTotals {
+            count,
+            bytes,
+            builds: self.builds,
+            differences: self.differences,
+            downloads: self.downloads,
+            sent_bytes: self.sent_bytes,
+        };
+        (self.builds > 0).then_some(Mirrors {
+            mirrors: self.mirrors,
+            totals: Some(totals),
+        })
     }
 
     /// For the `/status` of one database, if it has a mirror.
-    pub fn status_of(&self, database: &str) -> Option<Value> {
+    pub fn status_of(&self, database: &str) -> Option<Mirrors> {
         let own = self
             .mirrors
             .iter()
             .filter(|it| it.database == database)
             .min_by_key(|it| it.idle_seconds)?;
-        Some(json!({"mirrors": [own]}))
+        Some(Mirrors {
+            mirrors: vec![own.clone()],
+            totals: None,
+        })
     }
-}
-
-/// Of one database.
-#[derive(Debug, Clone, Serialize)]
-pub struct MirrorReport {
-    /// Its name.
-    pub database: String,
-    /// See `GET /info`.
-    pub generation: u32,
-    /// On disk, with its write-ahead log.
-    pub bytes: u64,
-    /// Bytes of pages that were sent.
-    pub sent_bytes: u64,
-    /// Since the last request.
-    pub idle_seconds: u64,
 }

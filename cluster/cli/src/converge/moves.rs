@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use serde_json::{Value, json};
 use tidegate_databases::Name;
 use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::catalog::State;
 use tidegate_databases::report::Listed;
+use tidegate_node::bodies::checks::Finding;
 
 use crate::address::Node;
 use crate::answers;
@@ -18,7 +18,7 @@ pub(super) async fn list(node: &Node, is_local: bool) -> DatabaseList {
 }
 
 /// An inconclusive verdict for each database that did not stay on one shard between two lists.
-pub(super) fn missed(before: &DatabaseList, after: &DatabaseList) -> Vec<Value> {
+pub(super) fn missed(before: &DatabaseList, after: &DatabaseList) -> Vec<Finding> {
     let is_whole = before.current && after.current;
     let (before, after) = (&before.databases, &after.databases);
     let is_live = |it: &&Listed| it.row.state == State::Live;
@@ -46,7 +46,11 @@ pub(super) fn missed(before: &DatabaseList, after: &DatabaseList) -> Vec<Value> 
         .filter(|it| !stayed.contains(&it.row.id))
         .map(|it| (it.row.name.as_str(), &it.shard))
         .collect();
-    let verdict = |name: &str, shard: &Option<Name>, why: &str| json!({"shard": shard, "node": null, "database": name, "verdict": "inconclusive", "detail": why});
+    let verdict = |name: &str, shard: &Option<Name>, why: &str| Finding {
+        shard: Some(shard.as_ref().map(Name::to_string)),
+        database: Some(name.to_owned()),
+        ..Finding::inconclusive("", why)
+    };
     let moved = "not checked: it was changing its shard; try again";
     let unknown = "the list of databases is incomplete, so a move may have hidden one";
     names

@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use tidegate_node::bodies::checks::{CheckStarted, Finding, Findings};
 
 use crate::address::Node;
+use crate::answers::get;
 use crate::{Exit, Failure};
 
 const PERIOD: Duration = Duration::from_millis(100);
@@ -13,27 +14,25 @@ const PERIOD: Duration = Duration::from_millis(100);
 pub(super) async fn follow(
     node: &Node,
     path: &str,
-    started: &Value,
+    started: &CheckStarted,
     deadline: Instant,
-) -> Result<Vec<Value>, Failure> {
+) -> Result<Vec<Finding>, Failure> {
     let unknown = |message| Failure {
         exit: Exit::Inconclusive,
         message,
     };
-    let why = started["message"]
-        .as_str()
+    let why = started
+        .message
+        .as_deref()
         .unwrap_or("the check was not started");
-    let id = started["id"]
-        .as_u64()
-        .ok_or_else(|| unknown(why.to_owned()))?;
+    let id = started.id.ok_or_else(|| unknown(why.to_owned()))?;
     loop {
-        let found = node
-            .get_json(&format!("/admin/v1/{path}converge?id={id}"))
+        let found: Findings = get(node, &format!("/admin/v1/{path}converge?id={id}"))
             .await
             .map_err(|failure| unknown(failure.message))?;
-        if found["ended"] == true || Instant::now() > deadline {
-            let verdicts = found["nodes"].as_array().filter(|all| !all.is_empty());
-            return verdicts.cloned().ok_or_else(|| {
+        if found.ended || Instant::now() > deadline {
+            let verdicts = Some(found.nodes).filter(|all| !all.is_empty());
+            return verdicts.ok_or_else(|| {
                 unknown("no replica is attached, so nothing was compared".to_owned())
             });
         }

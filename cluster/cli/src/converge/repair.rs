@@ -3,15 +3,18 @@
 use std::time::Instant;
 
 use serde_json::{Value, json};
+use tidegate_node::bodies::checks::{CheckStarted, Finding, Kept, RepairFrom, Repaired};
 use tidegate_node::convergence::{BROKEN_OFF, Passes};
+use tidegate_node::status::Verdict;
 
-use super::{Found, GRACE, agreement, compare_default, list_of, merge, named, order, wait};
+use super::{Found, GRACE, agreement, compare_default, merge, named, order, wait};
 use crate::address::Node;
+use crate::answers::read;
 use crate::{Exit, Failure, Output};
 
 /// A copy that cannot be opened or cannot follow is repaired too.
-pub(super) fn is_due(verdict: &Value) -> bool {
-    verdict["verdict"] == "diverged" || verdict["repair"].is_string()
+pub(super) fn is_due(found: &Finding) -> bool {
+    found.verdict == Verdict::Diverged || found.remedy().is_some()
 }
 
 /// Overwrites replicas with the primary's rows, and enters the new verdicts. `path` leads to the named databases.
@@ -27,14 +30,13 @@ pub(super) async fn from_primary(
         return Err(Failure::failed(format!("not repaired: {why}")));
     }
     let all = std::mem::take(&mut found.verdicts).into_iter();
-    let (mut others, mut verdicts): (Vec<_>, Vec<_>) =
-        all.partition(|it| it["database"].is_string());
+    let (mut others, mut verdicts): (Vec<_>, Vec<_>) = all.partition(|it| it.database.is_some());
     if verdicts.iter().any(is_due) {
         let asked = Instant::now();
         let started = start(node, "repair", found, deadline).await?;
         let newer = wait(node, &Passes::of_repair(&started, asked), deadline, output).await?;
         merge(&mut verdicts, newer);
-        if verdicts.iter().any(|it| it["detail"] == BROKEN_OFF) && Instant::now() < deadline {
+        if verdicts.iter().any(|it| it.detail == BROKEN_OFF) && Instant::now() < deadline {
             merge(
                 &mut verdicts,
                 compare_default(node, deadline, output).await?.verdicts,
@@ -57,7 +59,7 @@ async fn start(
     call: &str,
     found: &mut Found,
     deadline: Instant,
-) -> Result<Value, Failure> {
+) -> Result<CheckStarted, Failure> {
     let (status, started) = order(node, call, &json!({}), deadline).await?;
     if status != 202 {
         return Err(refusal(status, &started));
@@ -65,7 +67,8 @@ async fn start(
     if found.kept.is_empty() {
         eprintln!("repairing: replicas copy the primary's rows");
     }
-    found.kept.extend(list_of(&started["kept"]));
+    let mut started: CheckStarted = read(&started)?;
+    found.kept.extend(started.kept.take().unwrap_or_default());
     Ok(started)
 }
 
@@ -78,20 +81,21 @@ pub(super) async fn from_node(
 ) -> Result<Found, Failure> {
     eprintln!("repairing from {source}");
     let left = deadline.saturating_duration_since(Instant::now());
-    let body = json!({"node": source, "all": all, "timeout_ms": left.as_millis()});
-    let (status, done) = order(node, "repair-from", &body, deadline + GRACE / 2).await?;
+    let body = RepairFrom {
+        node: source.to_owned(),
+        all,
+        timeout_ms: Some(left.as_millis() as u64),
+    };
+    let (status, done) = order(node, "repair-from", &json!(body), deadline + GRACE / 2).await?;
     if status != 200 {
         return Err(refusal(status, &done));
     }
-    eprintln!(
-        "{} is the primary",
-        done["primary"].as_str().unwrap_or(source)
-    );
-    let verdicts = list_of(&done["nodes"]);
+    let done: Repaired = read(&done)?;
+    eprintln!("{} is the primary", done.primary);
     Ok(Found {
-        expected: verdicts.len(),
-        verdicts,
-        kept: list_of(&done["kept"]),
+        expected: done.nodes.len(),
+        verdicts: done.nodes,
+        kept: done.kept,
         ..Found::default()
     })
 }
@@ -111,10 +115,7 @@ fn refusal(status: u16, answer: &Value) -> Failure {
 /// Says what a repair would do.
 pub(super) fn preview(found: &Found, source: Option<&str>) -> String {
     let differing = Vec::from_iter(found.verdicts.iter().filter(|it| is_due(it)));
-    let line = |verdict: &&Value| {
-        let (node, what) = (verdict["node"].as_str()?, verdict["repair"].as_str()?);
-        Some(format!("a repair of {node} {what}"))
-    };
+    let line = |it: &&Finding| Some(format!("a repair of {} {}", it.node, it.remedy()?));
     let lines = match (source, agreement::objection(&found.agreement)) {
         _ if differing.is_empty() => vec!["a repair would change nothing".to_owned()],
         (Some(source), _) if found.agreement.is_empty() => {
@@ -123,7 +124,7 @@ pub(super) fn preview(found: &Found, source: Option<&str>) -> String {
             )]
         }
         (Some(source), _) => Vec::from_iter(found.agreement.iter().map(|entry| {
-            let (name, effect) = (agreement::database(entry), agreement::effect(entry, source));
+            let (name, effect) = (&entry.database, agreement::effect(entry, source));
             format!("a repair of `{name}` {effect}")
         })),
         (None, Some(why)) => vec![format!("a repair would be refused: {why}")],
@@ -133,10 +134,13 @@ pub(super) fn preview(found: &Found, source: Option<&str>) -> String {
 }
 
 /// Says where the nodes have put what was overwritten.
-pub(super) fn kept_text(kept: &[Value]) -> String {
+pub(super) fn kept_text(kept: &[Kept]) -> String {
     let lines = Vec::from_iter(kept.iter().map(|entry| {
-        let [node, database, dir] =
-            ["node", "database", "dir"].map(|it| entry[it].as_str().unwrap_or_default());
+        let Kept {
+            node,
+            database,
+            dir,
+        } = entry;
         (format!("`{database}` on {node}"), format!("{dir}/"))
     }));
     format!(

@@ -2,10 +2,13 @@
 
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
-use serde_json::{Value, json};
+use serde_json::json;
+use tidegate_node::bodies::checks::Finding;
+use tidegate_node::status::Verdict;
 
 use super::{Found, agreement, repair};
 use crate::Output;
+use crate::figures::or_dash;
 
 pub(super) fn report(found: &Found, output: Output) {
     let Found {
@@ -35,11 +38,11 @@ pub(super) fn report(found: &Found, output: Output) {
     }
 }
 
-fn table_of(verdicts: &[Value]) -> Table {
+fn table_of(verdicts: &[Finding]) -> Table {
     let mut table = Table::new();
     table.load_style(UTF8_HORIZONTAL_ONLY);
-    let has_names = verdicts.iter().any(|v| v["database"].is_string());
-    let has_shards = verdicts.iter().any(|v| v["shard"].is_string());
+    let has_names = verdicts.iter().any(|v| v.database.is_some());
+    let has_shards = verdicts.iter().any(|v| matches!(v.shard, Some(Some(_))));
     if has_shards {
         table.set_content_arrangement(ContentArrangement::Dynamic);
     }
@@ -50,28 +53,27 @@ fn table_of(verdicts: &[Value]) -> Table {
             .filter(|head| has_shards || *head != "shard"),
     );
     for verdict in verdicts {
-        let word = verdict["verdict"].as_str().unwrap_or("inconclusive");
-        let color = match word {
-            "equal" => Color::Green,
-            "diverged" => Color::Red,
+        let color = match verdict.verdict {
+            Verdict::Equal => Color::Green,
+            Verdict::Diverged => Color::Red,
             _ => Color::Yellow,
         };
-        let detail = without_summary(verdict["detail"].as_str().unwrap_or_default());
+        let detail = without_summary(&verdict.detail);
         let mut row = vec![
-            Cell::new(verdict["node"].as_str().unwrap_or("–")),
-            Cell::new(word).fg(color).add_attribute(Attribute::Bold),
-            verdict["at_seq"]
-                .as_u64()
-                .map_or_else(|| Cell::new("–"), Cell::new),
+            Cell::new(or_dash(Some(&verdict.node).filter(|it| !it.is_empty()))),
+            Cell::new(verdict.verdict.as_str())
+                .fg(color)
+                .add_attribute(Attribute::Bold),
+            Cell::new(or_dash(verdict.at_seq.flatten())),
             Cell::new(crate::terminal::inert(detail, &std::io::stdout())),
         ];
         if has_names {
             row.insert(
                 1,
-                Cell::new(verdict["database"].as_str().unwrap_or("default")),
+                Cell::new(verdict.database.as_deref().unwrap_or("default")),
             );
         }
-        if let Some(shard) = verdict["shard"].as_str() {
+        if let Some(Some(shard)) = &verdict.shard {
             row.insert(0, Cell::new(shard));
         }
         table.add_row(row);

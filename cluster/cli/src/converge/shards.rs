@@ -4,9 +4,10 @@ use std::sync::OnceLock;
 use std::time::Instant;
 
 use futures_util::future::join_all;
-use serde_json::{Value, json};
 use tidegate_databases::shards::ShardReport;
 use tidegate_databases::shards::map::FIRST;
+use tidegate_node::bodies::checks::Finding;
+use tidegate_node::bodies::status::Status;
 
 use super::{BROKEN_OFF, ConvergeArgs, Found, GRACE, check, late, report};
 use crate::address::Node;
@@ -17,10 +18,10 @@ use crate::{Exit, Failure, Output};
 /// The reports of the shards to check. `None` if the check concerns only the node that is asked.
 pub(super) async fn chosen(
     node: &Node,
-    status: &Value,
+    status: &Status,
     args: &ConvergeArgs,
 ) -> Result<Option<Vec<ShardReport>>, Failure> {
-    let Some(own) = status["databases"]["shard"]["name"].as_str() else {
+    let Some(own) = status.shard() else {
         return Ok(None);
     };
     let is_selected = node.base().ends_with(&format!("/shard/{own}"));
@@ -30,7 +31,7 @@ pub(super) async fn chosen(
     }
     let mut all = answers::shards(node).await?.shards;
     // A restored copy of a shard must not check or repair the original.
-    let is_member = all.iter().any(|it| it.cluster_id == status["cluster_id"]);
+    let is_member = all.iter().any(|it| it.cluster_id == status.cluster_id);
     if !is_member {
         return Err(Failure {
             exit: Exit::Inconclusive,
@@ -60,8 +61,12 @@ pub(super) async fn check_each(
     let one = async |shard: &ShardReport| {
         let primary = node.in_shard(shard.name.as_str());
         let label = |mut found: Found| {
-            for entry in found.verdicts.iter_mut().chain(&mut found.agreement) {
-                entry["shard"] = json!(shard.name);
+            let name = Some(shard.name.to_string());
+            for entry in &mut found.verdicts {
+                entry.shard = Some(name.clone());
+            }
+            for entry in &mut found.agreement {
+                entry.shard.clone_from(&name);
             }
             found
         };
@@ -70,7 +75,7 @@ pub(super) async fn check_each(
             if shard.capacity.is_none() {
                 return Ok(Found::default());
             }
-            let status = primary.get_json("/status").await?;
+            let status = answers::get(&primary, "/status").await?;
             let tell = |found: &Found| {
                 let found = before_repair.get_or_init(|| label(found.clone()));
                 bar.suspend(|| report(found, output));
@@ -95,9 +100,10 @@ pub(super) async fn check_each(
             .as_deref()
             .or(Some(found.note.as_str()).filter(|it| !it.is_empty()));
         if let Some(why) = why.or((!is_whole).then_some(BROKEN_OFF)) {
-            found.verdicts.push(
-                json!({"node": null, "database": "*", "verdict": "inconclusive", "detail": why}),
-            );
+            found.verdicts.push(Finding {
+                database: Some("*".to_owned()),
+                ..Finding::inconclusive("", why)
+            });
         }
         label(found)
     };

@@ -33,12 +33,12 @@ pub struct MoveArgs {
 
 pub(super) async fn run(args: MoveArgs, output: Output) -> Result<Exit, Failure> {
     let (node, name) = (args.target.via.node()?, &args.target.name);
-    let body = json!(MoveDatabase::new(
-        name.clone(),
-        args.to.clone(),
-        args.cancel,
-        args.reclaim && args.accept_loss
-    ));
+    let body = json!(MoveDatabase {
+        name: name.clone(),
+        to: args.to.clone(),
+        cancel: args.cancel,
+        reclaim: args.reclaim && args.accept_loss
+    });
     let mut done = order(&node, "move", &body).await?;
     if let Some(to) = args.to.filter(|_| !args.no_wait) {
         done = moving::await_move(&node, name, &to, output).await?;

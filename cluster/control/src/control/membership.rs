@@ -17,6 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidegate_replica::previous_release::Level;
 
@@ -52,36 +53,27 @@ pub struct Record {
 pub type Records = BTreeMap<MemberId, Record>;
 
 /// An operator's request, as the admin API takes it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
+#[schemars(rename = "MemberChange")]
 pub enum Change {
     /// Adds a running node as a read replica, or gives a member a new address.
     Add {
-        /// Its name.
+        /// Every action but `pause` and `resume` needs it.
         node: String,
-        /// Its peer address.
+        /// The peer address, for `add`.
         url: String,
     },
     /// Makes a member a voter that can become the primary.
-    Promote {
-        /// Its name.
-        node: String,
-    },
+    Promote { node: String },
     /// Makes a member a read replica.
-    Demote {
-        /// Its name.
-        node: String,
-    },
+    Demote { node: String },
     /// Removes a member, running or not.
-    Remove {
-        /// Its name.
-        node: String,
-    },
+    Remove { node: String },
     /// Keeps a member from becoming the primary. Its vote stays.
     NeverPrimary {
-        /// Its name.
         node: String,
-        /// Reverses it.
+        /// Ends `never_primary`.
         #[serde(default)]
         off: bool,
     },

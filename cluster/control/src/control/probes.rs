@@ -6,7 +6,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use tidegate_node::bodies::status::{ProbedControl, ProbedMember, Status};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -213,16 +213,13 @@ impl Control {
     }
 
     /// Adds to `control` of `/status` what `ControlStatus` has no fields for.
-    pub fn add_to_status(&self, control: &mut Value) {
-        if !control.is_object() {
+    pub fn add_to_status(&self, status: &mut Status) {
+        let Some(control) = &mut status.control else {
             return;
-        }
+        };
         let (records, probes) = (self.records(), self.probes.borrow().clone());
-        let members = control["members"].as_array_mut();
-        for member in members.into_iter().flatten() {
-            let named = records
-                .iter()
-                .filter(|(_, r)| member["node"] == r.member.name);
+        for member in &mut control.members {
+            let named = records.iter().filter(|(_, r)| member.node == r.member.name);
             let never_primary = named.clone().any(|(_, record)| record.never_primary);
             let candidacy = named
                 .clone()
@@ -230,25 +227,28 @@ impl Control {
             let pace = named
                 .clone()
                 .find_map(|(id, _)| probes.get(id)?.as_ref()?.pace.as_ref());
-            let round_trip = member["url"]
-                .as_str()
-                .and_then(|url| self.parts.links.round_trip(url));
+            let round_trip = self.parts.links.round_trip(&member.url);
             let answers = named.filter_map(|(id, _)| probes.get(id).map(Option::is_some));
-            member["reachable"] = json!(answers.max());
-            member["sync_seconds"] = json!(pace.and_then(|it| Some(it.store?.as_secs_f64() / 2.0)));
-            member["round_trip_seconds"] = json!(round_trip.as_ref().map(Duration::as_secs_f64));
-            member["never_primary"] = json!(never_primary);
-            member["priority"] = json!(candidacy.map(|it| it.priority));
-            member["damaged"] = json!(candidacy.map(|it| it.is_damaged));
+            member.probed = Some(ProbedMember {
+                reachable: answers.max(),
+                sync_seconds: pace.and_then(|it| Some(it.store?.as_secs_f64() / 2.0)),
+                round_trip_seconds: round_trip.as_ref().map(Duration::as_secs_f64),
+                never_primary,
+                priority: candidacy.map(|it| it.priority),
+                damaged: candidacy.map(|it| it.is_damaged),
+            });
         }
         let mut answers = probes.values().flatten();
-        control["no_primary"] = json!(answers.find_map(|looked| looked.no_primary.as_ref()));
-        control["failover_paused"] = json!(membership::is_paused(&records));
         let joining = self.joining.borrow().clone();
-        control["joining"] = json!(joining.as_ref().map(|it| &it.why));
-        control["awaits_decision"] = json!(joining.is_some_and(|it| it.awaits_decision));
-        control["outranked"] = json!(self.outranked());
-        control["unreachable"] = json!(self.unreachable());
-        control["removed"] = json!(*self.removed.borrow());
+        let (outranked, unreachable) = (self.outranked(), self.unreachable());
+        control.probed = Some(ProbedControl {
+            no_primary: answers.find_map(|looked| looked.no_primary.clone()),
+            failover_paused: membership::is_paused(&records),
+            awaits_decision: joining.as_ref().is_some_and(|it| it.awaits_decision),
+            joining: joining.map(|it| it.why),
+            outranked,
+            unreachable,
+            removed: *self.removed.borrow(),
+        });
     }
 }

@@ -47,6 +47,7 @@ impl Control {
                 coordinates: leader == Some(*id),
                 leads: agreed.primary == Some(*id),
                 in_sync: agreed.in_sync.contains(id),
+                probed: None,
             })
             .collect();
         told.sort_by(|a, b| a.node.cmp(&b.node));

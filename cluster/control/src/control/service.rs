@@ -91,7 +91,7 @@ impl Service {
         match told.outcome {
             Outcome::Done => Ok(told.message),
             // The one that asks must not lead again beside it.
-            Outcome::Failed if told.more["leads"] == true => Ok(told.message),
+            Outcome::Failed if told.leads == Some(true) => Ok(told.message),
             Outcome::Refused | Outcome::Failed => Err(told.message),
         }
     }

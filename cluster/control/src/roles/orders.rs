@@ -15,7 +15,6 @@
 
 use std::time::Instant;
 
-use serde_json::json;
 use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::log::view;
@@ -142,8 +141,7 @@ impl RoleKeeper {
             self.take_over(&known, accept, is_proven, &lost).await?
         };
         if !named.is_empty() {
-            told.more["loss"] = json!(loss);
-            told.more["databases"] = json!(named);
+            (told.loss, told.databases) = (Some(loss), named);
         }
         Ok(told)
     }
@@ -189,7 +187,7 @@ impl RoleKeeper {
             capital(&format!("{named_loss}{}", loss.text()))
         );
         let mut told = Told::new(Outcome::Done, message).with_loss(&loss);
-        told.more["epoch"] = json!(epoch);
+        told.epoch = Some(epoch);
         Ok(told)
     }
 
@@ -305,7 +303,7 @@ impl RoleKeeper {
         let id = &self.parts.id;
         let message = format!("{id} stepped down at {seq}; {whom}");
         let mut told = Told::new(Outcome::Done, message);
-        told.more = json!({"seq": seq.get()});
+        told.seq = Some(seq.get());
         Ok(told)
     }
 
@@ -335,7 +333,7 @@ impl RoleKeeper {
         let role = self.parts.status.borrow().role.as_str();
         let message = format!("{error}. This node is the {role} now");
         let mut told = Told::new(Outcome::Failed, message);
-        told.more = json!({"leads": self.duty == Task::Leading});
+        told.leads = Some(self.duty == Task::Leading);
         Ok(told)
     }
 }

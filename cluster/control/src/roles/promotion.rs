@@ -9,8 +9,10 @@
 //! history only. A node that went another way (two that opened one epoch) holds what it wrote
 //! since the two parted, and a promotion cuts that off.
 
+use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use tidegate_replica::follower::state::FollowerState;
 use tidegate_replica::history::{self, Standing};
@@ -28,8 +30,26 @@ pub enum Accept {
     Any,
 }
 
+/// Generated clients know the first variant by a name of its own, which a derived schema would lack.
+impl JsonSchema for Accept {
+    fn schema_name() -> Cow<'static, str> {
+        "Accept".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        #[derive(JsonSchema)]
+        #[schemars(deny_unknown_fields)]
+        #[expect(dead_code, reason = "only its schema is used")]
+        struct AcceptedLoss {
+            transactions: u64,
+        }
+        let counted = generator.subschema_for::<AcceptedLoss>();
+        json_schema!({"anyOf": [counted, {"type": "string", "enum": ["any"]}, {"type": "null"}]})
+    }
+}
+
 /// What this node lacks of what others are known to have held.
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Loss {
     /// False when nobody can say: the primary was not heard since this process started.
     pub is_known: bool,

@@ -7,7 +7,6 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::json;
 use tidegate_engine::NextEpoch;
 use tidegate_node::error::Error;
 use tidegate_node::status::State;
@@ -44,7 +43,7 @@ impl RoleKeeper {
         let question = Question::TakeOver {
             from: self.parts.id.to_string(),
             // A damaged write-ahead log ends earlier once it is opened again.
-            seq: level.max(stepped_down.more["seq"].as_u64().unwrap_or(u64::MAX)),
+            seq: level.max(stepped_down.seq.unwrap_or(u64::MAX)),
         };
         let answer: Result<Answer, _> = self.parts.links.ask(&url, &question, ANSWER_MAX).await;
         match answer {
@@ -53,7 +52,7 @@ impl RoleKeeper {
                 let ms = begun.elapsed().as_millis();
                 let message = format!("{said}. Writes were paused for {ms} ms");
                 let mut told = Told::new(Outcome::Done, message);
-                told.more = json!({"writes_stopped_ms": ms as u64});
+                told.writes_stopped_ms = Some(ms as u64);
                 Ok(told)
             }
             Ok(Err(why)) if loses_commits(self.parts.slot.damage()) => Ok(Told::new(

@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::Value;
 use tidegate_backup::archive::Archive;
 use tidegate_backup::copy::off_thread;
 use tidegate_backup::folder::Folder;
 use tidegate_backup::renewal;
 use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
+use tidegate_node::bodies::admin::Backup;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::underway;
 use tokio::sync::oneshot;
@@ -37,7 +37,7 @@ pub(super) struct Requests(Vec<Request>);
 
 impl Archives {
     /// Returns the report of a base backup with all that this node knows of, or `None` if that is still under way.
-    pub(crate) async fn take_base_backup(self: &Arc<Self>, id: Id) -> Result<Option<Value>> {
+    pub(crate) async fn take_base_backup(self: &Arc<Self>, id: Id) -> Result<Option<Backup>> {
         let (config, term) = (self.config()?, self.host.term());
         let least = match term.leading {
             Some(_) => self.host.sound_mark(id),
@@ -58,7 +58,7 @@ impl Archives {
         self: &Arc<Self>,
         id: Id,
         least: Option<Mark>,
-    ) -> Result<Option<Value>> {
+    ) -> Result<Option<Backup>> {
         let (config, term) = (self.config()?, self.host.term());
         if !self.writes(config, &term) || !self.host.has_archive(id) {
             let node = &self.host.parts().node;
@@ -76,7 +76,7 @@ impl Archives {
         }
     }
 
-    async fn renew(&self, folder: &Folder, id: Id, least: Option<Mark>) -> Result<Value> {
+    async fn renew(&self, folder: &Folder, id: Id, least: Option<Mark>) -> Result<Backup> {
         let current = self.host.await_mark(id, move |own| Some(*own) >= least);
         let late =
             |_| not_ready("the node that writes the archive has no current copy of the database");
@@ -157,7 +157,7 @@ impl Requests {
 }
 
 /// Reports the newest base backup if it has this mark. Unless it `is_new`, it must also be read back whole.
-async fn find(folder: &Folder, mark: Mark, is_new: bool) -> Result<Option<Value>> {
+async fn find(folder: &Folder, mark: Mark, is_new: bool) -> Result<Option<Backup>> {
     let folder = folder.clone();
     let found = off_thread(move || renewal::current(&folder, (mark.epoch, mark.seq), is_new)).await;
     Ok(found.map_err(failed)?.as_ref().map(renewal::report))

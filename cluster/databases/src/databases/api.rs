@@ -7,6 +7,8 @@ use axum::body::Body;
 use axum::response::Response;
 use tidegate_backup::copy::Refused;
 use tidegate_backup::take_back::{Claim, Taken};
+use tidegate_node::bodies::admin::Backup;
+use tidegate_node::bodies::summary::Summary;
 use tidegate_node::config::BackupConfig;
 use tidegate_node::status::NodeStatus;
 use tidegate_node::tasks::Tasks;
@@ -27,7 +29,6 @@ use crate::peers::messages::{Done, Order};
 use crate::routing::locations::{Location, Pass};
 use crate::routing::primaries::Route;
 use crate::status::replica_status::Standing;
-use crate::status::report::Summary;
 use crate::status::shards::ShardReport;
 
 impl Databases {
@@ -194,7 +195,7 @@ impl Databases {
 
     /// Has the archive of a database or of the catalog go on from a new base backup. Returns its report, or `None` if it
     /// is still under way.
-    pub async fn take_base_backup(&self, id: Id) -> Result<Option<serde_json::Value>> {
+    pub async fn take_base_backup(&self, id: Id) -> Result<Option<Backup>> {
         self.archives.take_base_backup(id).await.for_client()
     }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
 use tidegate_access::auth::Who;
 use tidegate_access::auth::tenants::{Directory, Key};
 use tidegate_engine::ErrorCode;
@@ -11,6 +10,7 @@ use tidegate_front::error::WireError;
 use super::Databases;
 use crate::model::error::{ForClient, Result};
 use crate::model::name::Name;
+use crate::peers::tenant_answers::{SignedUp, TokenList};
 use crate::peers::tenant_orders::{Signup, TenantOrder, TokenOrder};
 use crate::routing::keyrings::Homes;
 
@@ -36,7 +36,7 @@ impl Databases {
         template: Option<Name>,
         size_limit: Option<u64>,
         key: Key,
-    ) -> Result<Value> {
+    ) -> Result<SignedUp> {
         let order = TenantOrder::Signup(Signup {
             template,
             size_limit,
@@ -46,7 +46,7 @@ impl Databases {
     }
 
     /// Lists or changes the tokens of a database. Check the caller's rights first.
-    pub async fn order_tokens(&self, name: Name, order: TokenOrder) -> Result<Value> {
+    pub async fn order_tokens(&self, name: Name, order: TokenOrder) -> Result<TokenList> {
         self.orders
             .order_tenant(name, TenantOrder::Tokens(order))
             .await

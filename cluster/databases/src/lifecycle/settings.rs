@@ -10,6 +10,7 @@ use crate::model::records::Row;
 use crate::model::rules::check_home;
 use crate::model::term::Term;
 use crate::model::view::View;
+use crate::peers::messages::Done;
 
 /// The internal tables of an empty database must fit.
 const SIZE_LIMIT_MIN: u64 = 256 << 10;
@@ -37,7 +38,7 @@ impl Lifecycle {
         term: &Term,
         name: Name,
         on: Option<bool>,
-    ) -> Result<serde_json::Value> {
+    ) -> Result<Done> {
         let what = match on {
             Some(true) => "rejects strings in double quotes",
             Some(false) => "accepts strings in double quotes",

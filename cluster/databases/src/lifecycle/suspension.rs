@@ -1,6 +1,5 @@
 //! A suspension belongs to a name, so it also holds for the next database of that name.
 
-use serde_json::{Value, json};
 use tidegate_engine::ErrorCode;
 use tidegate_engine::metering::SUSPENDED;
 use tidegate_front::error::WireError;
@@ -17,12 +16,7 @@ use crate::model::view::View;
 use crate::peers::messages::Done;
 
 impl Lifecycle {
-    pub(crate) async fn set_access(
-        &self,
-        term: &Term,
-        name: Name,
-        access: Access,
-    ) -> Result<Value> {
+    pub(crate) async fn set_access(&self, term: &Term, name: Name, access: Access) -> Result<Done> {
         let what = match access {
             Access::Full => "serves reads and writes",
             Access::ReadOnly => "is suspended for writes",
@@ -39,7 +33,7 @@ impl Lifecycle {
         name: Name,
         what: &str,
         edit: impl Fn(&mut Account) + Send + Sync + 'static,
-    ) -> Result<Value> {
+    ) -> Result<Done> {
         self.catalog.check_named(&name)?;
         let key = name.clone();
         let change = move |view: &View| -> Result<Vec<Entry>> {
@@ -57,7 +51,7 @@ impl Lifecycle {
         let message = format!("database `{name}` {what}");
         tracing::info!("{message}");
         let database = self.catalog.row(&name);
-        Ok(json!(Done { message, database }))
+        Ok(Done { message, database })
     }
 
     /// A fork would give a suspended tenant a copy without the suspension.

@@ -1,6 +1,5 @@
 //! The home of a name creates, lists, revokes and confirms its tokens.
 
-use serde_json::{Value, json};
 use tidegate_access::auth::tenants::Key;
 use tidegate_engine::clock;
 
@@ -12,6 +11,7 @@ use crate::model::name::Name;
 use crate::model::rules::check_home;
 use crate::model::term::Term;
 use crate::model::view::View;
+use crate::peers::tenant_answers::{TenantToken, TokenList};
 use crate::peers::tenant_orders::TokenOrder;
 
 const TOKENS_MAX: usize = 32;
@@ -23,7 +23,7 @@ impl Lifecycle {
         term: &Term,
         name: Name,
         order: TokenOrder,
-    ) -> Result<Value> {
+    ) -> Result<TokenList> {
         if self.catalog.is_default(name.as_str()) {
             return Err(refused(
                 "the default database has only the tokens of the tokens file: see `tidegate token`",
@@ -63,11 +63,11 @@ impl Lifecycle {
         let message = format!("database `{name}` {what}{note}");
         tracing::info!(target: "audit", "{message}");
         let mut answer = self.list_tokens(term, &name)?;
-        answer["message"] = json!(message);
+        answer.message = Some(message);
         Ok(answer)
     }
 
-    fn list_tokens(&self, term: &Term, name: &Name) -> Result<Value> {
+    fn list_tokens(&self, term: &Term, name: &Name) -> Result<TokenList> {
         let view = self.host.view();
         let account = account_of(&view, name)?;
         let seal = Seal::new(term, view.map.home(name).number);
@@ -78,16 +78,19 @@ impl Lifecycle {
                 (false, true) => "active",
                 (false, false) => "disabled",
             };
-            json!({
-                "label": key.label,
-                "user": key.user(name.as_str()),
-                "role": key.role,
-                "expires_at": key.expires_at,
-                "state": state,
-            })
+            TenantToken {
+                label: key.label.clone(),
+                user: key.user(name.as_str()),
+                role: key.role,
+                expires_at: key.expires_at,
+                state: state.to_owned(),
+            }
         };
-        let tokens: Vec<Value> = account.tokens.iter().map(line).collect();
-        Ok(json!({"tokens": tokens, "jwt_not_before": account.jwt_not_before}))
+        Ok(TokenList {
+            message: None,
+            tokens: account.tokens.iter().map(line).collect(),
+            jwt_not_before: account.jwt_not_before,
+        })
     }
 }
 

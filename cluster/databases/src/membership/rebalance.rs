@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidegate_node::blocking::blocking;
 
@@ -16,7 +17,7 @@ use crate::peers::shard_messages::Call;
 use crate::routing::primaries::COMMIT_MAX;
 
 /// The request of `POST shards/rebalance`.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RebalanceShards {
     /// Begins the moves of the plan.
@@ -25,7 +26,7 @@ pub struct RebalanceShards {
 }
 
 /// The answer to `POST shards/rebalance`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Rebalancing {
     /// A summary for people.
     pub message: String,
@@ -33,8 +34,8 @@ pub struct Rebalancing {
     pub moves: Vec<PlannedMove>,
 }
 
-/// One move of a [`Rebalancing`].
-#[derive(Debug, Serialize, Deserialize)]
+/// A rebalancing consists of such moves.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedMove {
     /// The database's id.
     pub id: Id,

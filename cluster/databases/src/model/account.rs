@@ -1,5 +1,6 @@
 //! An account says who may use the database of a name, and how.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidegate_access::auth::tenants::Key;
 
@@ -75,9 +76,10 @@ impl Account {
 }
 
 /// The access limits what every client of a database may do.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Access {
+#[schemars(rename = "DatabaseAccess")]
+pub enum Access {
     #[default]
     Full,
     ReadOnly,

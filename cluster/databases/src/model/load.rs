@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::time::Instant;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::name::Id;
@@ -12,8 +13,8 @@ const FADING_SECONDS: f64 = 20.0;
 /// A closed database with lower rates is forgotten.
 const RATE_MIN: f64 = 0.005;
 
-/// Rates per second on one node, over about the last minute.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+/// Recent rates, per second. They cover about the last minute on one node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Load {
     /// Reads and writes.
     pub statements: f64,

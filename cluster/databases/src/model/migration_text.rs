@@ -4,11 +4,13 @@ pub mod markers;
 pub mod tokens;
 pub mod undoing;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The tool whose rules a folder follows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(inline)]
 pub enum Format {
     Plain,
     Dbmate,

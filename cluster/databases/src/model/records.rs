@@ -1,5 +1,6 @@
 //! The records of the catalog describe databases, shards and the homes of names.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::map::{Home, Own, Shard};
@@ -10,9 +11,10 @@ use super::travel::Travel;
 pub(crate) const ROWS_MAX: usize = 200;
 
 /// One database.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Database")]
 pub struct Row {
-    /// Its id.
+    /// A name that is used again gets a new id.
     pub id: Id,
     /// Unique among those that are live.
     pub name: Name,
@@ -20,7 +22,7 @@ pub struct Row {
     pub state: State,
     /// In bytes.
     pub size_limit: Option<u64>,
-    /// Whether embedded replicas are served. `None` leaves that to `sync.enabled`.
+    /// Whether embedded replicas are served. Null leaves that to `sync.enabled`.
     pub sync: Option<bool>,
     /// When it first became live, in milliseconds since 1970.
     pub created_ms: Option<i64>,
@@ -47,8 +49,9 @@ pub enum Record {
 }
 
 /// The life of a database.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[schemars(rename = "DatabaseState")]
 pub enum State {
     /// Its files are being made and copied.
     Creating,

@@ -1,13 +1,15 @@
 //! What a database's row says of its moves.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidegate_control::control::recovery::{GENERATION, generation};
+use tidegate_node::bodies::Object;
 
 use super::ledger::Mark;
 use super::name::Name;
 
-/// Empty for a database that has never moved.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The moves of a database between shards. One that has never moved has none.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Travel {
     /// Of a live one: the shard that an operator wants it on.
@@ -15,12 +17,14 @@ pub struct Travel {
     /// Of an incoming one: the shard that has its files.
     pub from: Option<Name>,
     /// Of an incoming or moved one: where its history on the source ends.
+    #[schemars(with = "Option<Object>")]
     pub end: Option<Mark>,
     /// When it ceased to be this shard's, in milliseconds since 1970.
     pub left_ms: Option<i64>,
     /// The number of its name until then, if it was live. Of several kept copies, the one with the highest is the latest.
     pub number: Option<u64>,
     /// How its epochs follow this shard's.
+    #[schemars(with = "Option<Object>")]
     pub anchor: Option<Anchor>,
 }
 

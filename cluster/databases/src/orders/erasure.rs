@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
 
 use super::Orders;
 use crate::model::erasure::{Erasure, Request, inherited_advice, joined};
@@ -13,6 +12,7 @@ use crate::model::records::{Row, State};
 use crate::model::rules::check_home;
 use crate::model::term::Term;
 use crate::peers::messages::Question;
+use crate::peers::tenant_answers::{Erased, Lifetime};
 use crate::peers::tenant_orders::TenantOrder;
 
 const UNREACHED: [&str; 3] = [
@@ -24,7 +24,7 @@ const VERSIONED: &str = "the old versions of its archive, because the bucket is 
                          or let noncurrent versions expire";
 
 impl Orders {
-    pub(super) async fn erase(&self, term: &Term, name: &Name, request: Request) -> Result<Value> {
+    pub(super) async fn erase(&self, term: &Term, name: &Name, request: Request) -> Result<Erased> {
         self.catalog.check_named(name)?;
         check_home(&self.host.view(), name)?;
         let others = self.host.view().map.others();
@@ -71,16 +71,16 @@ impl Orders {
         if !found.inherited.is_empty() {
             unreached.push(format!("the archives {} of a former cluster or shard: add --inherited if that no longer runs", joined(&found.inherited)));
         }
-        Ok(json!({
-            "message": message,
-            "ids": found.ids,
-            "inherited": found.inherited,
-            "spared": found.spared,
-            "history": history(rows),
-            "complete": request.confirm.is_some() && pending.is_empty(),
-            "pending": pending,
-            "unreached": unreached,
-        }))
+        Ok(Erased {
+            message,
+            ids,
+            inherited: Vec::from_iter(found.inherited),
+            spared: Vec::from_iter(found.spared),
+            history: history(rows),
+            complete: request.confirm.is_some() && pending.is_empty(),
+            pending,
+            unreached,
+        })
     }
 
     /// Returns what remains. A shard that keeps dropped files could take the name back and serve them, so it must
@@ -148,13 +148,15 @@ impl Orders {
 }
 
 /// Describes each id once, as its own shard knows it.
-fn history(mut rows: Vec<Row>) -> Vec<Value> {
+fn history(mut rows: Vec<Row>) -> Vec<Lifetime> {
     rows.sort_by_key(|row| (row.created_ms.unwrap_or(i64::MAX), row.state.is_elsewhere()));
     let mut seen = BTreeSet::new();
     rows.retain(|row| seen.insert(row.id));
     rows.iter()
-        .map(
-            |row| json!({"id": row.id, "created_ms": row.created_ms, "dropped_ms": row.dropped_ms}),
-        )
+        .map(|row| Lifetime {
+            id: row.id,
+            created_ms: row.created_ms,
+            dropped_ms: row.dropped_ms,
+        })
         .collect()
 }

@@ -1,6 +1,5 @@
 //! A sign-up creates a database and its first token in one commit.
 
-use serde_json::{Value, json};
 use tidegate_engine::ErrorCode;
 
 use super::Orders;
@@ -10,6 +9,7 @@ use crate::model::error::{Result, exists};
 use crate::model::name::Name;
 use crate::model::term::Term;
 use crate::model::view::View;
+use crate::peers::tenant_answers::SignedUp;
 use crate::peers::tenant_orders::Signup;
 
 impl Orders {
@@ -27,7 +27,12 @@ impl Orders {
         }
     }
 
-    pub(super) async fn sign_up(&self, term: &Term, name: Name, signup: Signup) -> Result<Value> {
+    pub(super) async fn sign_up(
+        &self,
+        term: &Term,
+        name: Name,
+        signup: Signup,
+    ) -> Result<SignedUp> {
         let Signup {
             template,
             size_limit,
@@ -81,6 +86,10 @@ impl Orders {
             key.label
         );
         tracing::info!(target: "audit", "{message}");
-        Ok(json!({"message": message, "database": database, "shard": self.catalog.shard()}))
+        Ok(SignedUp {
+            message,
+            database,
+            shard: self.catalog.shard(),
+        })
     }
 }

@@ -1,6 +1,6 @@
 //! Each order about a tenant has a shard, and an owner there that carries it out.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::Orders;
 use crate::model::error::Result;
@@ -24,26 +24,22 @@ impl Orders {
         name: Name,
         order: TenantOrder,
     ) -> Result<Value> {
-        match order {
-            TenantOrder::Erase(request) => self.erase(term, &name, request).await,
-            TenantOrder::Rows => Ok(serde_json::json!(self.rows_here(&name))),
-            TenantOrder::RecordErasure(ids) => self
-                .lifecycle
-                .record_erasure(term, &name, &ids)
-                .await
-                .map(|()| Value::Null),
-            TenantOrder::FinishErasure(ids) => {
-                Ok(Value::from(self.lifecycle.finish_erasure(&ids).await))
+        let lifecycle = &self.lifecycle;
+        Ok(match order {
+            TenantOrder::Erase(request) => json!(self.erase(term, &name, request).await?),
+            TenantOrder::Rows => json!(self.rows_here(&name)),
+            TenantOrder::RecordErasure(ids) => {
+                lifecycle.record_erasure(term, &name, &ids).await?;
+                Value::Null
             }
-            TenantOrder::Release(row) => self
-                .lifecycle
-                .release_row(term, *row)
-                .await
-                .map(Value::from),
-            TenantOrder::Signup(signup) => Box::pin(self.sign_up(term, name, signup)).await,
-            TenantOrder::Tokens(order) => self.lifecycle.obey_tokens(term, name, order).await,
-            TenantOrder::Access(access) => self.lifecycle.set_access(term, name, access).await,
-            TenantOrder::StrictQuotes(on) => self.lifecycle.set_strict_quotes(term, name, on).await,
-        }
+            TenantOrder::FinishErasure(ids) => json!(lifecycle.finish_erasure(&ids).await),
+            TenantOrder::Release(row) => json!(lifecycle.release_row(term, *row).await?),
+            TenantOrder::Signup(signup) => json!(Box::pin(self.sign_up(term, name, signup)).await?),
+            TenantOrder::Tokens(order) => json!(lifecycle.obey_tokens(term, name, order).await?),
+            TenantOrder::Access(access) => json!(lifecycle.set_access(term, name, access).await?),
+            TenantOrder::StrictQuotes(on) => {
+                json!(lifecycle.set_strict_quotes(term, name, on).await?)
+            }
+        })
     }
 }

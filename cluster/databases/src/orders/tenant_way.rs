@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
-
 use tidegate_engine::ErrorCode;
 
 use super::Orders;
@@ -16,11 +16,11 @@ use crate::peers::tenant_orders::TenantOrder;
 
 impl Orders {
     /// Has the home of a name carry out an order. Check the caller's rights first.
-    pub(crate) async fn order_tenant(
+    pub(crate) async fn order_tenant<T: DeserializeOwned>(
         self: &Arc<Self>,
         name: Name,
         order: TenantOrder,
-    ) -> Result<Value> {
+    ) -> Result<T> {
         let mut patience = Patience::default();
         loop {
             let (name, order) = (name.clone(), order.clone());
@@ -33,7 +33,10 @@ impl Orders {
             };
             match outcome {
                 Err(error) if error.code == ErrorCode::NotLeading => patience.bear(error).await?,
-                outcome => return outcome,
+                outcome => {
+                    return T::deserialize(outcome?)
+                        .map_err(|_| in_doubt("the primary's answer cannot be read"));
+                }
             }
         }
     }

@@ -1,19 +1,25 @@
 //! Shards list their databases to each other in the form that operators get.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::shard_messages::Progress;
+use crate::model::account::Access;
 use crate::model::ledger::Fault;
 use crate::model::load::Load;
 use crate::model::name::Name;
 use crate::model::records::Row;
 
 /// A line of `tidegate db list`.
-#[derive(Debug, Clone, Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Serialize, serde::Deserialize, JsonSchema)]
+#[schemars(rename = "ListedDatabase")]
 pub struct Listed {
     /// What the catalog says.
     #[serde(flatten)]
     pub row: Row,
+    /// The access is left out if the shard has not told it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub access: Option<Access>,
     /// Its engine is open on this node.
     pub open: bool,
     /// Of its file here.

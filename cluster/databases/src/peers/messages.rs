@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidegate_control::control::quorum::MemberId;
 use tidegate_replica::previous_release::Supported;
@@ -64,7 +65,7 @@ pub enum Order {
 }
 
 /// An order that was carried out.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Done {
     /// For people.
     pub message: String,

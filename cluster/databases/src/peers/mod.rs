@@ -7,6 +7,7 @@ pub(crate) mod messages;
 pub(crate) mod parcels;
 pub(crate) mod retry;
 pub(crate) mod shard_messages;
+pub(crate) mod tenant_answers;
 pub(crate) mod tenant_orders;
 pub(crate) mod usage_calls;
 

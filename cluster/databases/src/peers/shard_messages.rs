@@ -1,5 +1,6 @@
 //! What nodes say to each other about shards.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::parcels::FileCall;
@@ -153,7 +154,7 @@ pub(crate) struct Intake {
 }
 
 /// What a shard's primary says of its room.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Capacity {
     /// Its name.
     pub primary: String,
@@ -176,7 +177,8 @@ pub struct Capacity {
 }
 
 /// How far a move is, on the primary that works on it.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "MoveProgress")]
 pub struct Progress {
     /// What it is doing, for people.
     pub step: String,

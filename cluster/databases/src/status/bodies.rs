@@ -1,79 +1,64 @@
 //! The JSON bodies of `/admin/v1/databases` and `/admin/v1/shards`, for the server and the commands.
 //!
-//! A node refuses a request with a field that it does not know, so a new field must be left out while it is unused. A new
-//! field of an answer needs a default, because commands also read the answers of earlier releases.
-//! `cluster/src/openapi/databases.json` has the schemas.
+//! The rules of `tidegate_node::bodies` apply to them.
 
-use serde::{Deserialize, Deserializer, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tidegate_access::auth::Role;
+use tidegate_node::bodies::given;
+use tidegate_node::bodies::status::Status;
 
 use super::shards::ShardReport;
-use crate::model::name::Name;
+pub use crate::model::account::Access;
+use crate::model::name::{Id, Name};
+use crate::model::records::Row;
 use crate::peers::listed::Listed;
+pub use crate::peers::tenant_answers::{DatabaseUsage, Erased, SignedUp, TokenList};
 
 /// The request of `POST databases/enable`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EnableDatabases {}
 
-/// The request of `POST databases/create`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreateDatabase {
-    /// The database.
     pub name: Name,
-    /// Its largest size, in bytes.
+    /// The largest size, in bytes.
     pub size_limit: Option<u64>,
-    /// Its shard. The default is the one with the most free space.
+    /// Choosing a shard needs the role `admin`. The default is the shard with the most free space.
     pub shard: Option<Name>,
 }
 
-impl CreateDatabase {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, size_limit: Option<u64>, shard: Option<Name>) -> Self {
-        Self {
-            name,
-            size_limit,
-            shard,
-        }
-    }
-}
-
-/// The request of `POST databases/drop`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DropDatabase {
-    /// The database.
     pub name: Name,
 }
 
-impl DropDatabase {
-    /// Takes the fields in their order.
-    pub fn new(name: Name) -> Self {
-        Self { name }
-    }
-}
-
-/// The request of `POST databases/set`.
-#[derive(Debug, Serialize, Deserialize)]
+/// Give one of `size_limit`, `sync` and `strict_quotes`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetDatabase {
-    /// The database.
     pub name: Name,
-    /// Its largest size, in bytes. `null` removes a setting, and one that is left out stays.
+    /// The largest size, in bytes. Null removes the limit.
     #[serde(
         default,
         deserialize_with = "given",
         skip_serializing_if = "Option::is_none"
     )]
     pub size_limit: Option<Option<u64>>,
-    /// Whether it serves embedded replicas.
+    /// Whether embedded replicas are served. Null follows `sync.enabled`.
     #[serde(
         default,
         deserialize_with = "given",
         skip_serializing_if = "Option::is_none"
     )]
     pub sync: Option<Option<bool>>,
-    /// Whether a string in double quotes is an error.
+    /// Whether a string in double quotes is an error. Null follows `sql.strict_quotes`.
     #[serde(
         default,
         deserialize_with = "given",
@@ -82,95 +67,46 @@ pub struct SetDatabase {
     pub strict_quotes: Option<Option<bool>>,
 }
 
-impl SetDatabase {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, size_limit: Option<Option<u64>>, sync: Option<Option<bool>>) -> Self {
-        Self {
-            name,
-            size_limit,
-            sync,
-            strict_quotes: None,
-        }
-    }
-}
-
-/// The request of `POST databases/fork`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForkDatabase {
     /// The new database.
     pub name: Name,
-    /// The database to copy.
+    /// The database to copy, which may be `default`.
     pub from: Name,
-    /// A time or position in its archive.
+    /// A time or position in the archive, such as `5m ago`. It needs the role `admin`.
     pub at: Option<String>,
-    /// The shard of the new database. The default is the one with the most free space.
+    /// The default is the shard with the most free space.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<Name>,
 }
 
-impl ForkDatabase {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, from: Name, at: Option<String>) -> Self {
-        Self {
-            name,
-            from,
-            at,
-            shard: None,
-        }
-    }
-}
-
-/// The request of `POST databases/restore`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RestoreDatabase {
-    /// The database.
     pub name: Name,
-    /// A time or position in its archive. Without one, a dropped database is brought back.
+    /// A time or position in the archive. Without it, a dropped database is brought back.
     pub at: Option<String>,
 }
 
-impl RestoreDatabase {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, at: Option<String>) -> Self {
-        Self { name, at }
-    }
-}
-
-/// The request of `POST databases/move`.
-#[derive(Debug, Serialize, Deserialize)]
+/// Give exactly one of `to`, `cancel` and `reclaim`.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MoveDatabase {
-    /// The database.
     pub name: Name,
     /// Begins a move to this shard.
     pub to: Option<Name>,
     /// Cancels the move.
     #[serde(default)]
     pub cancel: bool,
-    /// Takes the database back from a lost shard.
+    /// Takes the database back from a lost shard, and gives up what was written there.
     #[serde(default)]
     pub reclaim: bool,
 }
 
-impl MoveDatabase {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, to: Option<Name>, cancel: bool, reclaim: bool) -> Self {
-        Self {
-            name,
-            to,
-            cancel,
-            reclaim,
-        }
-    }
-}
-
-/// The request of `POST shards/add`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddShard {
-    /// The shard.
     pub name: Name,
     /// The peer address of one of its nodes.
     pub url: String,
@@ -179,102 +115,193 @@ pub struct AddShard {
     pub replace: bool,
 }
 
-impl AddShard {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, url: String, replace: bool) -> Self {
-        Self { name, url, replace }
-    }
-}
-
-/// The request of `POST shards/remove`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveShard {
-    /// The shard.
     pub name: Name,
-    /// Gives up the databases that it still has.
+    /// Gives up its dropped databases, or all its databases if it does not answer.
     #[serde(default)]
     pub accept_loss: bool,
 }
 
-impl RemoveShard {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, accept_loss: bool) -> Self {
-        Self { name, accept_loss }
-    }
-}
-
-/// The request of `POST shards/drain`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DrainShard {
-    /// The shard.
     pub name: Name,
     /// Lets the shard take databases again.
     #[serde(default)]
     pub cancel: bool,
 }
 
-impl DrainShard {
-    /// Takes the fields in their order.
-    pub fn new(name: Name, cancel: bool) -> Self {
-        Self { name, cancel }
-    }
-}
-
-/// The answer to `GET databases`.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct DatabaseList {
     /// The cluster can have named databases.
     pub enabled: bool,
-    /// Every primary has confirmed the list.
+    /// False if a primary did not confirm the list.
     pub current: bool,
     /// The databases that the token may use.
     pub databases: Vec<Listed>,
-    /// If there are shards: those whose databases are missing from the list.
+    /// The shards whose databases are missing from the list.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub silent_shards: Option<Vec<Name>>,
 }
 
 impl DatabaseList {
-    /// Takes the fields in their order.
-    pub fn new(
-        enabled: bool,
-        current: bool,
-        databases: Vec<Listed>,
-        silent_shards: Option<Vec<Name>>,
-    ) -> Self {
-        Self {
-            enabled,
-            current,
-            databases,
-            silent_shards,
-        }
-    }
-
     /// The shards that did not answer.
     pub fn silent(&self) -> &[Name] {
         self.silent_shards.as_deref().unwrap_or_default()
     }
 }
 
-/// The answer to `GET shards`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ShardList {
     /// The shard of the node that answers.
     pub shard: Option<Name>,
-    /// All shards.
     pub shards: Vec<ShardReport>,
 }
 
-impl ShardList {
-    /// Takes the fields in their order.
-    pub fn new(shard: Option<Name>, shards: Vec<ShardReport>) -> Self {
-        Self { shard, shards }
-    }
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(rename = "Status")]
+pub struct StatusWithShards {
+    #[serde(flatten)]
+    pub status: Status,
+    /// Only `?shards` adds them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shards: Option<Vec<ShardReport>>,
 }
 
-/// Tells a field that is `null` from one that is left out.
-fn given<'a, D: Deserializer<'a>, T: Deserialize<'a>>(from: D) -> Result<Option<T>, D::Error> {
-    T::deserialize(from).map(Some)
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct NewToken {
+    /// The default is `app`.
+    #[schemars(with = "String")]
+    pub label: Option<String>,
+    /// The default is `write`.
+    #[schemars(with = "String", extend("enum" = ["read", "write", "schema"]))]
+    pub role: Option<Role>,
+    /// The lifetime, in seconds.
+    pub expires_in: Option<NonZeroU32>,
+    /// 32 to 128 random letters, digits, `_` or `-`. With it, a repeated call returns the same token.
+    #[schemars(with = "String")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Signup {
+    pub name: Name,
+    pub template: Option<Name>,
+    /// The largest size, in bytes.
+    pub size_limit: Option<u64>,
+    #[serde(default)]
+    pub token: NewToken,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CreateToken {
+    pub name: Name,
+    #[serde(default)]
+    pub token: NewToken,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeTokens {
+    pub name: Name,
+    pub label: Option<String>,
+    #[serde(default)]
+    pub all: bool,
+    #[serde(default)]
+    pub jwts: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ConfirmTokens {
+    pub name: Name,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct IssuedToken {
+    pub message: String,
+    pub token: String,
+    pub user: String,
+    #[serde(
+        default,
+        deserialize_with = "given",
+        skip_serializing_if = "Option::is_none"
+    )]
+    #[schemars(extend("x-nullable" = true))]
+    pub database: Option<Option<Row>>,
+    #[serde(
+        default,
+        deserialize_with = "given",
+        skip_serializing_if = "Option::is_none"
+    )]
+    #[schemars(extend("x-nullable" = true))]
+    pub shard: Option<Option<Name>>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EraseDatabase {
+    pub name: Name,
+    pub id: Option<Id>,
+    pub confirm: Option<BTreeSet<Id>>,
+    #[serde(default)]
+    pub inherited: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetAccess {
+    pub name: Name,
+    // The word is checked after the caller's rights.
+    #[schemars(with = "Access")]
+    pub access: String,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct UsageList {
+    /// Every node has contributed.
+    pub complete: bool,
+    pub databases: Vec<DatabaseUsage>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Migrated {
+    pub name: Name,
+    pub applied: Vec<String>,
+    pub pending: Vec<String>,
+    pub version: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recorded: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub destructive: BTreeMap<String, Vec<String>>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct Migrations {
+    pub name: Name,
+    pub files: Vec<MigrationRecord>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct MigrationRecord {
+    pub name: String,
+    /// It covers the file once that is applied, and until then the statements that have run.
+    pub checksum: String,
+    pub state: String,
+    pub statements: usize,
+    pub at: String,
+    #[serde(skip)]
+    pub is_removed: bool,
 }

@@ -2,13 +2,12 @@
 
 use std::time::Instant;
 
-use serde::Serialize;
 use tidegate_engine::damage::before_edit;
 use tidegate_engine::protocol::Protocol;
+use tidegate_node::bodies::summary::Summary;
 use tidegate_node::status::replication_status::LagBounds;
 
 use super::Reports;
-use super::shards::ShardSummary;
 use crate::model::error::ways_out_at;
 use crate::model::ledger::Lags;
 use crate::model::load::Load;
@@ -17,30 +16,6 @@ use crate::model::records::{Row, State};
 use crate::model::view::View;
 
 pub use crate::peers::listed::Listed;
-
-/// The named databases of one node, in numbers.
-#[derive(Debug, Clone, Default, Serialize)]
-pub struct Summary {
-    /// That clients can use.
-    pub live: usize,
-    /// That can be brought back.
-    pub dropped: usize,
-    /// On this node.
-    pub open: usize,
-    /// On a replica: not compared with the primary's yet, or found different.
-    pub unverified: usize,
-    /// More than five seconds behind: here, or on the primary's slowest replica.
-    pub lagging: usize,
-    /// Damaged, missing, diverged or stalled on this node.
-    pub faulty: usize,
-    /// On a replica: those that have a fault on the primary.
-    pub faulty_on_primary: usize,
-    /// With quarantined changes, or quarantined as a whole.
-    pub quarantined: usize,
-    /// If there are shards.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub shard: Option<ShardSummary>,
-}
 
 impl Reports {
     /// Their numbers now.
@@ -145,6 +120,7 @@ impl Reports {
             let entry = ledger.own.get(row.id);
             Listed {
                 row: row.clone(),
+                access: None,
                 open: open.contains(&row.id),
                 bytes: entry.bytes,
                 load: Load::default(),
@@ -163,33 +139,5 @@ impl Reports {
             one.load = self.host.tally().load(Some(one.row.id));
         }
         all
-    }
-}
-
-impl Summary {
-    /// What needs attention, although the node may be ready. It names no database.
-    pub fn alarm(&self) -> Result<String, String> {
-        let counts = [
-            (
-                self.faulty,
-                "damaged, missing, diverged or stalled on this node",
-            ),
-            (self.faulty_on_primary, "unusable on the primary"),
-            (self.unverified, "not verified"),
-            (self.lagging, "copying or lagging"),
-            (
-                self.quarantined,
-                "with files in databases/quarantine/ or databases/ID/quarantine/ (`tidegate db list --output json` has the name of each ID; the ID of zeros is the catalog)",
-            ),
-        ];
-        let wrong: Vec<String> = counts
-            .iter()
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, what)| format!("{count} {what}"))
-            .collect();
-        match wrong.is_empty() {
-            true => Ok("no database needs attention".to_owned()),
-            false => Err(format!("databases: {}", wrong.join("; "))),
-        }
     }
 }

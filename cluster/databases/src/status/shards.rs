@@ -2,8 +2,10 @@
 
 use std::ops::Bound;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 use tidegate_node::blocking::blocking;
+use tidegate_node::bodies::summary::ShardSummary;
 use tidegate_node::status::State;
 
 use super::Reports;
@@ -14,7 +16,8 @@ use crate::peers::listed::{Listed, PAGE_ROWS};
 use crate::peers::shard_messages::{Call, Capacity};
 
 /// A line of `tidegate shard list`.
-#[derive(Debug, Clone, Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Serialize, serde::Deserialize, JsonSchema)]
+#[schemars(rename = "Shard")]
 pub struct ShardReport {
     /// Its name.
     pub name: Name,
@@ -22,25 +25,13 @@ pub struct ShardReport {
     pub cluster_id: String,
     /// Whether it takes databases.
     pub standing: Standing,
-    /// The names and peer addresses of its nodes.
+    /// The name and the peer address of each node.
+    #[schemars(with = "Vec<Vec<String>>")]
     pub nodes: Vec<(String, String)>,
-    /// What its primary says.
+    /// Null if the shard does not answer.
     pub capacity: Option<Capacity>,
     /// Why it does not answer, or serves no named database.
     pub problem: Option<String>,
-}
-
-/// What a node knows of its own shard. It names no database, because probes have no token.
-#[derive(Debug, Clone, Serialize)]
-pub struct ShardSummary {
-    /// Its name.
-    pub name: Name,
-    /// It serves no named database. The first greetings of a new primary do not count.
-    pub in_doubt: bool,
-    /// Databases that are leaving or arriving.
-    pub moving: usize,
-    /// On the primary: moves whose last attempt has failed.
-    pub held_up: usize,
 }
 
 impl Reports {
@@ -50,7 +41,7 @@ impl Reports {
         let view = self.host.view();
         let is_excluded = !view.cluster.is_empty() && view.check_included().is_err();
         Some(ShardSummary {
-            name,
+            name: name.to_string(),
             in_doubt: is_excluded || !view.map.is_compared(),
             moving: view.leaving.len() + view.arriving.len() + view.map.pending.len(),
             held_up,
@@ -135,21 +126,5 @@ impl Reports {
             free_bytes,
             problem: problem.or_else(unjoined),
         })
-    }
-}
-
-impl ShardSummary {
-    /// What needs attention, although the node may be ready.
-    pub fn alarm(&self) -> Result<String, String> {
-        let name = &self.name;
-        match self.held_up {
-            _ if self.in_doubt => Err(format!(
-                "{name} serves no named database here: see `tidegate shard list`"
-            )),
-            0 => Ok(format!("{name} serves its databases")),
-            count => Err(format!(
-                "moves held up on {name}: {count}; see `tidegate db list`"
-            )),
-        }
     }
 }

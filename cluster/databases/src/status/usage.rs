@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
 use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
 use tokio::time::{sleep, timeout};
@@ -19,6 +18,7 @@ use crate::model::error::{Result, not_enabled, not_ready, unknown};
 use crate::model::name::{Id, Name};
 use crate::model::usage::{Cursor, PAGE_NAMES, Shares};
 use crate::peers::messages::{ANSWER_MAX, Question, encode};
+use crate::peers::tenant_answers::DatabaseUsage;
 use crate::peers::usage_calls::UsageCall;
 
 const PERIOD: Duration = Duration::from_secs(5);
@@ -28,7 +28,7 @@ const ROUNDS_APART: Duration = Duration::from_millis(250);
 const PAGE_MAX: Duration = Duration::from_secs(2);
 
 /// The flag is false if a node has not contributed.
-type Totals = (BTreeMap<Name, Value>, bool);
+type Totals = (BTreeMap<Name, DatabaseUsage>, bool);
 
 impl Reports {
     /// Saves and gathers counts until the databases stop. A silent peer does not delay the saving.
@@ -111,7 +111,7 @@ impl Reports {
     }
 
     /// Returns the suspended names of a shard, or else as this node knows them.
-    pub(crate) async fn suspensions(&self, shard: Option<&Name>) -> Result<BTreeMap<Name, Value>> {
+    pub(crate) async fn suspensions(&self, shard: Option<&Name>) -> Result<BTreeMap<Name, Access>> {
         if let Some(shard) = shard {
             return self
                 .ask_about_usage(shard, UsageCall::Suspensions, ANSWER_MAX)
@@ -123,7 +123,7 @@ impl Reports {
             .iter()
             .filter(|(_, it)| it.access != Access::Full);
         Ok(suspended
-            .map(|(name, it)| (name.clone(), json!(it.access)))
+            .map(|(name, it)| (name.clone(), it.access))
             .collect())
     }
 
@@ -147,19 +147,19 @@ impl Reports {
                 if after.as_ref() == Some(name) || view.map.home(name).shard != *view.map.name() {
                     continue;
                 }
-                let [requests, scanned, written, returned] = book.total(name);
+                let [requests, rows_scanned, rows_written, bytes_returned] = book.total(name);
                 let live = view.named(name);
-                let line = json!({
-                    "name": name,
-                    "live": live.is_some(),
-                    "access": access_of(&view, name),
-                    "size_limit": live.and_then(|row| row.size_limit),
-                    "bytes": live.map_or(0, |row| host.bytes_of(row.id)),
-                    "requests": requests,
-                    "rows_scanned": scanned,
-                    "rows_written": written,
-                    "bytes_returned": returned,
-                });
+                let line = DatabaseUsage {
+                    name: name.clone(),
+                    live: live.is_some(),
+                    access: access_of(&view, name),
+                    size_limit: live.and_then(|row| row.size_limit),
+                    bytes: live.map_or(0, |row| host.bytes_of(row.id)),
+                    requests,
+                    rows_scanned,
+                    rows_written,
+                    bytes_returned,
+                };
                 lines.insert(name.clone(), line);
             }
             lines

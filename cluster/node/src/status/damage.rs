@@ -1,10 +1,10 @@
 //! How a node tells that its copy of `default` is damaged, and what an operator can do about it.
 
-use serde_json::{Value, json};
 use tidegate_engine::damage::{Damage, Kind};
 
 use super::readiness::{Check, DAMAGE_ALARM};
 use super::{NodeStatus, Reason, Role, State};
+use crate::bodies::status::CopyDamage;
 
 /// The way out for a copy that has no other to turn to.
 pub const RESTORE: &str = "restore a backup into an empty data directory (`tidegate restore`)";
@@ -59,14 +59,14 @@ fn unarchived(status: &NodeStatus) -> Option<String> {
     })
 }
 
-/// The field `damage` of a status.
-pub fn json(damage: &Damage, status: &NodeStatus) -> Value {
-    json!({
-        "kind": damage.kind.word(),
-        "detail": damage.detail,
-        "found_ms": damage.found_ms,
-        "advice": advice(damage, status),
-    })
+/// Returns the field `damage` of a status.
+pub fn body(damage: &Damage, advice: String) -> CopyDamage {
+    CopyDamage {
+        kind: damage.kind.word().to_owned(),
+        detail: damage.detail.clone(),
+        found_ms: damage.found_ms,
+        advice,
+    }
 }
 
 /// The alarm `damage`. Damage that takes a node out of service also sets the state `io_error`, which fails `role`.

@@ -80,6 +80,7 @@ fn a_member_that_came_back_empty_is_ready_when_its_former_self_has_gone() {
         coordinates: false,
         leads: false,
         in_sync: false,
+        probed: None,
     };
     let among = |members| {
         let mut status = replica();

@@ -127,7 +127,7 @@ fn a_snapshot_on_its_way_says_how_far_it_is() {
     let link = checks.iter().find(|check| check.name == "link");
     let why = link.and_then(|link| link.outcome.clone().err());
     assert_eq!(why, Some(format!("not attached to http://n1:9070: {told}")));
-    let shown = &status.json()["link"]["transfer"];
+    let shown = &json!(status.body())["link"]["transfer"];
     assert_eq!(
         (&shown["step"], &shown["seconds_left"]),
         (&json!("copying"), &json!(6.0))

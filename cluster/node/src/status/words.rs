@@ -1,12 +1,15 @@
 //! The words in which a node speaks of itself: one list each, in lower case wherever they appear.
 
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 /// What a node is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[schemars(inline, with = "String")]
 pub enum Role {
     /// Not decided yet.
+    #[default]
     Unknown,
     /// Takes writes.
     Primary,
@@ -52,7 +55,7 @@ pub enum Reason {
 }
 
 /// What a pass found.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
     /// Both sides hold the same.
@@ -60,6 +63,7 @@ pub enum Verdict {
     /// They differ.
     Diverged,
     /// It could not be found out; not ready.
+    #[default]
     Inconclusive,
     /// A pass is under way and no earlier verdict holds.
     Running,

@@ -1,5 +1,6 @@
 //! Runs a file together with its record.
 
+use tidegate_databases::bodies::MigrationRecord;
 use tidegate_databases::migration_text::tokens::tokens;
 use tidegate_engine::ErrorCode;
 use tidegate_front::error::WireError;
@@ -7,7 +8,7 @@ use tidegate_front::session::Session;
 use tidegate_mysql_server::Script;
 
 use super::file::{File, Plan, verb};
-use super::history::{CREATE, REMOVED, Record, query, texts};
+use super::history::{CREATE, REMOVED, query, texts};
 use super::keys::{Trial, advised, execute, unproven};
 use super::resume::lost;
 use super::survey::Task;
@@ -99,7 +100,7 @@ impl Worker {
         &mut self,
         records: &mut Session,
         task: &Task<'_>,
-        record: Option<&Record>,
+        record: Option<&MigrationRecord>,
     ) -> Result<()> {
         self.set_keys(&task.plan).await?;
         match self {
@@ -114,7 +115,7 @@ impl Worker {
         &mut self,
         records: &mut Session,
         task: &Task<'_>,
-        record: Option<&Record>,
+        record: Option<&MigrationRecord>,
     ) -> Result<()> {
         let mut done = task.resumption.done;
         match record {

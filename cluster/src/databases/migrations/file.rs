@@ -1,5 +1,6 @@
 //! One migration file, and the statements that it stands for.
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use tidegate_databases::migration_text::markers::{Markers, UpPart, may_expect_keys_off};
 use tidegate_databases::migration_text::tokens::{on_one_line, tokens};
@@ -13,16 +14,18 @@ use super::{Order, Result, refused};
 /// A dry run shows so many statements of a file, and counts the rest.
 const SHOWN_MAX: usize = 100;
 
-#[derive(Clone, Copy, Default, PartialEq, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[schemars(inline)]
 pub(super) enum Dialect {
     #[default]
     Sqlite,
     Mysql,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(inline)]
 pub(super) struct File {
     pub name: String,
     sql: String,

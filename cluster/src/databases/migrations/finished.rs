@@ -4,7 +4,8 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde_json::json;
+use tidegate_databases::bodies::Migrated;
 use tidegate_databases::ledger::Mark;
 use tidegate_databases::{Database, Id};
 
@@ -24,7 +25,7 @@ struct Entry {
 
 impl Finished {
     /// Returns the answer to this order, if it is still true.
-    pub async fn answer(&self, database: &Database, order: u128) -> Option<Value> {
+    pub async fn answer(&self, database: &Database, order: u128) -> Option<Migrated> {
         let (at, answer) = {
             let all = self.0.lock();
             let entry = all.get(&database.id).filter(|it| it.order == order)?;
@@ -34,8 +35,8 @@ impl Finished {
     }
 
     /// Keeps an answer that follows from a history which was read at this mark or later.
-    pub fn keep(&self, database: Id, order: u128, at: Mark, answer: &Value) {
-        let (answer, mut all) = (answer.to_string().into_boxed_str(), self.0.lock());
+    pub fn keep(&self, database: Id, order: u128, at: Mark, answer: &Migrated) {
+        let (answer, mut all) = (json!(answer).to_string().into_boxed_str(), self.0.lock());
         if all.len() >= DATABASES_MAX {
             all.clear();
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde::Serialize;
+use tidegate_databases::bodies::MigrationRecord;
 use tidegate_databases::migration_text::{Format, digits_of};
 use tidegate_engine::names::quote;
 use tidegate_engine::{Params, Value};
@@ -29,21 +29,9 @@ const UNREADABLE: [&str; 8] = [
     "d1_migrations",
 ];
 
-#[derive(Serialize)]
-pub(super) struct Record {
-    pub name: String,
-    /// It covers the file once that is applied, and until then the statements that have run.
-    pub checksum: String,
-    pub state: String,
-    pub statements: usize,
-    at: String,
-    #[serde(skip)]
-    pub is_removed: bool,
-}
-
 #[derive(Default)]
 pub(super) struct History {
-    pub records: Vec<Record>,
+    pub records: Vec<MigrationRecord>,
     /// These are times with names, which are empty before Drizzle 1.0.
     drizzle: Vec<(Option<i64>, String)>,
     drizzle_hashes: Vec<String>,
@@ -112,7 +100,7 @@ impl History {
         if tables.iter().any(|it| it == "tidegate_migrations") {
             let sql = "SELECT name, checksum, state, statements, at FROM tidegate_migrations ORDER BY rowid";
             for row in query(session, sql).await? {
-                history.records.push(Record {
+                history.records.push(MigrationRecord {
                     name: text(&row[0]),
                     checksum: text(&row[1]).replace(REMOVED, ""),
                     is_removed: text(&row[1]).ends_with(REMOVED),
@@ -256,7 +244,7 @@ impl History {
         missing
     }
 
-    pub fn record(&self, file: &File) -> Option<&Record> {
+    pub fn record(&self, file: &File) -> Option<&MigrationRecord> {
         self.records.iter().find(|it| it.name == file.name)
     }
 

@@ -17,9 +17,10 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use tidegate_access::auth::{Role, Scope, Who};
+use tidegate_databases::bodies::{Migrated, Migrations};
 use tidegate_databases::migration_text::Format;
 use tidegate_databases::{Database, Databases, Name};
 use tidegate_engine::ErrorCode;
@@ -54,9 +55,10 @@ struct Parts {
     finished: Arc<Finished>,
 }
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Order {
+#[schemars(rename = "MigrateDatabase")]
+pub(crate) struct Order {
     name: Name,
     files: Vec<File>,
     #[serde(default)]
@@ -64,9 +66,12 @@ struct Order {
     #[serde(default)]
     dry_run: bool,
     /// With a format, the files are a whole folder, and are compared with the whole history.
+    #[schemars(with = "Format", default)]
     format: Option<Format>,
+    #[schemars(with = "bool", default)]
     foreign_keys: Option<bool>,
     /// This file and those before it are recorded without running.
+    #[schemars(with = "String", default)]
     baseline: Option<String>,
     #[serde(default)]
     accept_history: bool,
@@ -122,7 +127,11 @@ async fn list(State(parts): State<Parts>, mut request: Request) -> Result<Respon
     let database = parts.databases.find(&name).await?;
     let _hold = database.frontend.engine.acquire().await?;
     let history = read_history(&database.frontend, &who, &[]).await?;
-    Ok(Json(json!({"name": name, "files": history.records})).into_response())
+    Ok(Json(Migrations {
+        name,
+        files: history.records,
+    })
+    .into_response())
 }
 
 async fn migrate(State(parts): State<Parts>, request: Request) -> Result<Response> {
@@ -229,7 +238,7 @@ impl Parts {
 }
 
 impl Run<'_> {
-    async fn all(&self) -> Result<Value> {
+    async fn all(&self) -> Result<Migrated> {
         let (order, who) = (self.order, self.who.name.as_deref());
         let (history, mut survey) = self.survey().await?;
         if order.dry_run || survey.is_finished() {

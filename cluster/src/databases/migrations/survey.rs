@@ -1,8 +1,6 @@
 //! Decides what an order means for one database. Whatever can be refused without running a statement is refused here.
 
-use std::collections::BTreeMap;
-
-use serde_json::{Value, json};
+use tidegate_databases::bodies::Migrated;
 use tidegate_databases::migration_text::version_of;
 use tidegate_engine::statement_gate::Limits;
 
@@ -128,9 +126,9 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the answer to a dry run, or to an order that has been carried out.
-    pub fn answer(&self, order: &Order) -> Value {
-        let recorded = Vec::from_iter(self.baseline.iter().map(|it| &it.name));
-        let names = Vec::from_iter(self.tasks.iter().map(|it| &it.file.name));
+    pub fn answer(&self, order: &Order) -> Migrated {
+        let recorded = Vec::from_iter(self.baseline.iter().map(|it| it.name.clone()));
+        let names = Vec::from_iter(self.tasks.iter().map(|it| it.file.name.clone()));
         let (applied, pending, last) = match order.dry_run {
             true => (
                 Vec::new(),
@@ -154,23 +152,24 @@ impl<'a> Survey<'a> {
                 .iter()
                 .all(|it| version_of(&it.name) < version_of(name))
         };
-        let version = latest.filter(is_ahead).or(last);
-        let mut answer =
-            json!({"name": order.name, "applied": applied, "pending": pending, "version": version});
+
         let tasks = self.tasks.iter().filter(|_| order.dry_run);
-        let destructive = tasks.map(|it| (&it.file.name, it.plan.destructive(it.resumption.done)));
-        let destructive = BTreeMap::from_iter(destructive.filter(|it| !it.1.is_empty()));
-        for (key, value) in [
-            ("recorded", json!(recorded)),
-            ("missing", json!(self.missing)),
-            ("warnings", json!(self.warnings)),
-            ("destructive", json!(destructive)),
-        ] {
-            if value != json!([]) && value != json!({}) {
-                answer[key] = value;
-            }
+        let destructive = tasks.map(|it| {
+            (
+                it.file.name.clone(),
+                it.plan.destructive(it.resumption.done),
+            )
+        });
+        Migrated {
+            name: order.name.clone(),
+            applied,
+            pending,
+            version: latest.filter(is_ahead).or(last).map(str::to_owned),
+            recorded,
+            missing: self.missing.clone(),
+            warnings: self.warnings.clone(),
+            destructive: destructive.filter(|it| !it.1.is_empty()).collect(),
         }
-        answer
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::json;
+use tidegate_node::bodies::admin::RecoveryPlan;
 use tidegate_node::identity;
 use tidegate_node::status::State;
 use tokio::task::JoinSet;
@@ -13,7 +13,7 @@ use super::{INTENTION, Intention};
 use crate::control::Control;
 use crate::control::quorum::MemberId;
 use crate::control::wire::{Answer, Question};
-use crate::orders::{Outcome, Told};
+use crate::orders::Outcome;
 use crate::roles::damage::loses_commits;
 
 /// A node that does not answer within this time is given up.
@@ -29,7 +29,7 @@ impl Control {
         archived_epoch: u64,
         accepts_loss: bool,
         is_dry_run: bool,
-    ) -> Told {
+    ) -> (Outcome, RecoveryPlan) {
         let planned = async {
             let (roster, group) = self.roster()?;
             let mut answers = self.survey(&roster).await?;
@@ -52,7 +52,13 @@ impl Control {
         };
         let plan = match planned.await {
             Ok(plan) => plan,
-            Err(why) => return Told::new(Outcome::Refused, why),
+            Err(message) => {
+                let refusal = RecoveryPlan {
+                    message,
+                    ..RecoveryPlan::default()
+                };
+                return (Outcome::Refused, refusal);
+            }
         };
         let (intention, loss) = (plan.intention, plan.loss);
         let account = format!("{}\n{loss}", plan.account);
@@ -74,16 +80,14 @@ impl Control {
                 ),
             }
         };
-        let (founders, lost) = (
-            Vec::from_iter(intention.founders.keys()),
-            Vec::from_iter(intention.lost.keys()),
-        );
-        let more = json!({"survivors": founders, "lost": lost, "loss": loss, "epoch": intention.first_epoch});
-        Told {
-            outcome,
+        let plan = RecoveryPlan {
             message,
-            more,
-        }
+            survivors: Some(intention.founders.into_keys().collect()),
+            lost: Some(intention.lost.into_keys().collect()),
+            loss: Some(loss),
+            epoch: Some(intention.first_epoch),
+        };
+        (outcome, plan)
     }
 
     /// The addresses and the ids of the members that this node knows: from its group, or from a recovery that has formed

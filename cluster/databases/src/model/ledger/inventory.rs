@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::notes::Notes;
@@ -58,8 +59,8 @@ pub struct Entry {
     pub fault: Option<Fault>,
 }
 
-/// What is wrong with a copy.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// One field says what is wrong with a copy. The text for a damaged copy begins with `damaged: `.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Fault {
     /// It is not there, or was rolled back. A replica copies it by itself.
