@@ -133,7 +133,7 @@ async fn promote(State(admin): State<Arc<Admin>>, body: String) -> Response<Body
         Some(_) if dry_run => {
             let text = "a managed cluster elects a member that holds every acknowledged write; there is no loss to \
                  estimate";
-            told(StatusCode::OK, text.to_owned())
+            told(StatusCode::OK, text)
         }
         Some(control) => {
             // Nobody counts there what would be lost, so a number covers nothing.
@@ -233,7 +233,7 @@ async fn backup(
 ) -> Response<Body> {
     let Some(config) = admin.backup.clone() else {
         let why = "this node has no backup destination: set backup.to, or pass one with `tidegate backup --to`";
-        return told(StatusCode::CONFLICT, why.to_owned());
+        return told(StatusCode::CONFLICT, why);
     };
     let status = admin.status.borrow().clone();
     let databases = extensions
@@ -316,7 +316,7 @@ impl Admin {
     async fn order(&self, order: AdminCommand) -> Response<Body> {
         if self.status.borrow().role == Role::Witness {
             let why = "a witness holds no rows, so it cannot change its role or be drained";
-            return told(StatusCode::CONFLICT, why.to_owned());
+            return told(StatusCode::CONFLICT, why);
         }
         let done = match orders::ask(&self.orders, order).await {
             Ok(done) => done,

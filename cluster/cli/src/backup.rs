@@ -17,6 +17,7 @@ use tidegate_databases::bodies::DatabaseList;
 use tidegate_databases::catalog::{Row, State};
 use tidegate_databases::{DEFAULT, Id, Name};
 use tidegate_engine::progress::Step;
+use tidegate_node::bodies::status::Status;
 
 use super::address::{Address, CLIENT_DEFAULT, Chunks, Node};
 use super::interrupt::Interrupt;
@@ -380,10 +381,8 @@ async fn copy_all(
             }
         }
         copy(node, &path(Id::CATALOG), &place).await?;
-        let status = node.get_json("/status").await?;
-        let cluster = status["cluster_id"]
-            .as_str()
-            .and_then(Id::parse)
+        let status: Status = crate::answers::get(node, "/status").await?;
+        let cluster = Id::parse(&status.cluster_id)
             .ok_or_else(|| Failure::failed("unexpected response from the node"))?;
         named::note_cluster(&place, &cluster.to_string()).map_err(Failure::failed)?;
     }

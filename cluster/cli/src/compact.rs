@@ -4,8 +4,11 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
+use tidegate_node::bodies::admin::{Compaction, CompactionLimits};
+use tidegate_node::bodies::status::Status;
 
 use super::address::{CLIENT_DEFAULT, Node};
+use super::answers::read;
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, roles};
 use tidegate_node::config::units;
@@ -35,28 +38,29 @@ pub struct CompactArgs {
 /// Compacts. Exit code 1 when it is refused or fails, 2 when the node is lost meanwhile.
 pub async fn run(args: CompactArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(CLIENT_DEFAULT)?;
-    let limits = json!({
-        "max_pause_ms": args.max_pause.as_millis(),
-        "wait_ms": args.wait.as_millis(),
-        "max_wal_bytes": args.max_wal,
-    });
-    let (status, mut report) = node.order("compact", &limits).await?;
+    let limits = CompactionLimits {
+        max_pause_ms: Some(args.max_pause.as_millis().try_into().unwrap_or(u64::MAX)),
+        wait_ms: Some(args.wait.as_millis().try_into().unwrap_or(u64::MAX)),
+        max_wal_bytes: args.max_wal,
+    };
+    let (status, mut answer) = node.order("compact", &json!(limits)).await?;
     if status != 202 {
-        return Ok(roles::tell(status, &report, output));
+        return Ok(roles::tell(status, &answer, output));
     }
+    let mut report: Compaction = read(&answer)?;
     let mut meter = Meter::new(output);
-    while report["step"] != "done" && report["step"] != "failed" {
+    while !report.has_ended() {
         show(&mut meter, &report);
         tokio::time::sleep(POLL_EVERY).await;
-        report = follow(&node, &report["id"]).await?;
+        (report, answer) = follow(&node, report.id).await?;
     }
     drop(meter);
-    let is_done = report["step"] == "done";
+    let is_done = report.step == "done";
     match output {
-        Output::Json => println!("{report}"),
+        Output::Json => println!("{answer}"),
         Output::Text if is_done => println!("{}", summary(&report)),
         Output::Text => {
-            let why = report["message"].as_str().unwrap_or_default();
+            let why = report.message;
             return Err(Failure::failed(format!("not compacted: {why}")));
         }
     }
@@ -68,17 +72,13 @@ pub async fn run(args: CompactArgs, output: Output) -> Result<Exit, Failure> {
 }
 
 /// The line of `tidegate status` about the size of the database.
-pub fn status_line(status: &Value) -> Option<String> {
-    let database = &status["database"];
-    let (bytes, free) = (
-        database["bytes"].as_u64()?,
-        database["free_bytes"].as_u64()?,
-    );
-    let running = database["compaction"]["step"].as_str();
+pub fn status_line(status: &Status) -> Option<String> {
+    let database = status.database.as_ref()?;
+    let (bytes, free) = (database.bytes, database.free_bytes?);
     let line = format!("database: {}", size(bytes));
     Some(
-        match running.filter(|step| !["done", "failed"].contains(step)) {
-            Some(step) => format!("{line}; compaction in progress: {}", label(step)),
+        match database.compaction.as_ref().filter(|it| !it.has_ended()) {
+            Some(it) => format!("{line}; compaction in progress: {}", label(&it.step)),
             None if free < WORTHWHILE_BYTES.max(bytes / 10) => line,
             None => format!(
                 "{line}, {} % free; `tidegate compact` would return at least {}",
@@ -89,7 +89,7 @@ pub fn status_line(status: &Value) -> Option<String> {
     )
 }
 
-async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
+async fn follow(node: &Node, id: u64) -> Result<(Compaction, Value), Failure> {
     let lost = |why: &str| Failure {
         exit: Exit::Inconclusive,
         message: format!(
@@ -97,8 +97,8 @@ async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
         ),
     };
     match node.get("/admin/v1/compact").await {
-        Ok((_, text)) => match serde_json::from_str::<Value>(&text) {
-            Ok(report) if report["id"] == *id => Ok(report),
+        Ok((_, text)) => match (serde_json::from_str::<Compaction>(&text), text.parse()) {
+            (Ok(report), Ok(answer)) if report.id == id => Ok((report, answer)),
             _ => Err(lost(
                 "the node no longer reports this compaction: it has restarted or changed its role, or the database was dropped",
             )),
@@ -110,24 +110,22 @@ async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
     }
 }
 
-fn show(meter: &mut Meter, report: &Value) {
-    let number = |field: &str| report[field].as_u64().unwrap_or_default();
-    meter.enter(label(report["step"].as_str().unwrap_or_default()));
+fn show(meter: &mut Meter, report: &Compaction) {
+    meter.enter(label(&report.step));
     let mut line = progress(report);
-    let left = meter.seconds_left(number("bytes"), number("expected_bytes"), Instant::now());
+    let left = meter.seconds_left(report.bytes, report.expected_bytes, Instant::now());
     line.extend(left.map(|left| format!(", {left} s left")));
     meter.draw(&line);
 }
 
-fn progress(report: &Value) -> String {
-    let number = |field: &str| report[field].as_u64().unwrap_or_default();
-    let step = label(report["step"].as_str().unwrap_or_default());
-    let detail = match bar(number("bytes"), number("expected_bytes")) {
+fn progress(report: &Compaction) -> String {
+    let step = label(&report.step);
+    let detail = match bar(report.bytes, report.expected_bytes) {
         Some(bar) => bar,
-        None if number("passes") == 0 => String::new(),
-        None => format!("pass {}", number("passes")),
+        None if report.passes == 0 => String::new(),
+        None => format!("pass {}", report.passes),
     };
-    format!("{:5.1} s  {step} {detail}", number("took_ms") as f64 / 1e3)
+    format!("{:5.1} s  {step} {detail}", report.took_ms as f64 / 1e3)
 }
 
 /// A progress bar with its figures, unless nothing is expected.
@@ -157,9 +155,8 @@ fn label(step: &str) -> &'static str {
     }
 }
 
-fn summary(report: &Value) -> String {
-    let number = |field: &str| report[field].as_u64().unwrap_or_default();
-    let (before, after) = (number("bytes_before"), number("bytes_after"));
+fn summary(report: &Compaction) -> String {
+    let (before, after) = (report.bytes_before, report.bytes_after.unwrap_or(0));
     let gain = match before.saturating_sub(after) {
         0 => "nothing to return".to_owned(),
         returned => format!(
@@ -172,8 +169,8 @@ fn summary(report: &Value) -> String {
         "compacted from {} to {} in {:.1} s: {gain}\nproven equal before the swap; writes paused for at most {} ms",
         size(before),
         size(after),
-        number("took_ms") as f64 / 1e3,
-        number("longest_pause_ms").max(1),
+        report.took_ms as f64 / 1e3,
+        report.longest_pause_ms.max(1),
     )
 }
 

@@ -16,7 +16,8 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tidegate_databases::Name;
 use tidegate_databases::bodies::{
-    CreateDatabase, DropDatabase, EnableDatabases, ForkDatabase, RestoreDatabase, SetDatabase,
+    CreateDatabase, DropDatabase, EnableDatabases, ForkDatabase, RestoreDatabase, SetAccess,
+    SetDatabase,
 };
 use tidegate_engine::ErrorCode;
 
@@ -181,11 +182,12 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             target: Target { name, via },
             read_only,
         } => {
-            let access = if read_only { "read_only" } else { "none" };
-            (via, "access", json!({"name": name, "access": access}), None)
+            let access = if read_only { "read_only" } else { "none" }.to_owned();
+            (via, "access", json!(SetAccess { name, access }), None)
         }
         DbCommand::Resume(Target { name, via }) => {
-            (via, "access", json!({"name": name, "access": "full"}), None)
+            let access = "full".to_owned();
+            (via, "access", json!(SetAccess { name, access }), None)
         }
         DbCommand::Enable(via) => (
             via,

@@ -6,6 +6,7 @@
 
 use clap::Args;
 use serde_json::json;
+use tidegate_node::bodies::admin::Forget;
 
 use super::address::{Access, CLIENT_DEFAULT};
 use super::{Exit, Failure, Output, roles};
@@ -25,6 +26,7 @@ pub struct ForgetArgs {
 /// Asks. Exit code 1 when the node is unknown, or connected.
 pub async fn run(args: ForgetArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.access.node(args.url.as_deref(), CLIENT_DEFAULT)?;
-    let (status, answer) = node.order("forget", &json!({"node": args.node})).await?;
+    let body = Forget { node: args.node };
+    let (status, answer) = node.order("forget", &json!(body)).await?;
     Ok(roles::tell(status, &answer, output))
 }

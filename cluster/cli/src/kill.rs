@@ -1,8 +1,10 @@
 //! `tidegate kill`: stops a statement, or ends a session with its transaction.
 
 use clap::Args;
+use tidegate_node::bodies::activity::{KillOutcome, Killed};
 
 use super::address::CLIENT_DEFAULT;
+use super::answers::read;
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, terminal};
 
@@ -22,12 +24,12 @@ pub struct KillArgs {
 pub async fn run(args: KillArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(CLIENT_DEFAULT)?;
     let answer = node.kill(args.id, args.session, None).await?;
-    let outcome = answer["outcome"].as_str();
+    let outcome = read::<Killed>(&answer).ok().map(|it| it.outcome);
     if output == Output::Json {
         println!("{answer}");
     } else {
         let message = answer["message"].as_str().unwrap_or_default();
-        let hint = if outcome == Some("idle") {
+        let hint = if outcome == Some(KillOutcome::Idle) {
             " (--session)"
         } else {
             ""
@@ -35,8 +37,8 @@ pub async fn run(args: KillArgs, output: Output) -> Result<Exit, Failure> {
         eprintln!("{}{hint}", terminal::inert(message, &std::io::stderr()));
     }
     Ok(match outcome {
-        Some("stopped" | "ended") => Exit::Success,
-        Some("pending") => Exit::Inconclusive,
+        Some(KillOutcome::Stopped | KillOutcome::Ended) => Exit::Success,
+        Some(KillOutcome::Pending) => Exit::Inconclusive,
         _ => Exit::Failure,
     })
 }

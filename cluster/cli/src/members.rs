@@ -5,9 +5,12 @@ mod change;
 use clap::Args;
 use comfy_table::Table;
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
-use serde_json::{Value, json};
+use serde_json::json;
+use tidegate_node::bodies::status::{Peer, Status};
+use tidegate_node::status::MemberStatus;
 
 use super::address::{Address, HEALTH_DEFAULT};
+use super::answers::read;
 use super::{Exit, Failure, Output};
 
 /// Which node to ask, or what to change.
@@ -26,159 +29,144 @@ pub async fn run(args: MembersArgs, output: Output) -> Result<Exit, Failure> {
         return change::run(command, output).await;
     }
     let node = args.address.node(HEALTH_DEFAULT)?;
-    let status = node.get_json("/status").await?;
-    let control = &status["control"];
-    if control.is_null() {
+    let mut answer = node.get_json("/status").await?;
+    let status: Status = read(&answer)?;
+    let Some(control) = &status.control else {
         return Err(Failure::usage(format!(
             "{} belongs to a static cluster (cluster.mode); `tidegate status` shows its nodes",
-            status["node"].as_str().unwrap_or("the node")
+            status.node
         )));
-    }
-    if output == Output::Text && control["members"].as_array().is_none_or(Vec::is_empty) {
+    };
+    if output == Output::Text && control.members.is_empty() {
         println!("no members yet: a managed cluster forms when every listed node is running");
         println!("to add this node to a running cluster, use `tidegate members add`");
         return Ok(Exit::Success);
     }
     match output {
-        Output::Json => println!("{}", with_reachable(&status)),
+        Output::Json => {
+            let shown = &mut answer["control"];
+            for (at, member) in control.members.iter().enumerate() {
+                shown["members"][at]["reachable"] = json!(is_reachable(&status, member));
+            }
+            println!("{shown}");
+        }
         Output::Text => {
-            println!("{}", show(&with_reachable(&status)));
+            println!("epoch {}\n{}", control.epoch, show(&status));
             outages(&status).iter().for_each(|line| println!("{line}"));
         }
     }
     Ok(Exit::Success)
 }
 
-/// `control`, with `reachable` in each member: null if that is not known. Nodes of earlier versions report it only for
-/// their peers.
-fn with_reachable(status: &Value) -> Value {
-    let mut control = status["control"].clone();
-    let members = control.get_mut("members").and_then(Value::as_array_mut);
-    for member in members.into_iter().flatten() {
-        if member["reachable"].is_boolean() {
-            continue;
-        }
-        let mut peers = status["peers"].as_array().into_iter().flatten();
-        let peer =
-            peers.find(|peer| peer["node"] == member["node"] || peer["url"] == member["url"]);
-        member["reachable"] = match member["node"] == status["node"] {
-            true => json!(true),
-            false => json!(peer.map(|peer| &peer["reachable"])),
-        };
-    }
-    control
+/// Before a member's first probe, the list of peers may tell whether it answers.
+fn is_reachable(status: &Status, member: &MemberStatus) -> Option<bool> {
+    let is_same = |it: &&Peer| it.node.as_ref() == Some(&member.node) || it.url == member.url;
+    let as_peer = status.peers.iter().find(is_same).map(|it| it.reachable);
+    let is_asked = member.node == status.node;
+    member
+        .probed()
+        .reachable
+        .or(is_asked.then_some(true))
+        .or(as_peer)
 }
 
 /// Who is down, why there is no primary, and what an operator has set. Empty in a static cluster.
-pub(super) fn outages(status: &Value) -> Vec<String> {
-    let control = with_reachable(status);
-    let asked = status["node"].as_str().unwrap_or("this node");
-    if let Some(why) = control["outranked"].as_str() {
-        return vec![why.to_owned()];
+pub(super) fn outages(status: &Status) -> Vec<String> {
+    let (control, asked) = (status.probed().cloned().unwrap_or_default(), &status.node);
+    if let Some(why) = control.outranked {
+        return vec![why];
     }
-    if control["removed"] == true {
+    if control.removed {
         return vec![format!(
             "{asked} was removed from the cluster, so its view is out of date"
         )];
     }
-    if let Some(why) = control["joining"].as_str() {
+    if let Some(why) = control.joining {
         return vec![format!("{asked} is not in a cluster yet: {why}")];
     }
-    let mut lines = unreachable(&control, asked);
-    lines.extend(control["unreachable"].as_str().map(str::to_owned));
-    let members = control["members"].as_array().into_iter().flatten();
-    let priorities: Vec<_> = members
-        .filter(|it| it["priority"].as_u64() > Some(0))
-        .filter_map(|it| Some(format!("{}={}", it["node"].as_str()?, it["priority"])))
-        .collect();
+    let mut lines = unreachable(status);
+    lines.extend(control.unreachable);
+    let priority = |it: &MemberStatus| {
+        let priority = it.probed().priority.filter(|it| *it > 0)?;
+        Some(format!("{}={priority}", it.node))
+    };
+    let priorities = Vec::from_iter(status.members().iter().filter_map(priority));
     if !priorities.is_empty() {
         lines.push(format!("priorities: {}", priorities.join(", ")));
     }
-    if let Some(why) = control["no_primary"].as_str() {
+    if let Some(why) = control.no_primary {
         lines.push(format!("no primary: {why}"));
-    } else if control["failover_paused"] == true {
+    } else if control.failover_paused {
         lines
             .push("automatic failover is paused: `tidegate members resume` turns it on".to_owned());
     }
     lines
 }
 
-/// The members that `asked` cannot reach, and what follows from that.
-fn unreachable(control: &Value, asked: &str) -> Vec<String> {
-    let members = control["members"].as_array().into_iter().flatten();
-    let down: Vec<&Value> = members
-        .clone()
-        .filter(|member| member["reachable"] == false)
-        .collect();
+/// The members that the node cannot reach, and what follows from that.
+fn unreachable(status: &Status) -> Vec<String> {
+    let (members, asked) = (status.members(), &status.node);
+    let is_down = |it: &&MemberStatus| is_reachable(status, it) == Some(false);
+    let down = Vec::from_iter(members.iter().filter(is_down));
     if down.is_empty() {
         return Vec::new();
     }
-    let names: Vec<&str> = down
-        .iter()
-        .filter_map(|member| member["node"].as_str())
-        .collect();
+    let names = Vec::from_iter(down.iter().map(|it| it.node.as_str()));
     let mut lines = vec![format!(
         "down, or unreachable from {asked}: {}",
         names.join(", ")
     )];
-    let voters = members
-        .clone()
-        .filter(|member| member["votes"] == true)
-        .count();
-    let up = voters - down.iter().filter(|member| member["votes"] == true).count();
+    let voters = members.iter().filter(|it| it.votes).count();
+    let up = voters - down.iter().filter(|it| it.votes).count();
     if up <= voters / 2 {
         let needed = voters / 2 + 1;
         lines.push(format!(
             "no quorum: {up} of {voters} voters reachable; writes and elections need {needed}. If the others are lost \
              for good, run `tidegate recover`"
         ));
-    } else if control["no_primary"].is_null() && down.iter().any(|member| member["leads"] == true) {
-        let mut coordinators =
-            members.filter(|member| member["coordinates"] == true && member["reachable"] != false);
-        let coordinator = coordinators.find_map(|member| member["node"].as_str());
+    } else if status.probed().is_none_or(|it| it.no_primary.is_none())
+        && down.iter().any(|it| it.leads)
+    {
+        let coordinator = members.iter().find(|it| it.coordinates && !is_down(it));
         lines.push(format!(
             "the primary is unreachable: if no other is elected, the log of {} says why",
-            coordinator.unwrap_or("the next coordinator")
+            coordinator.map_or("the next coordinator", |it| &it.node)
         ));
     }
     lines
 }
 
-fn show(control: &Value) -> String {
+fn show(status: &Status) -> Table {
     let mut table = Table::new();
     table.load_style(UTF8_HORIZONTAL_ONLY);
     table.set_header(["node", "address", "is", "votes", "in sync", "reachable"]);
-    for member in control["members"].as_array().into_iter().flatten() {
-        let word = |name: &str| member[name].as_str().unwrap_or_default().to_owned();
-        let yes = |name: &str| member[name] == true;
-        let mut is = match (yes("leads"), yes("is_witness")) {
+    for member in status.members() {
+        let probed = member.probed();
+        let mut is = match (member.leads, member.is_witness) {
             (true, _) => "primary",
             (_, true) => "witness",
-            _ if yes("never_primary") && !yes("votes") => "read replica",
-            _ if yes("never_primary") => "replica, never primary",
+            _ if probed.never_primary && !member.votes => "read replica",
+            _ if probed.never_primary => "replica, never primary",
             _ => "replica",
         }
         .to_owned();
-        if yes("damaged") {
+        if probed.damaged == Some(true) {
             is += ", damaged";
         }
-        if yes("coordinates") {
+        if member.coordinates {
             is += ", coordinates";
         }
-        let mark = |name| if yes(name) { "yes" } else { "no" }.to_owned();
+        let mark = |is_so| if is_so { "yes" } else { "no" };
         table.add_row([
-            word("node"),
-            word("url"),
-            is,
-            mark("votes"),
-            mark("in_sync"),
-            match member["reachable"].is_null() {
-                true => "unknown".to_owned(),
-                false => mark("reachable"),
-            },
+            member.node.as_str(),
+            &member.url,
+            &is,
+            mark(member.votes),
+            mark(member.in_sync),
+            is_reachable(status, member).map_or("unknown", mark),
         ]);
     }
-    format!("epoch {}\n{table}", control["epoch"])
+    table
 }
 
 #[cfg(test)]
@@ -187,6 +175,7 @@ mod tests {
 
     #[test]
     fn members_that_are_down_are_named_with_the_consequence() {
+        let outages = |status: &serde_json::Value| outages(&read(status).unwrap());
         let outages_of = |n2: bool, n3: bool| {
             outages(&json!({"node": "n1",
                 "peers": [{"node": "n2", "url": "b", "reachable": n2}, {"node": "n3", "url": "c", "reachable": n3}],
@@ -210,8 +199,8 @@ mod tests {
             {"node": "n1", "url": "http://a", "leads": true, "votes": true, "in_sync": true},
             {"node": "w", "url": "http://w", "is_witness": true, "votes": true,
                 "coordinates": true}]});
-        let text = show(&control);
-        for part in ["epoch 4", "primary", "witness, coordinates", "http://w"] {
+        let text = show(&read(&json!({"control": control})).unwrap()).to_string();
+        for part in ["primary", "witness, coordinates", "http://w"] {
             assert!(text.contains(part), "{part} is missing in\n{text}");
         }
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tidegate_databases::Name;
 use tidegate_engine::progress::Progress;
+use tidegate_node::bodies::admin::CopyProgress;
 use tidegate_shell::address::Node;
 use tidegate_shell::meter::Meter;
 
@@ -70,7 +71,7 @@ pub(crate) async fn watched_or<T>(
         let look = async {
             tokio::time::sleep(SHOWN_EVERY).await;
             match may_ask {
-                true => node.get_json(&path).await.ok(),
+                true => crate::answers::get::<CopyProgress>(node, &path).await.ok(),
                 false => None,
             }
         };
@@ -80,8 +81,8 @@ pub(crate) async fn watched_or<T>(
         };
         // An earlier release lacks the route, and a token may lack the role.
         may_ask = answer.is_some();
-        match answer.as_ref().and_then(|it| it["progress"].as_str()) {
-            Some(line) => meter.draw(line),
+        match answer.and_then(|it| it.progress) {
+            Some(line) => meter.draw(&line),
             None => meter.draw(&own.now().to_string()),
         }
     }

@@ -3,9 +3,12 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::json;
+use tidegate_node::bodies::admin::{Epoch, History, Recovery, RecoveryPlan};
+use tidegate_node::bodies::status::Status;
 
 use super::address::{Address, CLIENT_DEFAULT};
+use super::answers::read;
 use super::{Exit, Failure, Output, roles};
 
 /// A survivor that catches up from the archive restores the whole database.
@@ -32,13 +35,17 @@ pub struct RecoverArgs {
 /// Exit code 1 when it is refused or needs a decision, and 2 when it is still under way after ten minutes.
 pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(CLIENT_DEFAULT)?;
-    let order = json!({"accept_loss": args.accept_loss.is_some(), "dry_run": args.dry_run});
-    let (status, mut answer) = node.order("recover", &order).await?;
+    let order = Recovery {
+        accept_loss: args.accept_loss.is_some(),
+        dry_run: args.dry_run,
+    };
+    let (status, mut answer) = node.order("recover", &json!(order)).await?;
     if status != 200 || args.dry_run {
         return Ok(roles::tell(status, &answer, output));
     }
+    let plan: RecoveryPlan = read(&answer)?;
     if output == Output::Text {
-        eprintln!("{}", answer["message"].as_str().unwrap_or_default());
+        eprintln!("{}", plan.message);
     }
     let get = async |path: &str| {
         let got = tokio::time::timeout(ANSWER_MAX, node.get_json(path)).await;
@@ -47,19 +54,18 @@ pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
     let (began, mut has_told) = (Instant::now(), false);
     let (exit, result) = loop {
         tokio::time::sleep(PERIOD).await;
-        let history = get("/admin/v1/history").await;
-        let mut epochs = history["epochs"].as_array().into_iter().flatten();
-        if let Some(first) =
-            epochs.find(|epoch| epoch["epoch"].as_u64() >= answer["epoch"].as_u64())
-        {
-            break (Exit::Success, recovered(first, &answer));
+        let history = read::<History>(&get("/admin/v1/history").await);
+        let epochs = history.map(|it| it.epochs).unwrap_or_default();
+        if let Some(first) = epochs.iter().find(|it| Some(it.epoch) >= plan.epoch) {
+            break (Exit::Success, recovered(first, &plan));
         }
-        let status = get("/status").await;
-        let waits = status["control"]["joining"].as_str();
+        let status: Status = read(&get("/status").await).unwrap_or_default();
+        let control = status.probed().cloned().unwrap_or_default();
+        let waits = control.joining.as_deref();
         // What an earlier attempt has left is shown until the node has started again.
-        let is_new = status["uptime_seconds"].as_f64() < Some(began.elapsed().as_secs_f64());
+        let is_new = status.uptime_seconds < began.elapsed().as_secs_f64();
         match waits {
-            Some(why) if is_new && status["control"]["awaits_decision"] == true => {
+            Some(why) if is_new && control.awaits_decision => {
                 break (Exit::Failure, why.to_owned());
             }
             _ if began.elapsed() > WAIT_MAX => {
@@ -86,13 +92,13 @@ pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
 }
 
 /// What has come of it, and what is left to do.
-fn recovered(first: &Value, answer: &Value) -> String {
-    let primary = first["node"].as_str().unwrap_or_default();
+fn recovered(first: &Epoch, plan: &RecoveryPlan) -> String {
+    let primary = &first.node;
     let mut text = format!(
         "recovered: {primary} is the primary in epoch {}",
-        first["epoch"]
+        first.epoch
     );
-    let members = answer["survivors"].as_array().map_or(0, Vec::len);
+    let members = plan.survivors.as_ref().map_or(0, Vec::len);
     if members < 3 {
         text += "\nThe cluster tolerates no failure, and by default rejects writes while it has fewer replicas than cluster.ack. \
                  Start empty nodes that list the survivors and each other in cluster.peers, and run `tidegate members add` and `tidegate members promote` for each";

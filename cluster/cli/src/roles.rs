@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
+use tidegate_control::orders::Promotion;
+use tidegate_node::bodies::admin::{Drain, Switchover};
 
 use super::address::{Address, CLIENT_DEFAULT};
 use super::{Exit, Failure, Output};
@@ -58,8 +60,11 @@ pub struct DrainArgs {
 
 /// Asks a replica to lead.
 pub async fn promote(args: PromoteArgs, output: Output) -> Result<Exit, Failure> {
-    let body = json!({"accept": args.accept_loss, "dry_run": args.dry_run});
-    order(&args.address, "promote", body, output).await
+    let body = Promotion {
+        accept: args.accept_loss,
+        dry_run: args.dry_run,
+    };
+    order(&args.address, "promote", json!(body), output).await
 }
 
 /// Asks a primary to follow.
@@ -69,12 +74,17 @@ pub async fn demote(args: RoleArgs, output: Output) -> Result<Exit, Failure> {
 
 /// Asks the primary, or any member of a managed cluster, to have another node lead.
 pub async fn switchover(args: SwitchoverArgs, output: Output) -> Result<Exit, Failure> {
-    order(&args.address, "switchover", json!({"to": args.to}), output).await
+    let body = Switchover {
+        to: args.to,
+        accept_loss: false,
+    };
+    order(&args.address, "switchover", json!(body), output).await
 }
 
 /// Asks a node to be unready, or ready again.
 pub async fn drain(args: DrainArgs, output: Output) -> Result<Exit, Failure> {
-    let exit = order(&args.address, "drain", json!({"off": args.off}), output).await?;
+    let body = Drain { off: args.off };
+    let exit = order(&args.address, "drain", json!(body), output).await?;
     if let (Exit::Success, Some(wait)) = (exit, args.wait) {
         tokio::time::sleep(wait).await;
     }

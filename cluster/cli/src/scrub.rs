@@ -7,10 +7,12 @@ use clap::Args;
 use serde_json::{Value, json};
 use tidegate_engine::damage;
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_node::bodies::admin::{Scrub, ScrubEdit, ScrubFinding, ScrubOrder};
 use tidegate_node::config::units;
 use tidegate_shell::meter::Meter;
 
 use super::address::Node;
+use super::answers::read;
 use super::compact::{bar, size};
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, roles, terminal};
@@ -46,32 +48,31 @@ pub async fn run(args: ScrubArgs, output: Output) -> Result<Exit, Failure> {
         return accept_stopped(dir, output);
     }
     let node = args.address.entry()?;
-    let request = json!({
-        "database": args.address.database(),
-        "all": args.all,
-        "pages_only": args.pages_only,
-        "accept": args.accept,
-        "bytes_per_second": args.rate,
-    });
-    let (status, report) = node.order("scrub", &request).await?;
+    let request = ScrubOrder {
+        database: args.address.database().map(Into::into),
+        all: args.all,
+        pages_only: args.pages_only,
+        accept: args.accept,
+        bytes_per_second: args.rate,
+    };
+    let (status, answer) = node.order("scrub", &json!(request)).await?;
     if status != 202 {
-        return Ok(roles::tell(status, &report, output));
+        return Ok(roles::tell(status, &answer, output));
     }
-    let report = follow(&node, report, output).await?;
+    let answer = follow(&node, answer, output).await?;
+    let report: Scrub = read(&answer)?;
     match output {
-        Output::Json => println!("{report}"),
+        Output::Json => println!("{answer}"),
         Output::Text => {
             let text = summary(&report, &args);
             println!("{}", terminal::inert(&text, &std::io::stdout()));
         }
     }
-    Ok(
-        match (number(&report, "damaged"), number(&report, "unfinished")) {
-            (0, 0) => Exit::Success,
-            (0, _) => Exit::Inconclusive,
-            _ => Exit::Failure,
-        },
-    )
+    Ok(match (report.damaged, report.unfinished) {
+        (0, 0) => Exit::Success,
+        (0, _) => Exit::Inconclusive,
+        _ => Exit::Failure,
+    })
 }
 
 fn accept_stopped(dir: &Path, output: Output) -> Result<Exit, Failure> {
@@ -90,58 +91,53 @@ fn accept_stopped(dir: &Path, output: Output) -> Result<Exit, Failure> {
 }
 
 /// Shows the progress, and returns the last report.
-async fn follow(node: &Node, mut report: Value, output: Output) -> Result<Value, Failure> {
-    let mut meter = Meter::new(output);
-    while report["step"] != "done" {
+async fn follow(node: &Node, mut answer: Value, output: Output) -> Result<Value, Failure> {
+    let (mut report, mut meter) = (read::<Scrub>(&answer)?, Meter::new(output));
+    while report.step != "done" {
         meter.show(&progress(&report));
         tokio::time::sleep(POLL_EVERY).await;
-        let next = node.get_json("/admin/v1/scrub").await.ok();
-        report = next
-            .filter(|it| it["id"] == report["id"])
+        answer = node.get_json("/admin/v1/scrub").await.unwrap_or_default();
+        report = read::<Scrub>(&answer)
+            .ok()
+            .filter(|it| it.id == report.id)
             .ok_or_else(|| Failure {
                 exit: Exit::Inconclusive,
                 message: format!("{} no longer reports this scrub: run it again", node.base()),
             })?;
     }
-    Ok(report)
+    Ok(answer)
 }
 
-fn progress(report: &Value) -> String {
-    let word = |field: &str| report[field].as_str().unwrap_or_default();
-    let mut line = format!("{:.16}  {:<7}  ", word("database"), word("step"));
-    line.extend(bar(
-        number(report, "bytes"),
-        number(report, "expected_bytes"),
-    ));
-    let done: u64 = ["sound", "damaged", "unfinished"]
-        .map(|it| number(report, it))
-        .iter()
-        .sum();
-    match (number(report, "databases"), report["seconds_left"].as_u64()) {
+fn progress(report: &Scrub) -> String {
+    let database = report.database.as_deref().unwrap_or_default();
+    let mut line = format!("{database:.16}  {:<7}  ", report.step);
+    line.extend(bar(report.bytes, report.expected_bytes));
+    let done = report.sound + report.damaged + report.unfinished;
+    match (report.databases, report.seconds_left) {
         (1, Some(left)) => format!("{line}, {left} s left"),
         (1, None) => line,
         (all, _) => format!("{done}/{all}  {line}"),
     }
 }
 
-fn summary(report: &Value, args: &ScrubArgs) -> String {
+fn summary(report: &Scrub, args: &ScrubArgs) -> String {
     let mut lines = Vec::new();
     if args.accept {
-        lines.push(match number(report, "accepted") {
+        lines.push(match report.accepted {
             0 => "nothing was accepted".to_owned(),
             count => format!("accepted {} without a repair", databases(count)),
         });
     }
-    lines.extend(items(report, "findings").iter().map(finding));
-    lines.extend(items(report, "edits").iter().map(edit));
-    let (sound, all) = (number(report, "sound"), number(report, "databases"));
+    lines.extend(report.findings.iter().map(finding));
+    lines.extend(report.edits.iter().map(edit));
+    let (sound, all) = (report.sound, report.databases);
     let effort = format!(
         "{} in {:.1} s",
-        size(number(report, "read_bytes")),
-        number(report, "took_ms") as f64 / 1e3
+        size(report.read_bytes),
+        report.took_ms as f64 / 1e3
     );
     lines.push(match (sound == all, args.pages_only) {
-        (true, _) if !items(report, "edits").is_empty() => {
+        (true, _) if !report.edits.is_empty() => {
             format!("nothing else is wrong in {}, {effort}", databases(all))
         }
         (true, true) => format!("sound: every page of {}, {effort}", databases(all)),
@@ -151,12 +147,12 @@ fn summary(report: &Value, args: &ScrubArgs) -> String {
         ),
         (false, _) => format!("{sound} of {} sound, {effort}", databases(all)),
     });
-    if let pages @ 1.. = number(report, "new_checksums") {
+    if let pages @ 1.. = report.new_checksums {
         lines.push(format!(
             "{pages} pages had no checksum to compare, and have one now"
         ));
     }
-    if number(report, "damaged") > 0 {
+    if report.damaged > 0 {
         lines.push(
             "`tidegate status` shows whether the node heals by itself, or what to do".to_owned(),
         );
@@ -164,43 +160,35 @@ fn summary(report: &Value, args: &ScrubArgs) -> String {
     lines.join("\n")
 }
 
-fn finding(found: &Value) -> String {
-    let name = found["database"].as_str().unwrap_or_default();
-    let first = Vec::from_iter(items(found, "pages").iter().filter_map(Value::as_u64));
-    let count = match number(found, "damaged_pages") {
+fn finding(found: &ScrubFinding) -> String {
+    let (name, first) = (&found.database, &found.pages);
+    let count = match found.damaged_pages {
         pages @ 2.. if first.is_empty() => format!(" ({pages} pages in all)"),
         pages @ 2.. => format!(
             " ({pages} pages in all: {})",
-            damage::name_pages(&first, pages)
+            damage::name_pages(first, pages)
         ),
         _ => String::new(),
     };
-    let damage = found["detail"]
-        .as_str()
+    let damage = found
+        .detail
+        .as_ref()
         .map(|it| format!("DAMAGED     {name}: {it}{count}"));
-    let error = found["error"]
-        .as_str()
+    let error = found
+        .error
+        .as_ref()
         .map(|it| format!("unfinished  {name}: {it}"));
     Vec::from_iter(damage.into_iter().chain(error)).join("\n")
 }
 
-fn edit(found: &Value) -> String {
-    let [name, detail, at] =
-        ["database", "detail", "restore_at"].map(|it| found[it].as_str().unwrap_or_default());
+fn edit(found: &ScrubEdit) -> String {
+    let (name, detail, at) = (&found.database, &found.detail, &found.restore_at);
     format!("EDITED      {name}: {detail}. Keep that with --accept, or restore with --at {at}")
 }
 
-fn items<'v>(report: &'v Value, field: &str) -> &'v [Value] {
-    report[field].as_array().map_or(&[], Vec::as_slice)
-}
-
-fn databases(count: u64) -> String {
+fn databases(count: usize) -> String {
     match count {
         1 => "1 database".to_owned(),
         _ => format!("{count} databases"),
     }
-}
-
-fn number(report: &Value, field: &str) -> u64 {
-    report[field].as_u64().unwrap_or_default()
 }

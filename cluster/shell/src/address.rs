@@ -8,6 +8,7 @@ use clap::Args;
 use hyper::body::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde_json::{Value, json};
+use tidegate_node::bodies::activity::{Kill, KillScope};
 
 use super::http::{Certificates, Failed, Http};
 use super::payload::Payload;
@@ -326,9 +327,16 @@ impl Node {
         ends_session: bool,
         statement: Option<u64>,
     ) -> Result<Value, Failure> {
-        let scope = if ends_session { "session" } else { "statement" };
-        let body = json!({"id": id, "scope": scope, "statement": statement});
-        Ok(self.order("kill", &body).await?.1)
+        let scope = match ends_session {
+            true => KillScope::Session,
+            false => KillScope::Statement,
+        };
+        let body = Kill {
+            id,
+            scope,
+            statement,
+        };
+        Ok(self.order("kill", &json!(body)).await?.1)
     }
 
     fn failure(&self, failed: Failed) -> Failure {

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
+use tidegate_node::bodies::admin::Switchover;
 use tidegate_node::config::units;
 use tidegate_node::error::Exit;
 use tokio::time::{sleep, timeout};
@@ -56,7 +57,10 @@ pub async fn run(args: ScaleArgs, output: Output) -> Result<Exit, Failure> {
     };
     let view = scaling.persist(|| scaling.set.view()).await?;
     let (kept, surplus) = scaling.set.split();
-    let mut new: Vec<_> = kept.iter().filter(|it| !view.has(it, "votes")).collect();
+    let mut new: Vec<_> = kept
+        .iter()
+        .filter(|it| !view.has(it, |it| it.votes))
+        .collect();
     if args.if_running && all_running(&new).await.is_err() {
         new.clear();
     }
@@ -70,7 +74,7 @@ pub async fn run(args: ScaleArgs, output: Output) -> Result<Exit, Failure> {
             break;
         }
         // A voter that is down counts against the quorum.
-        leaving.sort_by_key(|it| view.has(it, "reachable"));
+        leaving.sort_by_key(|it| view.has(it, |it| it.probed().reachable == Some(true)));
         scaling.shrink(&leaving, args.drain).await?;
         left.extend(leaving);
     }
@@ -123,7 +127,7 @@ impl Scaling {
     /// with which the first one's removal may have begun.
     async fn undo(&self, leaving: &[&Numbered], before: &View<'_>) -> Result<(), String> {
         set_draining(leaving, false).await;
-        if before.has(leaving[0], "never_primary") {
+        if before.has(leaving[0], |it| it.probed().never_primary) {
             return Ok(());
         }
         let unmark = json!({"action": "never_primary", "node": leaving[0].name, "off": true});
@@ -136,8 +140,10 @@ impl Scaling {
         let view = self.set.view().await?;
         let (kept, surplus) = self.set.split();
         let is_sound = |node: &Numbered| {
-            let has = |what| view.has(node, what);
-            has("votes") && has("reachable") && (has("in_sync") || has("never_primary"))
+            view.has(node, |it| {
+                let probed = it.probed();
+                it.votes && probed.reachable == Some(true) && (it.in_sync || probed.never_primary)
+            })
         };
         if let Some(node) = kept.iter().find(|it| !is_sound(it)) {
             return Err(format!(
@@ -146,10 +152,16 @@ impl Scaling {
             ));
         }
         all_running(&kept.iter().collect::<Vec<_>>()).await?;
-        if surplus.iter().any(|it| view.has(it, "leads")) {
-            let next = kept.iter().find(|it| !view.has(it, "never_primary"));
+        if surplus.iter().any(|it| view.has(it, |it| it.leads)) {
+            let next = kept
+                .iter()
+                .find(|it| !view.has(it, |it| it.probed().never_primary));
             let next = next.ok_or("no node that stays may become the primary")?;
-            next.order("switchover", &json!({"to": next.name})).await?;
+            let body = Switchover {
+                to: Some(next.name.clone()),
+                accept_loss: false,
+            };
+            next.order("switchover", &json!(body)).await?;
         }
         Ok(view)
     }
@@ -166,7 +178,7 @@ impl Scaling {
     /// `/status` shows a change a moment late, and the next run begins with it.
     async fn confirm(&self, new: &[&Numbered], left: &[&Numbered]) -> Result<View<'_>, String> {
         let view = self.set.view().await?;
-        let missing = new.iter().find(|it| !view.has(it, "votes"));
+        let missing = new.iter().find(|it| !view.has(it, |it| it.votes));
         match missing.or_else(|| left.iter().find(|it| view.lists(it))) {
             Some(node) => Err(format!("the primary shows no change of {}", node.name)),
             None => Ok(view),

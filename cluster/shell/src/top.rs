@@ -13,6 +13,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_node::bodies::activity::{Activity, Statistics};
 
 use super::address::{CLIENT_DEFAULT, Node};
 use super::database::DatabaseAddress;
@@ -60,71 +61,10 @@ enum Sort {
 /// What a node has answered.
 #[derive(Debug, Default, Deserialize)]
 struct Sample {
-    node: String,
-    primary: Option<String>,
-    write_lock: Option<WriteLock>,
-    blocker: Option<Blocker>,
-    omitted: u64,
-    sessions: Vec<Session>,
+    #[serde(flatten)]
+    activity: Activity,
     /// Only for an administrator.
     statistics: Option<Statistics>,
-}
-
-#[derive(Debug, Deserialize)]
-struct WriteLock {
-    session: u32,
-    held_ms: f64,
-}
-
-#[derive(Debug, Deserialize)]
-struct Blocker {
-    session: u32,
-    waiting: u64,
-    longest_ms: f64,
-}
-
-#[derive(Debug, Clone, Deserialize)]
-struct Session {
-    id: u32,
-    protocol: String,
-    client: Option<String>,
-    token: Option<String>,
-    via: Option<String>,
-    state: String,
-    statement: u64,
-    statement_ms: Option<f64>,
-    idle_ms: Option<f64>,
-    transaction_ms: Option<f64>,
-    write_lock_ms: Option<f64>,
-    blocked_by: Option<u32>,
-    #[serde(default)]
-    killed: bool,
-    text: Option<String>,
-    database: Option<String>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Statistics {
-    since_ms: f64,
-    calls: u64,
-    total_ms: f64,
-    statements: Vec<Shape>,
-}
-
-#[derive(Debug, Deserialize)]
-struct Shape {
-    database: Option<String>,
-    source: String,
-    shape: String,
-    calls: u64,
-    errors: u64,
-    rows: u64,
-    /// Nodes before 0.5.0 do not count them.
-    #[serde(default)]
-    rows_scanned: u64,
-    total_ms: f64,
-    mean_ms: f64,
-    p99_ms: f64,
 }
 
 /// Shows samples until it is told to quit, or one.

@@ -62,7 +62,7 @@ pub(super) async fn take(
 ) -> Response<Body> {
     let Some(config) = &admin.backup else {
         let why = "this node has no archive: set backup.to";
-        return told(StatusCode::CONFLICT, why.to_owned());
+        return told(StatusCode::CONFLICT, why);
     };
     // Programs for release 0.3.0 may send other parameters, which it never read.
     let selects = |pair: &&str| matches!(pair.split('=').next(), Some("all" | "database"));
@@ -95,7 +95,7 @@ pub(super) async fn take(
         }
         _ => {
             let why = "this call takes either ?database=NAME or ?all";
-            told(StatusCode::BAD_REQUEST, why.to_owned())
+            told(StatusCode::BAD_REQUEST, why)
         }
     }
 }

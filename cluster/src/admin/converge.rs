@@ -50,7 +50,7 @@ pub(crate) fn verdicts_of(uri: &Uri, find: impl FnOnce(u64) -> Option<Findings>)
     let Some(verdicts) = id.and_then(find) else {
         let why =
             "no such check is known to this node: start one with POST, and pass its number as ?id=";
-        return told(StatusCode::NOT_FOUND, why.to_owned());
+        return told(StatusCode::NOT_FOUND, why);
     };
     Json(verdicts).into_response()
 }
@@ -75,7 +75,7 @@ async fn repair(
 ) -> Response<Body> {
     if serde_json::from_slice::<Value>(&body).is_ok_and(|it| !it["from"].is_null()) {
         let why = "this call repairs from the primary: name a source with /admin/v1/repair-from";
-        return told(StatusCode::BAD_REQUEST, why.to_owned());
+        return told(StatusCode::BAD_REQUEST, why);
     }
     let replicas = admin.status.borrow().replica_list();
     let diverged: Vec<String> = (replicas.into_iter())

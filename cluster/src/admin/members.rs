@@ -41,7 +41,7 @@ async fn change(State(control): State<Option<Arc<Control>>>, body: String) -> Re
     let Some(control) = control else {
         let why = "this node belongs to a static cluster (cluster.mode), which has no members: list nodes in \
                    cluster.peers, and remove them with `tidegate forget`";
-        return told(StatusCode::CONFLICT, why.to_owned());
+        return told(StatusCode::CONFLICT, why);
     };
     let done = control.change_membership(change).await;
     let code = match done.outcome {

@@ -25,13 +25,13 @@ pub(super) async fn recover(State(admin): State<Arc<Admin>>, body: String) -> Re
     };
     let Some(control) = &admin.control else {
         let why = "this node belongs to a static cluster (cluster.mode), which has no quorum: use `tidegate promote`";
-        return told(StatusCode::CONFLICT, why.to_owned());
+        return told(StatusCode::CONFLICT, why);
     };
     let cluster = admin.status.borrow().cluster_id.clone();
     if cluster.is_empty() {
         let why = "this node is a witness, is empty, or is still opening its database: send the command to a survivor that does. If \
                    there is none, replace the cluster from the archive with `tidegate restore`";
-        return told(StatusCode::CONFLICT, why.to_owned());
+        return told(StatusCode::CONFLICT, why);
     }
     let (archived, epoch) = match admin.backup.clone() {
         None => (Archived::Nothing, 0),

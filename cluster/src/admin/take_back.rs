@@ -24,7 +24,7 @@ pub(super) async fn take_back(
     let (Some(config), Some(databases)) = (&admin.backup, extensions.get::<Arc<Databases>>())
     else {
         let why = "this node has no archive: set backup.to";
-        return told(StatusCode::CONFLICT, why.to_owned());
+        return told(StatusCode::CONFLICT, why);
     };
     let status = admin.status.borrow().clone();
     if status.role != Role::Primary || status.state != NodeState::Ready {

@@ -70,12 +70,12 @@ async fn repair_from(State(repairs): State<Repairs>, selected: Selected, body: S
     };
     if asked.node.is_empty() {
         let why = "`node` must name the node whose rows are right";
-        return told(StatusCode::BAD_REQUEST, why.to_owned());
+        return told(StatusCode::BAD_REQUEST, why);
     }
     let patience = Duration::from_millis(asked.timeout_ms.unwrap_or(TIMEOUT_MS)).min(REPAIR_MAX);
     let late = |_| {
         let why = "the repair has not ended in time: see `tidegate status`, and run it again";
-        told(StatusCode::SERVICE_UNAVAILABLE, why.to_owned())
+        told(StatusCode::SERVICE_UNAVAILABLE, why)
     };
     let work = tokio::time::timeout(patience, repairs.repair_from(&asked.node, scope));
     work.await.map_or_else(late, answer)
@@ -88,7 +88,7 @@ fn scope_of(selected: Selected, all: bool) -> std::result::Result<Scope, Box<Res
         (Some(database), false) => Ok(Scope::One(Target::Named(database.id))),
         (Some(_), true) => {
             let why = "`all` concerns every database, so select none";
-            Err(Box::new(told(StatusCode::BAD_REQUEST, why.to_owned())))
+            Err(Box::new(told(StatusCode::BAD_REQUEST, why)))
         }
     }
 }

@@ -4,15 +4,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tidegate_databases::{DEFAULT, Name};
 
-use super::{finish, order, shards, tell};
+use super::{finish, order, shards};
 use crate::address::{Address, CLIENT_DEFAULT, Node};
-use crate::progress::watched;
 use crate::{Exit, Failure, Output};
 
-/// Releases up to 0.3.0 ignore the parameter, and answer after 10 minutes.
 const ORDER: &str = "base-backup?while_advancing";
 
 /// Which archives get a new base backup.
@@ -48,7 +46,7 @@ async fn take(args: &BaseArgs, output: Output) -> Result<Exit, Failure> {
         node = shards::owner(node, Some(name)).await?;
     }
     let (exit, report) = match args.database.as_ref().filter(|it| it.as_str() != DEFAULT) {
-        Some(name) => ask(&node, &format!("database={name}"), "database", output).await?,
+        Some(name) => order(&node, &format!("{ORDER}&database={name}"), output).await?,
         None if args.all => of_all(&node, output).await?,
         None => order(&node, ORDER, output).await?,
     };
@@ -58,7 +56,7 @@ async fn take(args: &BaseArgs, output: Output) -> Result<Exit, Failure> {
 async fn of_all(node: &Node, output: Output) -> Result<(Exit, Value), Failure> {
     let is_running = AtomicBool::new(false);
     let of_shard = async |node: &Node| {
-        let (exit, report) = ask(node, "all", "databases", output).await?;
+        let (exit, report) = order(node, &format!("{ORDER}&all"), output).await?;
         is_running.fetch_or(exit != Exit::Success, Ordering::Relaxed);
         Ok(report)
     };
@@ -67,22 +65,4 @@ async fn of_all(node: &Node, output: Output) -> Result<(Exit, Value), Failure> {
         true => (Exit::Inconclusive, report),
         false => (Exit::Success, report),
     })
-}
-
-/// Releases up to 0.3.0 ignore the `query`. Their answer lacks the `field`.
-async fn ask(
-    node: &Node,
-    query: &str,
-    field: &str,
-    output: Output,
-) -> Result<(Exit, Value), Failure> {
-    let (what, body) = (format!("{ORDER}&{query}"), json!({}));
-    let (status, told) = watched(node, None, node.order(&what, &body)).await?;
-    if matches!(status, 200 | 202) && told[field].is_null() {
-        return Err(Failure::failed(format!(
-            "{} runs a version that takes base backups on request only of `default`: upgrade it",
-            node.base()
-        )));
-    }
-    tell(node, (status, told), output)
 }

@@ -1,11 +1,13 @@
 //! `tidegate backup take-back`: has the primary of each shard take its archives back from another history.
 
 use serde_json::{Value, json};
+use tidegate_node::bodies::admin::TakenBack;
 use tidegate_shell::Failure;
 
 use super::shards;
 use crate::Output;
 use crate::address::Node;
+use crate::answers::read;
 
 /// Returns the report. With shards, it has each one's under `shards`.
 pub(super) async fn run(node: &Node, output: Output) -> Result<Value, Failure> {
@@ -20,7 +22,7 @@ pub(super) async fn run(node: &Node, output: Output) -> Result<Value, Failure> {
         }
         match ask(&node.in_shard(&name), output).await {
             Ok(report) => {
-                archives += report["archives"].as_u64().unwrap_or(0);
+                archives += read::<TakenBack>(&report)?.archives;
                 reports[name] = report;
             }
             Err(failure) => problems.push(format!("shard {name}: {}", failure.message)),

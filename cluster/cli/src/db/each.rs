@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::process::Command;
 
 use super::Via;
@@ -53,7 +53,7 @@ async fn run_one(
     base: &str,
     name: &str,
     output: Output,
-) -> Result<Value, Failure> {
+) -> Result<(), Failure> {
     let url = format!("{base}/db/{name}/");
     let mut words = command
         .iter()
@@ -82,5 +82,5 @@ async fn run_one(
             ran.status
         )));
     }
-    Ok(Value::Null)
+    Ok(())
 }

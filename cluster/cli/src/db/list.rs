@@ -60,10 +60,9 @@ pub(super) async fn run(args: ListArgs, output: Output) -> Result<Exit, Failure>
         }
         Output::Text => {
             println!("{}", show(all, args.local));
-            for (listed, it) in all.iter().zip(items(&answer["databases"])) {
-                if let (State::Live, Some(access @ ("read_only" | "none"))) =
-                    (listed.row.state, it["access"].as_str())
-                {
+            for listed in all {
+                if listed.row.state == State::Live && listed.is_suspended() {
+                    let access = word(&json!(listed.access));
                     println!("{} is suspended: its access is {access}", listed.row.name);
                 }
             }

@@ -11,12 +11,14 @@ use std::time::Instant;
 use clap::Args;
 use encoding_rs::Encoding;
 use serde_json::{Value, json};
+use tidegate_databases::bodies::{Migrated, Migrations};
 
 use tidegate_engine::ErrorCode;
 
 use super::sweep::{PATIENCE, PAUSE, Sweep};
 use super::{Via, judge};
 use crate::address::Node;
+use crate::answers::{get, read};
 use crate::{Exit, Failure, Output};
 use folder::Folder;
 use summary::Summary;
@@ -72,14 +74,12 @@ pub(super) async fn run(mut args: MigrateArgs, output: Output) -> Result<Exit, F
         args.sweep.failures_max = 0;
     }
     if let Some(baseline) = &args.baseline {
-        let read = async |name: String| {
-            Ok(squash::position(
-                &folder,
-                baseline,
-                &records(&node, &name).await?,
-            ))
+        let look = async |name: String| {
+            let path = format!("/admin/v1/databases/migrations?name={name}");
+            let history: Migrations = get(&node, &path).await?;
+            Ok(squash::position(&folder, baseline, history.files))
         };
-        squash::check(&args.sweep.run(&node, output, &read).await?)?;
+        squash::check(&args.sweep.run(&node, output, &look).await?)?;
     }
     let visit = async |name: String| args.visit(&node, &folder, &name).await;
     let report = args.sweep.run(&node, output, &visit).await?;
@@ -110,7 +110,7 @@ impl MigrateArgs {
         Ok(folder)
     }
 
-    async fn visit(&self, node: &Node, folder: &Folder, name: &str) -> Result<Value, Failure> {
+    async fn visit(&self, node: &Node, folder: &Folder, name: &str) -> Result<Migrated, Failure> {
         let body = json!({
             "name": name,
             "files": folder.files,
@@ -121,21 +121,12 @@ impl MigrateArgs {
             "baseline": self.baseline,
             "accept_history": self.accept_history,
         });
-        send(node, &body).await
+        read(&send(node, name, &body).await?)
     }
 }
 
-/// Returns the rows of a database's `tidegate_migrations`, oldest first.
-async fn records(node: &Node, name: &str) -> Result<Vec<Value>, Failure> {
-    let answer = node
-        .get_json(&format!("/admin/v1/databases/migrations?name={name}"))
-        .await?;
-    let files = answer["files"].as_array().cloned();
-    files.ok_or_else(|| Failure::failed(format!("the history could not be read: {answer}")))
-}
-
 /// Repeats the request while its outcome is open. That is safe, because the node reads the record first.
-async fn send(node: &Node, body: &Value) -> Result<Value, Failure> {
+async fn send(node: &Node, name: &str, body: &Value) -> Result<Value, Failure> {
     let mut first_failure = None;
     loop {
         let message = match node.order("databases/migrate", body).await {
@@ -153,10 +144,7 @@ async fn send(node: &Node, body: &Value) -> Result<Value, Failure> {
             Err(failure) => failure.message,
         };
         if first_failure.is_none() {
-            eprintln!(
-                "{}: {message} (retrying)",
-                body["name"].as_str().unwrap_or_default()
-            );
+            eprintln!("{name}: {message} (retrying)");
         }
         if first_failure.get_or_insert_with(Instant::now).elapsed() > PATIENCE {
             return Err(Failure {

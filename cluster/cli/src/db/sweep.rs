@@ -10,17 +10,19 @@ use clap::Args;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use serde_json::{Value, json};
-use tidegate_databases::Name;
+use tidegate_databases::bodies::DatabaseList;
+use tidegate_databases::catalog::State;
+use tidegate_databases::{Id, Name};
 use tidegate_engine::ErrorCode;
 use tidegate_shell::meter::Meter;
 
 use crate::address::Node;
+use crate::answers::databases;
 use crate::{Exit, Failure, Output};
 
 /// This outlasts a failover.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 pub(super) const PAUSE: Duration = Duration::from_millis(500);
-const LIST: &str = "/admin/v1/databases";
 
 /// The databases to visit.
 #[derive(Args)]
@@ -47,23 +49,22 @@ pub(super) struct Sweep {
 /// A live database, as a list had it.
 #[derive(Clone, PartialEq)]
 struct Listed {
-    id: Value,
-    shard: String,
+    id: Id,
+    shard: Option<Name>,
     is_suspended: bool,
 }
 
 type Queue = VecDeque<(String, Listed)>;
 
-#[derive(Default)]
-pub(super) struct Report {
-    pub done: BTreeMap<String, Value>,
+pub(super) struct Report<T> {
+    pub done: BTreeMap<String, T>,
     pub failed: BTreeMap<String, String>,
     suspended: BTreeSet<String>,
     /// These were listed once, and are gone without a visit.
     dropped: BTreeSet<String>,
     unmatched: Vec<String>,
     /// This has the last id of every matching name that was ever listed.
-    ids: BTreeMap<String, Value>,
+    ids: BTreeMap<String, Id>,
     /// A failed visit of each of these has been repeated.
     repeated: BTreeSet<String>,
     pub remaining: usize,
@@ -72,7 +73,22 @@ pub(super) struct Report {
     has_definite_failure: bool,
 }
 
-impl Report {
+impl<T> Report<T> {
+    fn new() -> Self {
+        Self {
+            done: BTreeMap::new(),
+            failed: BTreeMap::new(),
+            suspended: BTreeSet::new(),
+            dropped: BTreeSet::new(),
+            unmatched: Vec::new(),
+            ids: BTreeMap::new(),
+            repeated: BTreeSet::new(),
+            remaining: 0,
+            is_complete: false,
+            has_definite_failure: false,
+        }
+    }
+
     pub fn exit(&self) -> Exit {
         if self.has_definite_failure {
             Exit::Failure
@@ -114,7 +130,7 @@ impl Report {
         self.done.len() + self.failed.len()
     }
 
-    fn note(&mut self, name: String, outcome: Result<Value, Failure>) {
+    fn note(&mut self, name: String, outcome: Result<T, Failure>) {
         self.remaining = self.remaining.saturating_sub(1);
         match outcome {
             Ok(answer) => {
@@ -140,27 +156,27 @@ fn fits(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// Returns the rows of a list that are in one of these states, with their names.
-fn rows<'a>(list: &'a Value, states: &'a [&str]) -> impl Iterator<Item = (&'a str, &'a Value)> {
-    let all = list["databases"].as_array().into_iter().flatten();
-    all.filter(move |row| states.iter().any(|it| row["state"] == *it))
-        .map(|row| (row["name"].as_str().unwrap_or_default(), row))
-}
-
-fn live(list: &Value) -> BTreeMap<&str, Listed> {
-    let listed = |row: &Value| Listed {
-        id: row["id"].clone(),
-        shard: row["shard"].to_string(),
-        is_suspended: matches!(row["access"].as_str(), Some("read_only" | "none")),
-    };
-    rows(list, &["live"])
-        .map(|(name, row)| (name, listed(row)))
-        .collect()
+fn live(list: &DatabaseList) -> BTreeMap<&str, Listed> {
+    let live = list
+        .databases
+        .iter()
+        .filter(|it| it.row.state == State::Live);
+    live.map(|it| {
+        let listed = Listed {
+            id: it.row.id,
+            shard: it.shard.clone(),
+            is_suspended: it.is_suspended(),
+        };
+        (it.row.name.as_str(), listed)
+    })
+    .collect()
 }
 
 /// Asks the name's own shard, because in the middle of a move no list has a database as live.
 async fn is_gone(node: &Node, name: &str) -> bool {
-    let answer = node.get(&format!("{LIST}/migrations?name={name}")).await;
+    let answer = node
+        .get(&format!("/admin/v1/databases/migrations?name={name}"))
+        .await;
     answer.is_ok_and(|(status, text)| {
         status != 200 && text.contains(ErrorCode::UnknownDatabase.as_str())
     })
@@ -180,21 +196,26 @@ impl Sweep {
                 .any(|it| fits(&it.to_ascii_lowercase(), name))
     }
 
-    fn has_given_up(&self, report: &Report) -> bool {
+    fn has_given_up<T>(&self, report: &Report<T>) -> bool {
         self.failures_max > 0
             && (report.failed.len() >= self.failures_max
                 || report.failed.keys().any(|it| self.is_template(it)))
     }
 
     /// Returns the unvisited databases of each shard.
-    async fn queues(&self, node: &Node, list: &Value, report: &mut Report) -> Vec<Queue> {
+    async fn queues<T>(
+        &self,
+        node: &Node,
+        list: &DatabaseList,
+        report: &mut Report<T>,
+    ) -> Vec<Queue> {
         let (live, mut queues) = (live(list), BTreeMap::<_, Queue>::new());
         report.suspended.clear();
         for (name, listed) in live.iter().filter(|it| self.wants(it.0)) {
             let name = (*name).to_owned();
             if report
                 .ids
-                .insert(name.clone(), listed.id.clone())
+                .insert(name.clone(), listed.id)
                 .is_some_and(|id| id != listed.id)
             {
                 report.done.remove(&name);
@@ -212,11 +233,15 @@ impl Sweep {
             }
         }
         report.remaining = queues.values().map(Queue::len).sum();
-        report.is_complete = list["current"] == true;
-        for (name, row) in rows(list, &["creating", "incoming", "moved"]) {
-            let is_known = report.has_visited(name) && report.ids.get(name) == Some(&row["id"]);
+        report.is_complete = list.current;
+        let rows = list.databases.iter().map(|it| &it.row);
+        for row in
+            rows.filter(|it| matches!(it.state, State::Creating | State::Incoming | State::Moved))
+        {
+            let name = row.name.as_str();
+            let is_known = report.has_visited(name) && report.ids.get(name) == Some(&row.id);
             if report.is_complete && self.wants(name) && !is_known {
-                report.is_complete = row["state"] == "moved"
+                report.is_complete = row.state == State::Moved
                     && (live.contains_key(name) || is_gone(node, name).await);
             }
         }
@@ -232,24 +257,23 @@ impl Sweep {
 
     /// Tells whether a database was dropped, replaced, suspended or moved since it was listed.
     async fn has_changed(&self, node: &Node, name: &str, before: &Listed) -> bool {
-        let list = node
-            .get_json(&format!("{LIST}?name={name}"))
+        let list = databases(node, &format!("?name={name}"))
             .await
             .unwrap_or_default();
         match live(&list).get(name) {
             Some(now) if self.may_repeat => now != before,
             Some(now) => now.id != before.id || now.is_suspended && self.skips_suspended,
-            None => list["current"] == true && (self.may_repeat || is_gone(node, name).await),
+            None => list.current && (self.may_repeat || is_gone(node, name).await),
         }
     }
 
     /// Tells whether the next list should decide about a database whose visit has failed.
-    async fn excuses(
+    async fn excuses<T>(
         &self,
         node: &Node,
         (name, listed): &(String, Listed),
         failure: &Failure,
-        report: &mut Report,
+        report: &mut Report<T>,
     ) -> bool {
         // A suspension or a drop may be over before it can be looked up.
         let may_be_over = failure.message.contains("suspended")
@@ -258,13 +282,13 @@ impl Sweep {
             || self.may_repeat && may_be_over && report.repeated.insert(name.clone())
     }
 
-    async fn visit_all(
+    async fn visit_all<T>(
         &self,
         node: &Node,
         mut queues: Vec<Queue>,
-        report: &mut Report,
+        report: &mut Report<T>,
         meter: &mut Meter,
-        visit: &impl AsyncFn(String) -> Result<Value, Failure>,
+        visit: &impl AsyncFn(String) -> Result<T, Failure>,
     ) {
         let (mut running, mut busy) = (FuturesUnordered::new(), vec![0_u16; queues.len()]);
         loop {
@@ -298,18 +322,18 @@ impl Sweep {
         }
     }
 
-    pub async fn run(
+    pub async fn run<T>(
         &self,
         node: &Node,
         output: Output,
-        visit: &impl AsyncFn(String) -> Result<Value, Failure>,
-    ) -> Result<Report, Failure> {
-        let (mut report, mut meter) = (Report::default(), Meter::new(output));
-        let mut list = node.get_json(LIST).await?;
+        visit: &impl AsyncFn(String) -> Result<T, Failure>,
+    ) -> Result<Report<T>, Failure> {
+        let (mut report, mut meter) = (Report::new(), Meter::new(output));
+        let mut list = databases(node, "").await?;
         if let Some(template) = &self.template {
             self.queues(node, &list, &mut report).await;
             report.note(template.to_string(), visit(template.to_string()).await);
-            list = node.get_json(LIST).await.unwrap_or_default();
+            list = databases(node, "").await.unwrap_or_default();
         }
         let mut since = Instant::now();
         loop {
@@ -332,7 +356,7 @@ impl Sweep {
             if self.has_given_up(&report) {
                 break;
             }
-            list = node.get_json(LIST).await.unwrap_or_default();
+            list = databases(node, "").await.unwrap_or_default();
         }
         if report.is_complete && report.visited() == 0 && report.ids.is_empty() {
             return Err(Failure::failed(

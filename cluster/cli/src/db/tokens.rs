@@ -1,16 +1,22 @@
 //! `tidegate db signup` and `tidegate db token`.
 
+use std::num::NonZeroU32;
 use std::time::Duration;
 
-use clap::{ArgGroup, Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use serde_json::{Value, json};
+use tidegate_access::auth::Role;
 use tidegate_databases::Name;
+use tidegate_databases::bodies::{
+    self, ConfirmTokens, CreateToken, IssuedToken, RevokeTokens, Signup, TokenList,
+};
 use tidegate_node::config::units;
 use tidegate_node::error::Exit;
 use tidegate_shell::{Failure, Output};
 
 use super::{Target, order, tell};
-use crate::figures::{items, table, word};
+use crate::answers::read;
+use crate::figures::{or_dash, table};
 
 /// The database to create, and its first token.
 #[derive(Args)]
@@ -68,46 +74,80 @@ pub enum TokenCommand {
 }
 
 pub(super) async fn sign_up(args: SignupArgs, output: Output) -> Result<Exit, Failure> {
-    let body = json!({"template": args.template, "size_limit": args.size_limit});
-    issue(args.new, "signup", body, output).await
+    let body = Signup {
+        name: args.new.target.name.clone(),
+        template: args.template,
+        size_limit: args.size_limit,
+        token: args.new.body()?,
+    };
+    issue(&args.new.target, "signup", json!(body), output).await
 }
 
 pub(super) async fn run(command: TokenCommand, output: Output) -> Result<Exit, Failure> {
-    let (target, action, mut body) = match command {
-        TokenCommand::Create(new) => return issue(new, "tokens/create", json!({}), output).await,
+    let (target, action, body) = match command {
+        TokenCommand::Create(new) => {
+            let (name, token) = (new.target.name.clone(), new.body()?);
+            let body = json!(CreateToken { name, token });
+            return issue(&new.target, "tokens/create", body, output).await;
+        }
         TokenCommand::List(target) => return list(target, output).await,
         TokenCommand::Revoke {
             target,
             label,
             all,
             jwts,
-        } => (
-            target,
-            "tokens/revoke",
-            json!({"label": label, "all": all, "jwts": jwts}),
-        ),
-        TokenCommand::Confirm(target) => (target, "tokens/confirm", json!({})),
+        } => {
+            let name = target.name.clone();
+            let body = RevokeTokens {
+                name,
+                label,
+                all,
+                jwts,
+            };
+            (target, "tokens/revoke", json!(body))
+        }
+        TokenCommand::Confirm(target) => {
+            let name = target.name.clone();
+            (target, "tokens/confirm", json!(ConfirmTokens { name }))
+        }
     };
-    body["name"] = json!(target.name);
     let done = order(&target.via.node()?, action, &body).await?;
     Ok(tell(&done, None, output))
 }
 
+impl NewToken {
+    fn body(&self) -> Result<bodies::NewToken, Failure> {
+        let seconds = |time: Duration| {
+            let seconds = u32::try_from(time.as_secs()).ok().and_then(NonZeroU32::new);
+            seconds.ok_or_else(|| Failure::usage("--expires-in must be from 1 s to 136 years"))
+        };
+        Ok(bodies::NewToken {
+            label: Some(self.label.clone()),
+            role: Some(Role::from_str(&self.role, false).map_err(Failure::usage)?),
+            expires_in: self.expires_in.map(seconds).transpose()?,
+            secret: None,
+        })
+    }
+}
+
 async fn issue(
-    new: NewToken,
+    target: &Target,
     action: &str,
-    mut body: Value,
+    body: Value,
     output: Output,
 ) -> Result<Exit, Failure> {
-    let expires_in = new.expires_in.map(|it| it.as_secs());
-    body["name"] = json!(new.target.name);
-    body["token"] = json!({"label": new.label, "role": new.role, "expires_in": expires_in});
-    let done = order(&new.target.via.node()?, action, &body).await?;
+    let done = order(&target.via.node()?, action, &body).await?;
     if output == Output::Json {
         println!("{done}");
     } else {
-        println!("{}", word(&done["token"]));
-        let (message, user) = (word(&done["message"]), word(&done["user"]));
+        let IssuedToken {
+            message,
+            token,
+            user,
+            ..
+        } = read(&done)?;
+        println!("{token}");
+
         eprintln!("{message}. The token is shown only now. Its MySQL user is {user}");
     }
     Ok(Exit::Success)
@@ -120,13 +160,14 @@ async fn list(target: Target, output: Output) -> Result<Exit, Failure> {
         println!("{answer}");
         return Ok(Exit::Success);
     }
-    let heads = ["label", "user", "role", "state", "expires_at"];
-    let mut table = table(&heads, 4);
-    for line in items(&answer["tokens"]) {
-        table.add_row(heads.map(|head| word(&line[head])));
+    let list: TokenList = read(&answer)?;
+    let mut table = table(&["label", "user", "role", "state", "expires_at"], 4);
+    for it in list.tokens {
+        let role = it.role.as_str().to_owned();
+        table.add_row([it.label, it.user, role, it.state, or_dash(it.expires_at)]);
     }
     println!("{table}");
-    if let Some(first) = answer["jwt_not_before"].as_i64() {
+    if let Some(first) = list.jwt_not_before {
         println!("A JWT needs an `iat` of at least {first}.");
     }
     Ok(Exit::Success)

@@ -2,12 +2,15 @@
 
 use clap::Args;
 use comfy_table::Cell;
+use serde_json::json;
 use tidegate_databases::Name;
+use tidegate_databases::bodies::UsageList;
 use tidegate_node::error::Exit;
 use tidegate_shell::{Failure, Output};
 
 use super::Via;
-use crate::figures::{bytes, items, table, word};
+use crate::answers::read;
+use crate::figures::{bytes, table, word};
 
 /// Whose usage to show.
 #[derive(Args)]
@@ -28,6 +31,7 @@ pub(super) async fn run(args: UsageArgs, output: Output) -> Result<Exit, Failure
     let answer = node
         .get_json(&format!("/admin/v1/databases/usage{query}"))
         .await?;
+    let usage: UsageList = read(&answer)?;
     if output == Output::Json {
         println!("{answer}");
     } else {
@@ -41,20 +45,20 @@ pub(super) async fn run(args: UsageArgs, output: Output) -> Result<Exit, Failure
             "size",
         ];
         let mut table = table(&heads, 2);
-        for line in items(&answer["databases"]) {
+        for line in &usage.databases {
             table.add_row([
-                Cell::new(line["name"].as_str().unwrap_or_default()),
-                Cell::new(word(&line["access"])),
-                Cell::new(&line["requests"]),
-                Cell::new(&line["rows_scanned"]),
-                Cell::new(&line["rows_written"]),
-                bytes(line["bytes_returned"].as_u64()),
-                bytes(line["bytes"].as_u64()),
+                Cell::new(&line.name),
+                Cell::new(word(&json!(line.access))),
+                Cell::new(line.requests),
+                Cell::new(line.rows_scanned),
+                Cell::new(line.rows_written),
+                bytes(Some(line.bytes_returned)),
+                bytes(Some(line.bytes)),
             ]);
         }
         println!("{table}");
     }
-    if answer["complete"].as_bool() == Some(true) {
+    if usage.complete {
         return Ok(Exit::Success);
     }
     eprintln!("warning: a node did not answer, so totals may be too low or missing");

@@ -1,11 +1,13 @@
 //! The rules that ask who can reach the data.
 
+use serde_json::Value;
+
 use super::facts::{Cluster, Report};
 use super::findings::{Findings, Level};
 
 pub(super) fn tokens(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     for node in &cluster.nodes {
-        let (problem, remedy) = match node.status["auth"]["mode"].as_str() {
+        let (problem, remedy) = match mode(node.status.auth.as_ref(), "mode") {
             Some("require") => continue,
             Some(_) => (
                 "Tokens are optional: a client without one has full access.",
@@ -25,7 +27,7 @@ pub(super) fn tls(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     for node in &cluster.nodes {
         let mut add =
             |problem, remedy| found.add(exposure(node), Some(&node.name), problem, remedy);
-        match node.status["client_tls"]["mode"].as_str() {
+        match mode(node.status.client_tls.as_ref(), "mode") {
             Some("require") => {}
             Some(_) => add(
                 "Clients may connect without TLS.",
@@ -36,7 +38,7 @@ pub(super) fn tls(cluster: &Cluster, found: &mut Findings) -> Option<String> {
                 "Make certificates as docs/secure-cluster.md shows, and set `tls.client_cert` and `tls.client_key`.",
             ),
         }
-        match node.status["tls"]["peer_mode"].as_str() {
+        match mode(node.status.tls.as_ref(), "peer_mode") {
             Some("require") => {}
             Some(_) => add(
                 "Nodes may connect without TLS.",
@@ -68,8 +70,8 @@ pub(super) fn encryption(cluster: &Cluster, found: &mut Findings) -> Option<Stri
 
 pub(super) fn expiry(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     for node in &cluster.nodes {
-        for (check, warning) in node.reasons("warnings") {
-            let remedy = match check {
+        for (check, warning) in &node.status.warnings {
+            let remedy = match check.as_str() {
                 "tls_cert" => {
                     "Run `tidegate certs renew DIR`, or ask your own CA, and replace the files. No restart is needed."
                 }
@@ -85,9 +87,8 @@ pub(super) fn expiry(cluster: &Cluster, found: &mut Findings) -> Option<String> 
         }
     }
     let can_expire = |node: &Report| {
-        ["tls", "client_tls", "auth"]
-            .iter()
-            .any(|it| node.status[it].is_object())
+        let status = &node.status;
+        status.tls.is_some() || status.client_tls.is_some() || status.auth.is_some()
     };
     cluster
         .nodes
@@ -102,4 +103,8 @@ fn exposure(node: &Report) -> Level {
         Some(setup) if !setup.insecure_listen => Level::Warning,
         _ => Level::Critical,
     }
+}
+
+fn mode<'a>(guard: Option<&'a Value>, field: &str) -> Option<&'a str> {
+    guard?[field].as_str()
 }

@@ -1,19 +1,22 @@
 //! The rules that ask whether the cluster survives the loss of a node.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use serde_json::Value;
+use tidegate_node::bodies::setup::Setup;
+use tidegate_node::bodies::status::ProbedMember;
+use tidegate_node::status::MemberStatus;
 
 use super::facts::{Cluster, Report, Silence};
 use super::findings::Level::{Critical, Unknown, Warning};
 use super::findings::{Findings, span};
-use crate::figures::{items, word};
 
 /// An election works while a sync and a round trip each fit so many times into the lease.
 const STEPS_PER_LEASE: f64 = 3.0;
 
+type Measure = fn(ProbedMember) -> Option<f64>;
+
 pub(super) fn nodes(cluster: &Cluster, found: &mut Findings) -> Option<String> {
-    if cluster.sightings().any(|it| it["also_leads"] == true) {
+    if cluster.sightings().any(|it| it.also_leads) {
         let remedy = "Stop the clients of one, and follow \"Split brain\" in docs/failover.md.";
         found.add(Critical, None, "Two nodes accept writes.", remedy);
     } else if cluster.primaries() == 0
@@ -37,10 +40,7 @@ pub(super) fn nodes(cluster: &Cluster, found: &mut Findings) -> Option<String> {
 pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     let copies = match cluster.members() {
         [] => cluster.names().len(),
-        _ => cluster
-            .voters()
-            .filter(|it| it["is_witness"] != true)
-            .count(),
+        _ => cluster.voters().filter(|it| !it.is_witness).count(),
     };
     if copies < 2 {
         let remedy = match cluster.is_managed() {
@@ -67,7 +67,10 @@ pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> 
                 problem,
                 "Set `cluster.ack = 1` on every node.",
             );
-        } else if setup.ack > 0 && setup.ack >= copies.saturating_sub(1) && !setup.goes_on_alone {
+        } else if setup.ack > 0
+            && setup.ack >= copies.saturating_sub(1) as u64
+            && !setup.goes_on_alone
+        {
             let remedy = "Keep more replicas than `cluster.ack`. A managed cluster can instead set \
                           `cluster.ack_when_alone = \"go_on\"`.";
             found.add(
@@ -82,10 +85,10 @@ pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> 
             found.add(Warning, name, problem, "Set `sql.synchronous = \"full\"`.");
         }
     }
-    require_same(cluster.holders(), "ack", "cluster.ack", found);
+    require_same(cluster.holders(), |it| it.ack, "cluster.ack", found);
     require_same(
         cluster.holders(),
-        "goes_on_alone",
+        |it| it.goes_on_alone,
         "cluster.ack_when_alone",
         found,
     );
@@ -103,7 +106,7 @@ pub(super) fn copies(cluster: &Cluster, found: &mut Findings) -> Option<String> 
 
 pub(super) fn failover(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     let voters = cluster.voters().count();
-    let may_lead = |it: &&Value| it["is_witness"] != true && it["never_primary"] != true;
+    let may_lead = |it: &&MemberStatus| !it.is_witness && !it.probed().never_primary;
     let (problem, remedy) = if !cluster.is_managed() {
         (
             "If the primary fails, writes stop until someone runs `tidegate promote`.",
@@ -114,7 +117,11 @@ pub(super) fn failover(cluster: &Cluster, found: &mut Findings) -> Option<String
             "Fewer than three members vote, so the loss of one stops the cluster.",
             "Add a voter with `tidegate members add` and `tidegate members promote`.",
         )
-    } else if cluster.entry()["control"]["failover_paused"] == true {
+    } else if cluster
+        .entry()
+        .probed()
+        .is_some_and(|it| it.failover_paused)
+    {
         (
             "Automatic failover is paused.",
             "Run `tidegate members resume`.",
@@ -136,7 +143,7 @@ pub(super) fn lease(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     cluster.voters().nth(1)?;
     require_same(
         cluster.nodes.iter(),
-        "lease_seconds",
+        |it| it.lease_seconds,
         "cluster.lease",
         found,
     );
@@ -144,9 +151,9 @@ pub(super) fn lease(cluster: &Cluster, found: &mut Findings) -> Option<String> {
         .setups()
         .map(|(_, it)| it.lease_seconds)
         .reduce(f64::min)?;
-    let steps = [
-        ("sync_seconds", "sync"),
-        ("round_trip_seconds", "round trip"),
+    let steps: [(Measure, &str); 2] = [
+        (|it| it.sync_seconds, "sync"),
+        (|it| it.round_trip_seconds, "round trip"),
     ];
     let [sync, trip] = steps.map(|(field, step)| {
         let mut longest = 0.0_f64;
@@ -175,11 +182,14 @@ pub(super) fn lease(cluster: &Cluster, found: &mut Findings) -> Option<String> {
 
 pub(super) fn versions(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     let names = cluster.names();
-    let told = cluster
+    let own = cluster
+        .nodes
+        .iter()
+        .map(|it| (it.name.as_str(), it.status.version.as_str()));
+    let versions: BTreeMap<_, _> = cluster
         .sightings()
-        .chain(cluster.nodes.iter().map(|it| &it.status));
-    let versions: BTreeMap<_, _> = told
-        .filter_map(|it| it["node"].as_str().zip(it["version"].as_str()))
+        .filter_map(|it| it.node.zip(it.version))
+        .chain(own)
         .filter(|(name, _)| names.contains(*name))
         .collect();
     if versions.values().min() != versions.values().max() {
@@ -195,20 +205,13 @@ pub(super) fn versions(cluster: &Cluster, found: &mut Findings) -> Option<String
             "Finish the \"Rolling upgrade\" of docs/upgrading.md.",
         );
     }
-    Some(format!(
-        "every node runs {}",
-        word(&cluster.entry()["version"])
-    ))
+    Some(format!("every node runs {}", cluster.entry().version))
 }
 
 pub(super) fn shards(cluster: &Cluster, found: &mut Findings) -> Option<String> {
-    let own = cluster.entry()["databases"]["shard"]["name"].as_str()?;
-    let all = items(&cluster.entry()["shards"]);
-    let others: Vec<_> = all
-        .iter()
-        .map(|it| word(&it["name"]))
-        .filter(|it| it != own)
-        .collect();
+    let own = cluster.entry().shard()?;
+    let all = cluster.shards.as_slice();
+    let others = Vec::from_iter(all.iter().filter(|it| *it != own).cloned());
     let others = match (all, others.as_slice()) {
         ([], _) => "the others".to_owned(),
         (_, []) => return None,
@@ -228,9 +231,9 @@ fn silent_node(cluster: &Cluster, name: &str, why: &Silence, found: &mut Finding
     let seen = || {
         cluster
             .sightings()
-            .filter(|it| it["node"] == name || it["url"] == name)
+            .filter(|it| it.node == Some(name) || it.url == Some(name))
     };
-    let is_missed = seen().any(|it| it["reachable"] == false || it["state"] == "disconnected");
+    let is_missed = seen().any(|it| it.is_unreachable || it.state == Some("disconnected"));
     let (why, remedy) = match why {
         Silence::Unlisted if !is_missed => (
             "its address is not known",
@@ -261,10 +264,7 @@ fn silent_node(cluster: &Cluster, name: &str, why: &Silence, found: &mut Finding
         &format!("The node was not reviewed: {why}."),
         remedy,
     );
-    if let Some(state) = seen()
-        .filter_map(|it| it["state"].as_str())
-        .find(|it| *it != "ready")
-    {
+    if let Some(state) = seen().filter_map(|it| it.state).find(|it| *it != "ready") {
         not_ready(name, state, found);
     }
 }
@@ -272,13 +272,15 @@ fn silent_node(cluster: &Cluster, name: &str, why: &Silence, found: &mut Finding
 fn reporting_node(node: &Report, found: &mut Findings) {
     let name = Some(node.name.as_str());
     let failing: Vec<_> = node
-        .reasons("failing")
+        .status
+        .failing
+        .iter()
         .map(|(check, why)| format!("{check}: {why}"))
         .collect();
     if !failing.is_empty() {
         not_ready(&node.name, &failing.join("; "), found);
     }
-    if node.status["quarantine"]["transactions"].as_u64() > Some(0) {
+    if node.status.quarantine.transactions > 0 {
         let remedy = "Follow \"Quarantined writes\" in docs/failover.md.";
         found.add(
             Warning,
@@ -290,10 +292,10 @@ fn reporting_node(node: &Report, found: &mut Findings) {
     if node.setup.is_none() {
         let problem = format!(
             "The node (version {}) does not report its settings.",
-            word(&node.status["version"])
+            node.status.version
         );
-        let remedy = match node.status["started"] == true {
-            true => "Upgrade it past 0.3.0, and use a token that may read `default`.",
+        let remedy = match node.status.started {
+            true => "Use a token that may read `default`.",
             false => "Run `tidegate doctor` again when it has started.",
         };
         found.add(Unknown, name, &problem, remedy);
@@ -311,8 +313,8 @@ fn not_ready(name: &str, why: &str, found: &mut Findings) {
 }
 
 /// Returns the longest time that any voter has measured for each voter. A time is `None` only if all could have told it.
-fn measured<'a>(cluster: &'a Cluster, field: &str) -> Vec<(&'a str, Option<f64>)> {
-    let votes = |node: &&Report| cluster.voters().any(|it| it["node"] == node.name);
+fn measured(cluster: &Cluster, field: Measure) -> Vec<(&str, Option<f64>)> {
+    let votes = |node: &&Report| cluster.voters().any(|it| it.node == node.name);
     let views: Vec<_> = cluster
         .nodes
         .iter()
@@ -321,14 +323,12 @@ fn measured<'a>(cluster: &'a Cluster, field: &str) -> Vec<(&'a str, Option<f64>)
         .collect();
     let have_all_told = views.len() == cluster.voters().count();
     let longest = |name: &str| {
-        let all = views
-            .iter()
-            .flat_map(|it| items(&it.status["control"]["members"]));
-        all.filter(|it| it["node"] == name)
-            .filter_map(|it| it[field].as_f64())
+        let all = views.iter().flat_map(|it| it.status.members());
+        all.filter(|it| it.node == name)
+            .filter_map(|it| field(it.probed()))
             .reduce(f64::max)
     };
-    let names = cluster.voters().filter_map(|it| it["node"].as_str());
+    let names = cluster.voters().map(|it| it.node.as_str());
     names
         .map(|name| (name, longest(name)))
         .filter(|(_, time)| time.is_some() || have_all_told)
@@ -336,14 +336,14 @@ fn measured<'a>(cluster: &'a Cluster, field: &str) -> Vec<(&'a str, Option<f64>)
 }
 
 /// Nodes do not compare the settings that must agree.
-fn require_same<'a>(
+fn require_same<'a, T: PartialEq>(
     nodes: impl Iterator<Item = &'a Report>,
-    field: &str,
+    field: fn(&Setup) -> T,
     key: &str,
     found: &mut Findings,
 ) {
-    let values = nodes.filter_map(|it| it.status["setup"].get(field));
-    if values.map(Value::to_string).collect::<BTreeSet<_>>().len() > 1 {
+    let values = Vec::from_iter(nodes.filter_map(|it| it.setup.as_ref().map(field)));
+    if values.iter().any(|it| *it != values[0]) {
         let remedy = format!("Give `{key}` the same value on every node.");
         found.add(
             Warning,

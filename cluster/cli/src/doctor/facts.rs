@@ -2,26 +2,37 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde_json::Value;
-
-use crate::figures::{items, word};
+use tidegate_node::bodies::setup::Setup;
+use tidegate_node::bodies::status::Status;
+use tidegate_node::status::{MemberStatus, Role};
 
 pub(super) struct Cluster {
     /// The nodes that have reported. The first is the one that was addressed.
     pub nodes: Vec<Report>,
     /// The other nodes, by name.
     pub silent: BTreeMap<String, Silence>,
+    /// The list is empty without shards, or if the addressed node has not given it.
+    pub shards: Vec<String>,
 }
 
 pub(super) struct Report {
     pub name: String,
-    /// The body of `/status`.
-    pub status: Value,
-    /// A node of release 0.3.0 or earlier has none, and neither has one that is starting.
+    pub status: Status,
+    /// A node that is starting has none.
     pub setup: Option<Setup>,
     /// The time of the report, in milliseconds since 1970, by the node's clock if that is known.
     pub now_ms: i64,
+}
+
+/// One node says this of a peer or of a replica.
+#[derive(Default)]
+pub(super) struct Sighting<'a> {
+    pub node: Option<&'a str>,
+    pub url: Option<&'a str>,
+    pub state: Option<&'a str>,
+    pub version: Option<&'a str>,
+    pub also_leads: bool,
+    pub is_unreachable: bool,
 }
 
 /// Why a node has not reported.
@@ -35,112 +46,67 @@ pub(super) enum Silence {
     Failed(String),
 }
 
-/// The field `setup` of `/status?setup`. An interval is `None` if its schedule is turned off.
-#[derive(Deserialize)]
-pub(super) struct Setup {
-    pub ack: usize,
-    pub goes_on_alone: bool,
-    pub syncs_commits: bool,
-    pub lease_seconds: f64,
-    pub insecure_listen: bool,
-    pub archives: bool,
-    pub encrypts: bool,
-    /// This is also `None` if the node cannot read its archive.
-    pub archive: Option<Archive>,
-    pub exam_every_seconds: Option<f64>,
-    pub checksums: bool,
-    pub scrub_every_seconds: Option<f64>,
-    pub checks_indexes: bool,
-    pub scrub_age_seconds: f64,
-    pub awaits_first_scrub: bool,
-    pub largest_named_bytes: u64,
-    /// The node is unready with less free space.
-    pub disk_free_min_bytes: u64,
-    pub memory_bytes: Option<u64>,
-    pub system_memory_bytes: u64,
-    pub shortages: Vec<String>,
-    pub databases_max: u64,
-    /// A node of release 0.4.0 reports neither this field nor the following ones.
-    #[serde(default)]
-    pub digests: BTreeMap<String, u32>,
-    #[serde(default)]
-    pub data_in_memory: bool,
-    pub system_cpus: Option<f64>,
-    pub bucket_is_versioned: Option<bool>,
-    pub recent_epochs: Option<RecentEpochs>,
-    pub damage_found_ms: Option<i64>,
-    /// Counts the long or failed waits for the turn since the node started, if its transactions are serial.
-    pub turn_waits: Option<u64>,
-}
-
-/// The epochs that began within the last day.
-#[derive(Deserialize)]
-pub(super) struct RecentEpochs {
-    pub count: u64,
-    pub last_ms: i64,
-}
-
-/// What a node has read from the archive of `default`.
-#[derive(Deserialize)]
-pub(super) struct Archive {
-    /// This is `None` until a restore verification has passed.
-    pub verified_ms: Option<i64>,
-    /// The archive is on the file system of the data directory.
-    pub shares_volume: bool,
-}
-
 impl Cluster {
     /// Returns the status of the addressed node.
-    pub fn entry(&self) -> &Value {
+    pub fn entry(&self) -> &Status {
         &self.nodes[0].status
     }
 
     pub fn primaries(&self) -> usize {
         let all = self.nodes.iter();
-        all.filter(|it| it.status["role"] == "primary").count()
+        all.filter(|it| it.status.role == Role::Primary).count()
     }
 
     pub fn is_managed(&self) -> bool {
-        self.entry()["control"].is_object()
+        self.entry().control.is_some()
     }
 
-    pub fn members(&self) -> &[Value] {
-        items(&self.entry()["control"]["members"])
+    pub fn members(&self) -> &[MemberStatus] {
+        self.entry().members()
     }
 
-    pub fn voters(&self) -> impl Iterator<Item = &Value> {
-        self.members().iter().filter(|it| it["votes"] == true)
+    pub fn voters(&self) -> impl Iterator<Item = &MemberStatus> {
+        self.members().iter().filter(|it| it.votes)
     }
 
     /// Returns what the nodes say of their peers and replicas.
-    pub fn sightings(&self) -> impl Iterator<Item = &Value> {
-        let lists = self
-            .nodes
-            .iter()
-            .flat_map(|it| [&it.status["peers"], &it.status["replicas"]]);
-        lists.flat_map(items)
+    pub fn sightings(&self) -> impl Iterator<Item = Sighting<'_>> {
+        self.nodes.iter().flat_map(|Report { status, .. }| {
+            let peers = status.peers.iter().map(|it| Sighting {
+                node: it.node.as_deref(),
+                url: Some(&it.url),
+                state: it.state.as_deref(),
+                version: it.release(),
+                also_leads: it.also_leads,
+                is_unreachable: !it.reachable,
+            });
+            peers.chain(status.replicas.iter().map(|it| Sighting {
+                node: Some(&it.node),
+                state: Some(&it.state),
+                ..Sighting::default()
+            }))
+        })
     }
 
     /// Names all nodes. The address stands for the name of a peer that has never answered.
     pub fn names(&self) -> BTreeSet<String> {
         // The peers of a managed cluster may include removed members.
-        let known: Vec<_> = match self.members() {
-            [] => self.sightings().collect(),
-            members => members.iter().collect(),
+        let mut names: BTreeSet<String> = match self.members() {
+            [] => self
+                .sightings()
+                .filter_map(|it| Some(it.node.or(it.url)?.to_owned()))
+                .collect(),
+            members => members.iter().map(|it| it.node.clone()).collect(),
         };
-        let name = |it: &Value| Some(it["node"].as_str().or(it["url"].as_str())?.to_owned());
-        known
-            .into_iter()
-            .chain([self.entry()])
-            .filter_map(name)
-            .collect()
+        names.insert(self.entry().node.clone());
+        names
     }
 
     /// Returns the nodes that hold rows.
     pub fn holders(&self) -> impl Iterator<Item = &Report> {
         self.nodes
             .iter()
-            .filter(|it| it.status["role"] != "witness")
+            .filter(|it| it.status.role != Role::Witness)
     }
 
     /// Returns those of them whose settings are known.
@@ -157,30 +123,23 @@ impl Cluster {
 }
 
 impl Report {
-    pub fn new(status: Value, now_ms: i64) -> Self {
+    pub fn new(mut status: Status, now_ms: i64) -> Self {
+        let setup = status.setup.take();
         Self {
-            name: word(&status["node"]),
-            setup: Setup::deserialize(&status["setup"]).ok(),
-            now_ms: status["setup"]["now_ms"].as_i64().unwrap_or(now_ms),
+            name: status.node.clone(),
+            now_ms: setup.as_ref().map_or(now_ms, |it| it.now_ms),
+            setup,
             status,
         }
     }
 
-    /// Returns the readiness checks under `failing`, `alarms` or `warnings`, with their reasons.
-    pub fn reasons(&self, list: &str) -> impl Iterator<Item = (&str, String)> {
-        let all = self.status[list].as_object().into_iter().flatten();
-        all.map(|(check, reason)| (check.as_str(), word(reason)))
-    }
-
     pub fn has_alarm(&self, name: &str) -> bool {
-        self.reasons("alarms").any(|(alarm, _)| alarm == name)
+        self.status.alarms.contains_key(name)
     }
 
     /// Returns whether the node is ready, and none of its copies is faulty.
     pub fn is_sound(&self) -> bool {
-        self.status["ready"] == true
-            && !self.has_alarm("damage")
-            && !self.has_alarm("database_copies")
+        self.status.ready && !self.has_alarm("damage") && !self.has_alarm("database_copies")
     }
 
     pub fn seconds_since(&self, ms: i64) -> f64 {
@@ -188,6 +147,6 @@ impl Report {
     }
 
     pub fn archives(&self) -> bool {
-        self.status["backup"].is_object() || self.setup.as_ref().is_some_and(|it| it.archives)
+        self.status.backup.is_some() || self.setup.as_ref().is_some_and(|it| it.archives)
     }
 }

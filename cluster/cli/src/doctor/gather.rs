@@ -6,18 +6,27 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
+use tidegate_databases::bodies::StatusWithShards;
 use tidegate_engine::clock;
+use tidegate_node::bodies::status::Status;
 
 use super::facts::{Cluster, Report, Silence};
 use crate::Failure;
 use crate::address::{Node, WRONG_PORT};
+use crate::answers::{get, read};
 
 /// A node that has not reported after this time counts as silent. The relay itself gives up sooner.
 const REPORT_MAX: Duration = Duration::from_secs(10);
 
 pub(super) async fn cluster(entry: &Node) -> Result<Cluster, Failure> {
+    let StatusWithShards { status, shards } = status(entry).await?;
     let mut cluster = Cluster {
-        nodes: vec![Report::new(status(entry).await?, clock::now_ms())],
+        nodes: vec![Report::new(status, clock::now_ms())],
+        shards: shards
+            .iter()
+            .flatten()
+            .map(|it| it.name.to_string())
+            .collect(),
         silent: BTreeMap::new(),
     };
     // A static replica may know only its primary, whose report names the other replicas. The rounds end, because only
@@ -42,25 +51,28 @@ pub(super) async fn cluster(entry: &Node) -> Result<Cluster, Failure> {
     }
 }
 
-async fn status(entry: &Node) -> Result<Value, Failure> {
-    let (status, base) = (entry.get_json("/status?setup").await?, entry.base());
-    if !status["node"].is_string() {
+async fn status(entry: &Node) -> Result<StatusWithShards, Failure> {
+    let answer = entry.get_json("/status?setup").await?;
+    let (status, base) = (read::<Status>(&answer).unwrap_or_default(), entry.base());
+    if status.node.is_empty() {
         return Err(Failure::usage(format!(
             "{base} is not a Tidegate node{WRONG_PORT}"
         )));
     }
-    if status["database"]["name"].is_string() {
+    if status.selected().is_some() {
         return Err(Failure::usage(format!(
             "{base} selects a named database: give the address of the node itself"
         )));
     }
-    if status["databases"]["shard"].is_object() {
-        return Ok(entry
-            .get_json("/status?setup&shards")
-            .await
-            .unwrap_or(status));
+    if status.shard().is_some()
+        && let Ok(whole) = get(entry, "/status?setup&shards").await
+    {
+        return Ok(whole);
     }
-    Ok(status)
+    Ok(StatusWithShards {
+        status,
+        shards: None,
+    })
 }
 
 async fn report(entry: &Node, name: &str) -> Result<Report, Silence> {
@@ -74,9 +86,10 @@ async fn report(entry: &Node, name: &str) -> Result<Report, Silence> {
         .map_err(|failure| Silence::Failed(failure.message))?;
     let answer: Value = serde_json::from_str(&text).unwrap_or_default();
     if let Some(now_ms) = answer["now_ms"].as_i64()
-        && answer["status"]["node"] == name
+        && let Ok(status) = read::<Status>(&answer["status"])
+        && status.node == name
     {
-        return Ok(Report::new(answer["status"].clone(), now_ms));
+        return Ok(Report::new(status, now_ms));
     }
     Err(
         match (code, answer["code"].as_str(), answer["message"].as_str()) {

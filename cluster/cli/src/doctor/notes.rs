@@ -29,7 +29,7 @@ pub(super) fn of(cluster: &Cluster, check: Check) -> Vec<Finding> {
 fn versioning(cluster: &Cluster, found: &mut Findings) {
     if cluster
         .setups()
-        .any(|(_, it)| it.bucket_is_versioned == Some(true))
+        .any(|(_, it)| it.bucket_is_versioned == Some(Some(true)))
     {
         let problem = "The bucket is versioned, so it keeps expired backups and erased databases.";
         let remedy = "Let noncurrent versions expire; see \"Versioned buckets\" in docs/backup.md.";
@@ -83,7 +83,7 @@ fn quotas(cluster: &Cluster, found: &mut Findings) {
     for (node, setup) in cluster.setups() {
         let name = Some(node.name.as_str());
         let remedy = "Compare the load with \"What to start with\" in docs/sizing.md.";
-        if let Some(cpus) = setup.system_cpus.filter(|cpus| *cpus < 1.0) {
+        if let cpus @ ..1.0 = setup.system_cpus {
             let problem =
                 format!("The CPU quota is {cpus:.2} cores, so the system pauses a busy node.");
             found.add(Note, name, &problem, remedy);

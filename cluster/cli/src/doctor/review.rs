@@ -8,7 +8,6 @@ use serde::Serialize;
 use super::facts::{Cluster, Report};
 use super::findings::{Check, Finding, Findings, Level};
 use super::{access, availability, notes, settings, storage};
-use crate::figures::word;
 
 /// This is also the output of `--output json`. A check that does not apply is in none of the lists.
 #[derive(Default, Serialize)]
@@ -43,8 +42,8 @@ pub(super) fn of(cluster: &Cluster, skip: &[Check]) -> Review {
     let holder = cluster.holders().next();
     let holder = holder.map_or(cluster.entry(), |it| &it.status);
     let mut review = Review {
-        cluster_name: word(&cluster.entry()["cluster_name"]),
-        cluster_id: word(&holder["cluster_id"]),
+        cluster_name: cluster.entry().cluster_name.clone(),
+        cluster_id: holder.cluster_id.clone(),
         nodes: cluster.names(),
         ..Review::default()
     };
@@ -113,8 +112,8 @@ fn rule_of(check: Check) -> (Rule, Needs) {
 
 fn add_alarms(cluster: &Cluster, found: &mut Findings) {
     for node in &cluster.nodes {
-        for (alarm, reason) in node.reasons("alarms") {
-            let (check, level, section) = match alarm {
+        for (alarm, reason) in &node.status.alarms {
+            let (check, level, section) = match alarm.as_str() {
                 "backup" => (Check::Backup, Level::Critical, "TidegateArchiveBehind"),
                 "copies" => (Check::Copies, Level::Critical, "TidegateOneCopy"),
                 "database_copies" => (Check::Copies, Level::Critical, "TidegateNamedDatabases"),

@@ -1,5 +1,7 @@
 //! The rules that ask whether the data can be recovered, and whether it fits its machines.
 
+use tidegate_node::status::BackupStatus;
+
 use super::facts::Cluster;
 use super::findings::Level::{Critical, Unknown, Warning};
 use super::findings::{Findings, span};
@@ -15,7 +17,7 @@ pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> 
         found.add(Critical, Some(&node.name), problem, remedy);
     }
     for (node, setup) in cluster.setups().filter(|(_, it)| it.archives) {
-        let (level, problem, remedy) = match &setup.archive {
+        let (level, problem, remedy) = match setup.archive.flatten() {
             None => (
                 Unknown,
                 "The node cannot read the archive now.",
@@ -30,7 +32,7 @@ pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> 
         };
         found.add(level, Some(&node.name), problem, remedy);
     }
-    let age = ages(cluster, "recoverable_ms").reduce(f64::min);
+    let age = ages(cluster, |it| it.recoverable_ms).reduce(f64::min);
     // An alarm, which is a finding of its own, can withhold the time although base backups exist.
     let is_explained = cluster.holders().any(|it| it.has_alarm("backup"));
     if age.is_none() && !is_explained && cluster.holders().any(|it| it.archives()) {
@@ -42,7 +44,7 @@ pub(super) fn backup(cluster: &Cluster, found: &mut Findings) -> Option<String> 
 
 pub(super) fn restore(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     // Only the node that archives named databases knows of theirs, so the oldest time counts.
-    let oldest = ages(cluster, "proven_ms").fold(0.0, f64::max);
+    let oldest = ages(cluster, |it| it.proven_ms).fold(0.0, f64::max);
     let mut evidence = None;
     for (node, setup) in cluster.setups().filter(|(_, it)| it.archives) {
         let name = Some(node.name.as_str());
@@ -58,7 +60,11 @@ pub(super) fn restore(cluster: &Cluster, found: &mut Findings) -> Option<String>
             continue;
         }
         // A verification that fails raises this alarm, and leaves the time of the last success.
-        let Some(archive) = setup.archive.as_ref().filter(|_| !node.has_alarm("backup")) else {
+        let Some(archive) = setup
+            .archive
+            .flatten()
+            .filter(|_| !node.has_alarm("backup"))
+        else {
             let problem = "The archive has a problem, so a restore may fail.";
             found.add(
                 Unknown,
@@ -151,13 +157,13 @@ pub(super) fn disk(cluster: &Cluster, found: &mut Findings) -> Option<String> {
     }
     let mut rooms = Vec::new();
     for (node, setup) in cluster.setups() {
-        let bytes = |of: &str, field: &str| node.status[of][field].as_u64().unwrap_or(0);
-        let used = bytes("database", "bytes").saturating_sub(bytes("database", "free_bytes"));
+        let database = node.status.database.as_ref();
+        let used = database.map_or(0, |it| it.bytes.saturating_sub(it.free_bytes.unwrap_or(0)));
         // The node must stay ready while the copy exists.
         let needed = used
             .max(setup.largest_named_bytes)
             .saturating_add(setup.disk_free_min_bytes);
-        let free = bytes("disk", "free_bytes");
+        let free = node.status.disk.free_bytes;
         let room = format!(
             "{} is free, and a compaction needs {}",
             size(free),
@@ -187,7 +193,7 @@ pub(super) fn limits(cluster: &Cluster, found: &mut Findings) -> Option<String> 
             let remedy = "Raise that limit (`ulimit`), or lower `http.connections_max` or `databases.open_max`.";
             found.add(Warning, name, &problem, remedy);
         }
-        let Some(live) = node.status["databases"]["live"].as_u64() else {
+        let Some(live) = node.status.databases.as_ref().map(|it| it.live) else {
             continue;
         };
         if live >= setup.databases_max - setup.databases_max / 10 {
@@ -207,9 +213,9 @@ pub(super) fn limits(cluster: &Cluster, found: &mut Findings) -> Option<String> 
 }
 
 /// Returns the seconds since a time of the archive, for each node that knows it.
-fn ages(cluster: &Cluster, field: &str) -> impl Iterator<Item = f64> {
+fn ages(cluster: &Cluster, time: fn(&BackupStatus) -> i64) -> impl Iterator<Item = f64> {
     cluster.holders().filter_map(move |node| {
-        let ms = node.status["backup"][field].as_i64().filter(|ms| *ms > 0)?;
+        let ms = node.status.backup.as_ref().map(time).filter(|ms| *ms > 0)?;
         Some(node.seconds_since(ms))
     })
 }

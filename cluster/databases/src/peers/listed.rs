@@ -42,6 +42,10 @@ pub struct Listed {
 }
 
 impl Listed {
+    pub fn is_suspended(&self) -> bool {
+        self.access.is_some_and(|it| it != Access::Full)
+    }
+
     pub(crate) fn order(&self, other: &Self) -> std::cmp::Ordering {
         (&self.row.name, self.row.dropped_ms).cmp(&(&other.row.name, other.row.dropped_ms))
     }

@@ -345,6 +345,13 @@ impl Status {
     }
 }
 
+impl Peer {
+    /// Returns the version that the peer has last reported.
+    pub fn release(&self) -> Option<&str> {
+        self.version.as_ref()?.as_deref()
+    }
+}
+
 impl Replica {
     pub fn is_disconnected(&self) -> bool {
         self.state == "disconnected"

@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
+use tidegate_node::bodies::admin::Drain;
+use tidegate_node::bodies::status::Status;
+use tidegate_node::status::MemberStatus;
 use tidegate_replica::ids::NodeId;
 
 use crate::Failure;
@@ -47,7 +50,7 @@ pub(super) struct Numbered {
 pub(super) struct View<'a> {
     /// A member that stays and has just answered.
     pub(super) via: &'a Numbered,
-    control: Value,
+    status: Status,
 }
 
 fn pattern(text: &str) -> Result<String, String> {
@@ -96,18 +99,22 @@ impl Set {
 
     /// A member that is cut off has an old list, so the list is that of the primary, if it is one of the set.
     async fn view_via<'a>(&self, via: &'a Numbered) -> Result<View<'a>, String> {
-        let control = via.status().await?["control"].take();
-        let mut view = View { via, control };
-        let leads = |member: &Value| member["leads"] == true && member["reachable"] == true;
-        if !view.lists(via) || !view.members().any(leads) {
+        let status = via.status().await?;
+        let mut view = View { via, status };
+        let leads = |it: &MemberStatus| it.leads && it.probed().reachable == Some(true);
+        if !view.lists(via) || !view.status.members().iter().any(leads) {
             return Err(format!(
                 "{} knows no primary of a managed cluster",
                 via.name
             ));
         }
-        if let Some(primary) = self.nodes.iter().find(|it| view.has(it, "leads")) {
-            view.control = primary.status().await?["control"].take();
-            let lease = view.control["lease_remaining_seconds"].as_f64();
+        if let Some(primary) = self.nodes.iter().find(|it| view.has(it, |it| it.leads)) {
+            view.status = primary.status().await?;
+            let lease = view
+                .status
+                .control
+                .as_ref()
+                .and_then(|it| it.lease_remaining_seconds);
             if !lease.is_some_and(|left| left > 0.0) {
                 return Err(format!("{} holds no lease", primary.name));
             }
@@ -117,25 +124,26 @@ impl Set {
 }
 
 impl Numbered {
-    pub(super) async fn status(&self) -> Result<Value, String> {
+    pub(super) async fn status(&self) -> Result<Status, String> {
         let status = self.client.get_json("/status").await;
         let status = status.map_err(|failure| failure.message)?;
-        match status["node"] == self.name {
+        let status: Status = serde_json::from_value(status).map_err(|why| why.to_string())?;
+        match status.node == self.name {
             true => Ok(status),
             false => Err(format!(
-                "the node at {} is named {}, not {}",
+                "the node at {} is named {:?}, not {}",
                 self.client.base(),
-                status["node"],
+                status.node,
                 self.name
             )),
         }
     }
 
     pub(super) async fn set_draining(&self, drains: bool) -> Result<(), String> {
-        if self.status().await?["draining"] == drains {
+        if self.status().await?.draining == drains {
             return Ok(());
         }
-        self.order("drain", &json!({"off": !drains})).await
+        self.order("drain", &json!(Drain { off: !drains })).await
     }
 
     /// Prints what the node has done.
@@ -154,16 +162,14 @@ impl Numbered {
 
 impl View<'_> {
     pub(super) fn lists(&self, node: &Numbered) -> bool {
-        self.members().any(|it| it["node"] == node.name)
+        self.has(node, |_| true)
     }
 
-    /// Whether the node is a member with this field of `/status` set.
-    pub(super) fn has(&self, node: &Numbered, field: &str) -> bool {
-        self.members()
-            .any(|it| it["node"] == node.name && it[field] == true)
-    }
-
-    fn members(&self) -> impl Iterator<Item = &Value> {
-        self.control["members"].as_array().into_iter().flatten()
+    /// Returns whether the node is a member of which this is true.
+    pub(super) fn has(&self, node: &Numbered, test: fn(&MemberStatus) -> bool) -> bool {
+        self.status
+            .members()
+            .iter()
+            .any(|it| it.node == node.name && test(it))
     }
 }

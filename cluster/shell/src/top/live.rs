@@ -7,12 +7,13 @@ use nix::sys::termios::{
     LocalFlags, SetArg, SpecialCharacterIndices, Termios, tcgetattr, tcsetattr,
 };
 use serde_json::Value;
+use tidegate_node::bodies::activity::Session;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use super::cells::{BOLD, Line, RED, YELLOW};
 use super::screen::View;
-use super::{Session, Sort, TopArgs, fetch, read};
+use super::{Sort, TopArgs, fetch, read};
 use crate::address::Node;
 use crate::signals::EndSignals;
 use crate::{Failure, write_out};

@@ -1,10 +1,12 @@
 //! Lays a sample out as lines. Pure.
 
+use tidegate_node::bodies::activity::{Session, Shape, Statistics};
+
 use super::cells::{
     BOLD, CYAN, Column, DIM, GREEN, Line, PLAIN, RED, Span, TITLE, YELLOW, bar, count, sparkline,
     table, time, wrapped,
 };
-use super::{Sample, Session, Shape, Sort, Statistics};
+use super::{Sample, Sort};
 
 /// Rates that the chart keeps.
 const RATES_MAX: usize = 30;
@@ -151,7 +153,7 @@ impl View {
 
     /// Each session is followed by those that wait for it, which are marked.
     fn rows(&self) -> Vec<(&Session, bool)> {
-        let all = &self.sample.sessions;
+        let all = &self.sample.activity.sessions;
         let is_first = |id| {
             all.iter()
                 .any(|one| one.id == id && one.blocked_by.is_none())
@@ -175,7 +177,7 @@ impl View {
     fn summary(&self, width: usize) -> Vec<Line> {
         let title = Line::default().and("tidegate top  ", TITLE);
         let title = title
-            .and(&self.sample.node, BOLD)
+            .and(&self.sample.activity.node, BOLD)
             .and(format!("  {}", self.address), DIM);
         let rate = self.rates.last().map_or_else(Line::default, |rate| {
             let chart = Line::default().and(sparkline(&self.rates), CYAN);
@@ -196,8 +198,14 @@ impl View {
     }
 
     fn counts(&self) -> Line {
-        let of =
-            |is: fn(&Session) -> bool| self.sample.sessions.iter().filter(|one| is(one)).count();
+        let of = |is: fn(&Session) -> bool| {
+            self.sample
+                .activity
+                .sessions
+                .iter()
+                .filter(|one| is(one))
+                .count()
+        };
         let waiting = of(is_waiting);
         let mut line = Line::default();
         for (number, what, style) in [
@@ -223,8 +231,11 @@ impl View {
                 if number > 0 { style } else { DIM },
             );
         }
-        if self.sample.omitted > 0 {
-            line = line.and(format!("{} more not listed   ", self.sample.omitted), DIM);
+        if self.sample.activity.omitted > 0 {
+            line = line.and(
+                format!("{} more not listed   ", self.sample.activity.omitted),
+                DIM,
+            );
         }
         match self.sample.statistics {
             Some(_) => line,
@@ -234,8 +245,13 @@ impl View {
 
     /// A session that keeps others waiting for another lock than the write lock.
     fn blocker(&self) -> Option<Line> {
-        let holder = self.sample.write_lock.as_ref().map(|lock| lock.session);
-        let blocker = self.sample.blocker.as_ref()?;
+        let holder = self
+            .sample
+            .activity
+            .write_lock
+            .as_ref()
+            .map(|lock| lock.session);
+        let blocker = self.sample.activity.blocker.as_ref()?;
         let (id, waiting, longest) = (blocker.session, blocker.waiting, time(blocker.longest_ms));
         let text =
             format!("Session {id} holds a lock; {waiting} waiting for it, for up to {longest}");
@@ -248,10 +264,11 @@ impl View {
     }
 
     fn write_lock(&self) -> Line {
-        let sessions = self.sample.sessions.iter();
+        let sessions = self.sample.activity.sessions.iter();
         // The sample's own lock is that of one database, but its sessions may be of all.
         let own = self
             .sample
+            .activity
             .write_lock
             .iter()
             .map(|it| (it.session, it.held_ms));
@@ -259,8 +276,8 @@ impl View {
             .clone()
             .filter_map(|it| Some((it.id, it.write_lock_ms?)));
         let Some((id, held_ms)) = own.chain(others).max_by(|a, b| a.1.total_cmp(&b.1)) else {
-            return match &self.sample.primary {
-                Some(primary) if *primary != self.sample.node => {
+            return match &self.sample.activity.primary {
+                Some(primary) if *primary != self.sample.activity.node => {
                     Line::default().and(format!("Writes run on the primary, {primary}"), PLAIN)
                 }
                 _ => Line::default().and("No session holds the write lock", DIM),
@@ -442,8 +459,8 @@ mod tests {
     #[test]
     fn the_write_lock_of_a_named_database_is_shown() {
         let mut view = view("x");
-        view.sample.write_lock = None;
-        view.sample.sessions[0].write_lock_ms = Some(2000.0);
+        view.sample.activity.write_lock = None;
+        view.sample.activity.sessions[0].write_lock_ms = Some(2000.0);
         assert_eq!(
             view.write_lock().print(None, false),
             "Session 7 has held the write lock for 2.0s; 1 waiting for it"
@@ -453,7 +470,10 @@ mod tests {
     #[test]
     fn a_replica_names_its_primary() {
         let mut view = view("n2");
-        (view.sample.write_lock, view.sample.primary) = (None, Some("n1".into()));
+        (
+            view.sample.activity.write_lock,
+            view.sample.activity.primary,
+        ) = (None, Some("n1".into()));
         assert_eq!(
             view.write_lock().print(None, false),
             "Writes run on the primary, n1"

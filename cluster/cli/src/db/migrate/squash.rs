@@ -2,24 +2,31 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use tidegate_databases::bodies::MigrationRecord;
 
 use super::folder::Folder;
-use super::summary::{some_of, texts};
+use super::summary::some_of;
 use crate::db::sweep::Report;
 use crate::{Exit, Failure};
 
-/// Says which removed files a database has, and whether the baseline would be added to its history.
-pub(super) fn position(folder: &Folder, baseline: &str, records: &[Value]) -> Value {
-    let present = BTreeSet::from_iter(folder.files.iter().map(|it| it.name.as_str()));
-    let mut names = Vec::from_iter(records.iter().filter_map(|it| it["name"].as_str()));
-    let is_due = !names.is_empty() && !names.contains(&baseline);
-    names.retain(|it| !present.contains(it));
-    json!({"is_due": is_due, "removed": names})
+/// This is where a database stands in relation to a baseline.
+pub(super) struct Position {
+    /// The baseline would be added to its history.
+    is_due: bool,
+    /// It has applied these files, which have left the folder.
+    removed: Vec<String>,
+}
+
+pub(super) fn position(folder: &Folder, baseline: &str, records: Vec<MigrationRecord>) -> Position {
+    let present = BTreeSet::from_iter(folder.files.iter().map(|it| &it.name));
+    let is_due = !records.is_empty() && records.iter().all(|it| it.name != baseline);
+    let names = records.into_iter().map(|it| it.name);
+    let removed = names.filter(|it| !present.contains(it)).collect();
+    Position { is_due, removed }
 }
 
 /// Fails if a database that is due lacks the last removed file of another.
-pub(super) fn check(positions: &Report) -> Result<(), Failure> {
+pub(super) fn check(positions: &Report<Position>) -> Result<(), Failure> {
     let exit = positions.exit();
     if !matches!(exit, Exit::Success) {
         let message =
@@ -27,9 +34,8 @@ pub(super) fn check(positions: &Report) -> Result<(), Failure> {
         return Err(Failure { exit, message });
     }
     let all = &positions.done;
-    for file in BTreeSet::from_iter(all.values().filter_map(|it| texts(&it["removed"]).last())) {
-        let lacks =
-            |it: &Value| it["is_due"] == true && texts(&it["removed"]).all(|name| name != file);
+    for file in BTreeSet::from_iter(all.values().filter_map(|it| it.removed.last())) {
+        let lacks = |it: &Position| it.is_due && !it.removed.contains(file);
         let behind = Vec::from_iter(all.iter().filter(|it| lacks(it.1)).map(|it| it.0.as_str()));
         if !behind.is_empty() {
             return Err(Failure::failed(format!(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use tidegate_databases::bodies::Migrated;
 
 use super::folder::Folder;
 use crate::db::sweep::Report;
@@ -18,20 +19,12 @@ type Databases<'a> = BTreeMap<&'a str, Vec<&'a str>>;
 pub(super) struct Summary<'a> {
     migrated: usize,
     current: usize,
-    pub pending: BTreeMap<&'a str, &'a Value>,
+    pub pending: BTreeMap<&'a str, &'a [String]>,
     versions: BTreeMap<&'a str, usize>,
     recorded: Databases<'a>,
     missing: Databases<'a>,
     warnings: Databases<'a>,
-    destructive: BTreeMap<&'a str, Vec<&'a str>>,
-}
-
-pub(super) fn texts(array: &Value) -> impl Iterator<Item = &str> {
-    array
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(Value::as_str)
+    destructive: BTreeMap<&'a str, &'a [String]>,
 }
 
 pub(super) fn some_of(names: &[&str]) -> String {
@@ -42,46 +35,46 @@ pub(super) fn some_of(names: &[&str]) -> String {
 }
 
 impl<'a> Summary<'a> {
-    pub fn of(report: &'a Report) -> Self {
+    pub fn of(report: &'a Report<Migrated>) -> Self {
         let mut all = Self::default();
         for (name, answer) in &report.done {
             *all.versions
-                .entry(answer["version"].as_str().unwrap_or("(none)"))
+                .entry(answer.version.as_deref().unwrap_or("(none)"))
                 .or_default() += 1;
-            if answer["pending"][0].is_string() {
-                all.pending.insert(name, &answer["pending"]);
-            } else if answer["applied"][0].is_string() || answer["recorded"][0].is_string() {
+            if !answer.pending.is_empty() {
+                all.pending.insert(name, &answer.pending);
+            } else if !answer.applied.is_empty() || !answer.recorded.is_empty() {
                 all.migrated += 1;
             } else {
                 all.current += 1;
             }
-            for (key, found) in [
-                ("recorded", &mut all.recorded),
-                ("missing", &mut all.missing),
-                ("warnings", &mut all.warnings),
+            for (texts, found) in [
+                (&answer.recorded, &mut all.recorded),
+                (&answer.missing, &mut all.missing),
+                (&answer.warnings, &mut all.warnings),
             ] {
-                for text in texts(&answer[key]) {
+                for text in texts {
                     found.entry(text).or_default().push(name);
                 }
             }
-            for (file, statements) in answer["destructive"].as_object().into_iter().flatten() {
+            for (file, statements) in &answer.destructive {
                 let known = all.destructive.entry(file).or_default();
-                if texts(statements).count() > known.len() {
-                    *known = texts(statements).collect();
+                if statements.len() > known.len() {
+                    *known = statements;
                 }
             }
         }
         all
     }
 
-    pub fn json(&self, report: &Report, folder: &Folder) -> Value {
+    pub fn json(&self, report: &Report<Migrated>, folder: &Folder) -> Value {
         let mut all = report.added_to(json!(self));
         all["format"] = json!(folder.format);
         all["passed_over"] = json!(folder.passed_over);
         all
     }
 
-    pub fn print(&self, report: &Report, is_status: bool) {
+    pub fn print(&self, report: &Report<Migrated>, is_status: bool) {
         report.print_skipped("migrate it");
         for (warning, names) in &self.warnings {
             eprintln!("warning: {}: {warning}", some_of(names));
@@ -104,7 +97,7 @@ impl<'a> Summary<'a> {
             }
         } else {
             for (name, files) in &self.pending {
-                println!("{name} lacks {files}");
+                println!("{name} lacks {}", json!(files));
             }
             for (file, statements) in &self.destructive {
                 println!("{file} drops or deletes:\n  {}", statements.join("\n  "));

@@ -6,7 +6,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use tidegate_node::bodies::status::Lags;
 
 use crate::address::Node;
 use crate::meter::Meter;
@@ -37,12 +37,12 @@ impl Pace {
     /// Waits between two ranges. A node that does not report its lag is not waited for.
     pub async fn keep(&mut self, meter: &mut Meter) {
         let mut lag = self.lag().await;
-        self.heads.extend(lag["head"]["seq"].as_u64());
+        self.heads.extend(lag.as_ref().map(|it| it.head.seq));
         if self.heads.len() <= RANGES_AHEAD {
             return;
         }
         let (goal, begun) = (self.heads.pop_front().unwrap_or(0), Instant::now());
-        while let Some(name) = self.laggard(&lag, goal, Instant::now()) {
+        while let Some(name) = lag.and_then(|it| self.laggard(&it, goal, Instant::now())) {
             if begun.elapsed() > Duration::from_secs(1) {
                 meter.show(&format!("waiting for the replica {name}"));
             }
@@ -51,17 +51,17 @@ impl Pace {
         }
     }
 
-    async fn lag(&self) -> Value {
-        self.node.get_json("/lag").await.unwrap_or_default()
+    async fn lag(&self) -> Option<Lags> {
+        serde_json::from_value(self.node.get_json("/lag").await.ok()?).ok()
     }
 
     /// Names a replica that is before `goal` and has not stalled.
-    fn laggard(&mut self, lag: &Value, goal: u64, now: Instant) -> Option<String> {
+    fn laggard(&mut self, lag: &Lags, goal: u64, now: Instant) -> Option<String> {
         // A failover may have moved the head back.
-        let goal = goal.min(lag["head"]["seq"].as_u64()?);
-        let behind = lag["replicas"].as_array()?.iter().filter_map(|replica| {
-            let name = replica["node"].as_str()?;
-            let applied = replica["applied_seq"].as_u64().filter(|it| *it < goal)?;
+        let goal = goal.min(lag.head.seq);
+        let behind = lag.replicas.iter().filter_map(|replica| {
+            let name = replica.node.as_str();
+            let applied = Some(replica.applied_seq).filter(|it| *it < goal)?;
             let wait = self.waits.entry(name.to_owned()).or_insert((applied, now));
             if wait.0 != applied {
                 *wait = (applied, now);
