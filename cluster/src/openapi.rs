@@ -17,9 +17,8 @@ use tidegate_front::routes::Mount;
 
 /// The document without its paths and schemas.
 const FRAME: &str = include_str!("openapi/frame.json");
-/// The schemas of Hrana and of its errors are written by hand. For speed, its answers go straight into bytes and have no
-/// types. Its requests are read into borrowing types that also hold the fields of WebSocket messages, and that leave
-/// the checks of kinds and values to later code.
+/// The schemas of Hrana and of its errors are written by hand. For speed, its answers go straight into bytes and have
+/// no types. Its requests are read into flat, borrowing types, which leave the checks of kinds and values to later code.
 const HRANA: &str = include_str!("openapi/clients.json");
 
 static TEXT: LazyLock<String> = LazyLock::new(|| format!("{:#}\n", document()));

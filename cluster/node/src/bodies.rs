@@ -1,8 +1,10 @@
-//! The JSON bodies of the HTTP API. Nodes and commands share them, and `/openapi.json` derives its schemas from them, with
-//! their comments as descriptions. Those of named databases are in `tidegate_databases::bodies`.
+//! The JSON bodies of the HTTP API. Nodes and commands share them, and `/openapi.json` derives its schemas from them,
+//! with their comments as descriptions. Those of named databases are in `tidegate_databases::bodies`.
 //!
-//! A node refuses most requests with a field that it does not know, so a new field must be left out while it is unused. A
-//! new field of an answer needs a default, because commands also read the answers of the previous release.
+//! A node refuses most requests with a field that it does not know, so a new field must be left out while it is unused.
+//! A new field of an answer needs a default, because commands also read the answers of the previous release.
+//!
+//! An `Option` that an answer leaves out is described as never null, unless it is marked with `x-nullable`.
 
 pub mod activity;
 pub mod admin;
