@@ -91,7 +91,7 @@ impl Engine {
                 "the clock is shifted for a test"
             );
         }
-        let store = Store::open_for(&options)?;
+        let store = options.open_store()?;
         if let Some(tenant) = &tenant {
             options.readers = (options.readers / 2).max(1);
             if meta::cluster_id(&mut *store.kept_reader()?)? != Some(tenant.id()) {
@@ -212,7 +212,7 @@ impl Engine {
         if is_filled && !COMPARES {
             return Ok(());
         }
-        let rows = crate::migrate::before_writes(connection)?;
+        let rows = crate::migrate::opening::before_writes(connection)?;
         assert!(rows == 0 || !is_filled, "a stale summary");
         summary.note(Step::Defaults, connection.schema_version()?);
         Ok(())

@@ -99,6 +99,15 @@ pub struct Options {
 }
 
 impl Options {
+    pub(crate) fn open_store(&self) -> crate::error::Result<crate::store::Store> {
+        crate::store::Store::open_as(
+            &self.data_dir,
+            self.synchronous,
+            self.cache_kib,
+            Some(self.checksums),
+        )
+    }
+
     /// The defaults, for a data directory.
     pub fn new(data_dir: impl Into<PathBuf>) -> Self {
         Self {

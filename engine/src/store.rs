@@ -37,7 +37,6 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::Options;
 use crate::adapter::{CaptureSetting, Connection, Database, Unpooled};
 use crate::budget::{Account, CACHES, CacheShare, PlanShare};
 use crate::checks::live_check;
@@ -45,8 +44,9 @@ use crate::disk::{create_dir, node_of, sync_dir};
 use crate::error::{Error, Result};
 use crate::gate::ReadGate;
 use crate::log::view::read_head;
+use crate::migrate::corrections;
 use crate::migrate::corrections::recheck::{Recheck, last_opening};
-use crate::migrate::{self, corrections};
+use crate::migrate::opening::at_opening;
 use crate::opaque::Opaque;
 use crate::progress::Progress;
 use crate::schema::{spelling, texts};
@@ -130,18 +130,8 @@ impl Store {
         Self::open_as(dir, synchronous, cache_kib, None)
     }
 
-    /// Opens the directory of an engine, and turns its page checksums on or off.
-    pub(crate) fn open_for(options: &Options) -> Result<Self> {
-        let checksums = Some(options.checksums);
-        Self::open_as(
-            &options.data_dir,
-            options.synchronous,
-            options.cache_kib,
-            checksums,
-        )
-    }
-
-    fn open_as(
+    /// Opens it likewise. With a value, `checksums` turns its page checksums on or off.
+    pub(crate) fn open_as(
         dir: &Path,
         synchronous: Synchronous,
         cache_kib: u32,
@@ -173,7 +163,7 @@ impl Store {
             self.kept.adopt(connection);
             self
         } else {
-            let is_complete = migrate::at_opening(&mut connection)?;
+            let is_complete = at_opening(&mut connection)?;
             if is_new {
                 self.sync_names()?;
             }
@@ -193,7 +183,7 @@ impl Store {
             .summary
             .has(Step::Repairs, connection.schema_version()?);
         if is_repaired && COMPARES {
-            migrate::at_opening(connection)?;
+            at_opening(connection)?;
             let finds_nothing = Recheck::of(connection, previous)?.is_none();
             assert!(
                 finds_nothing && connection.total_changes() == 0,

@@ -17,7 +17,6 @@ pub(crate) struct DashboardSession {
     pub node: String,
     pub cluster_id: String,
     pub user: DashboardUser,
-    #[schemars(with = "Vec<DashboardPeer>")]
     pub(super) peers: Vec<Peer>,
 }
 
@@ -26,11 +25,4 @@ pub(crate) struct DashboardUser {
     pub name: Option<String>,
     #[schemars(extend("enum" = ["read", "write", "schema", "admin"]))]
     pub role: &'static str,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "it gives the schema of `Peer`")]
-struct DashboardPeer {
-    name: String,
-    origin: Option<String>,
 }

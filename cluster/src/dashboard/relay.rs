@@ -14,6 +14,7 @@ use axum::http::StatusCode;
 use clap::ValueEnum;
 use futures_util::future::join_all;
 use parking_lot::{Mutex, MutexGuard};
+use schemars::JsonSchema;
 use serde::Serialize;
 use tidegate_access::auth::{Role, Who};
 use tidegate_node::status::StatusReceiver;
@@ -41,7 +42,8 @@ const LEARNING_MAX: Duration = Duration::from_millis(400);
 const LEARNING_PAUSE: Duration = Duration::from_secs(1);
 
 /// Another node, as the page is told of it.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "DashboardPeer")]
 pub(super) struct Peer {
     name: String,
     /// Where browsers reach it, once it has said so.

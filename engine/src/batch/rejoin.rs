@@ -26,7 +26,6 @@ use crate::error::Result;
 use crate::log::tail;
 use crate::log::view::ReadView;
 use crate::options::Options;
-use crate::store::Store;
 use crate::store::high_water::HighWater;
 
 /// The rows that this view's copy has touched after `fork`.
@@ -39,7 +38,7 @@ pub fn tail(view: &mut ReadView<'_>, fork: Seq) -> Result<Touched> {
 /// batch must start at `fork` and name at least the rows of [`tail`]. Nobody may have the
 /// directory open.
 pub fn install(options: &Options, batch: &Spool, fork: Seq) -> Result<Applied> {
-    let store = Store::open_for(options)?;
+    let store = options.open_store()?;
     // Before the head falls: a mark above it would say that the database was rolled back.
     let mut mark = HighWater::open(store.dir())?;
     if mark.mark() > fork {

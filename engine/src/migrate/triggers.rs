@@ -32,7 +32,7 @@ enum State {
 }
 
 /// Runs [`Engine::renew_triggers`], and logs what it has done.
-pub(super) async fn renew(engine: Arc<Engine>) -> Result<()> {
+pub(super) async fn renew(engine: &Arc<Engine>) -> Result<()> {
     let names = engine.renew_triggers().await?;
     if !names.is_empty() {
         tracing::info!(triggers = %names.join(", "), "triggers stored by an earlier version were recreated");

@@ -39,7 +39,7 @@ impl Control {
             .iter()
             .filter_map(|(id, it)| Some((*id, it.as_ref()?)))
         {
-            let syncs = looked.candidacy.and_then(|it| it.syncs_commits);
+            let syncs = looked.candidacy.syncs_commits;
             raising.syncs.insert(id, syncs == Some(true));
         }
         drop(probes);

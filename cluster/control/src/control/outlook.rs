@@ -102,21 +102,7 @@ impl Outlook {
         let Some(Some(looked)) = self.probes.get(&member) else {
             return Some(format!("{name} does not answer"));
         };
-        let Some(pace) = &looked.pace else {
-            // An earlier release measures nothing, and gives a call an eighth of a lease.
-            let nearest = self
-                .records
-                .keys()
-                .filter_map(|from| self.round_trip(*from, member))
-                .min()?;
-            return (nearest > self.lease / 8).then(|| {
-                format!(
-                    "{name} is {} ms away, too far for its release",
-                    nearest.as_millis()
-                )
-            });
-        };
-        match pace.store {
+        match looked.pace.store {
             Some(store) => self
                 .excess(store / 2)
                 .map(|it| format!("a sync on {name} {it}")),
@@ -134,7 +120,7 @@ impl Outlook {
     }
 
     fn round_trip(&self, from: MemberId, to: MemberId) -> Option<Duration> {
-        let pace = self.probes.get(&from)?.as_ref()?.pace.as_ref()?;
+        let pace = &self.probes.get(&from)?.as_ref()?.pace;
         pace.round_trips.get(&to).copied()
     }
 
@@ -164,12 +150,12 @@ mod tests {
     /// Gives voters with these times in milliseconds, of which n1 is the primary.
     fn cluster(size: u64, sync: u64, round_trip: u64) -> Outlook {
         let mut looked: Looked = serde_json::from_str(r#"{"promised": 1}"#).unwrap();
-        looked.pace = Some(Pace {
+        looked.pace = Pace {
             store: Some(Duration::from_millis(sync * 2)),
             round_trips: (1..=size)
                 .map(|id| (id, Duration::from_millis(round_trip)))
                 .collect(),
-        });
+        };
         let record = |id: MemberId| {
             let mut record = Record::default();
             record.member.name = format!("n{id}");
@@ -202,7 +188,6 @@ mod tests {
         says("a sync on n2 takes 600 ms", |it| *it = cluster(3, 600, 1));
         says("a round trip from n2", |it| *it = cluster(3, 1, 600));
         says("n3 does not answer", |it| drop(it.probes.insert(3, None)));
-        says("too far for its release", |it| answer(it, 3).pace = None);
         says("in sync", |it| it.in_sync = [1].into());
         says("no coordinator", |it| it.has_coordinator = false);
         says("n2 cannot reach n3", |it| {

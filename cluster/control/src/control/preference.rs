@@ -31,7 +31,7 @@ pub struct Candidacy {
     pub is_last_resort: bool,
     /// In an election: it cannot apply a batch, and its position is true.
     pub is_stalled: bool,
-    /// Its `sql.synchronous` is `full`. Releases up to 0.4.0 do not tell.
+    /// Its `sql.synchronous` is `full`.
     pub syncs_commits: Option<bool>,
 }
 

@@ -223,10 +223,10 @@ impl Control {
             let never_primary = named.clone().any(|(_, record)| record.never_primary);
             let candidacy = named
                 .clone()
-                .find_map(|(id, _)| probes.get(id)?.as_ref()?.candidacy);
+                .find_map(|(id, _)| Some(probes.get(id)?.as_ref()?.candidacy));
             let pace = named
                 .clone()
-                .find_map(|(id, _)| probes.get(id)?.as_ref()?.pace.as_ref());
+                .find_map(|(id, _)| Some(&probes.get(id)?.as_ref()?.pace));
             let round_trip = self.parts.links.round_trip(&member.url);
             let answers = named.filter_map(|(id, _)| probes.get(id).map(Option::is_some));
             member.probed = Some(ProbedMember {

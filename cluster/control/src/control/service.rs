@@ -317,11 +317,11 @@ impl Control {
         let candidacy = self.data_report.borrow().candidacy_at(Instant::now());
         Looked {
             primary: agreed.primary.map(|id| (agreed.epoch, id)),
-            candidacy: Some(candidacy),
+            candidacy,
             floor: Some(self.floor()),
             is_busy: tidegate_node::deadlines::workers_are_busy(),
             level: Level,
-            pace: Some(self.pace()),
+            pace: self.pace(),
             lease: self.terms.lease,
             members: self.committed_list(),
             unreached: self.unreached(),

@@ -175,25 +175,13 @@ impl Control {
 
     /// In sync or not, the best first. Among equals that is the one that started last: a rolling restart is done with it.
     fn successors(&self, looked: &BTreeMap<MemberId, Looked>) -> Vec<Successor> {
-        let (primary, peers) = (
-            self.agreed().primary,
-            self.parts.status.borrow().peers.clone(),
-        );
+        let primary = self.agreed().primary;
         let mut all = Vec::new();
         for (id, record) in self.records() {
             let (Some(looked), name) = (looked.get(&id), record.member.name) else {
                 continue;
             };
-            let candidacy = looked.candidacy.unwrap_or_else(|| {
-                // An earlier version tells only its state.
-                let peer = peers.iter().find(|peer| peer.node.as_ref() == Some(&name));
-                let state = peer.and_then(|peer| peer.state.as_deref());
-                Candidacy {
-                    is_draining: state == Some(State::Draining.as_str()),
-                    is_ready: state == Some(State::Ready.as_str()),
-                    ..Candidacy::default()
-                }
-            });
+            let candidacy = looked.candidacy;
             let has_space = looked.free_bytes.is_none_or(|free| free >= DISK_FREE_MIN);
             let may_lead = !record.member.is_witness && !record.never_primary && has_space;
             if may_lead && primary != Some(id) && !candidacy.is_draining {

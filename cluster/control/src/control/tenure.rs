@@ -473,7 +473,7 @@ impl Control {
             replica.differs |= is_unfit && self.named().is_some_and(|it| it.is_leaving(member));
             let probes = self.probes.borrow();
             let looked = probes.get(&member).and_then(Option::as_ref);
-            let candidacy = looked.map(|it| it.candidacy.unwrap_or_default());
+            let candidacy = looked.map(|it| it.candidacy);
             let is_coming =
                 is_expected(replica, led_for) && candidacy.is_some_and(|it| !it.is_draining);
             let signs = Signs {

@@ -127,14 +127,14 @@ pub struct Looked {
     pub primary: Option<(u64, MemberId)>,
     /// How well it would do as the primary.
     #[serde(default)]
-    pub candidacy: Option<Candidacy>,
+    pub candidacy: Candidacy,
     /// How fast its disk and its links are.
     #[serde(default)]
-    pub pace: Option<Pace>,
-    /// How far it knows that writes were acknowledged. Releases up to 0.4.0 do not tell.
+    pub pace: Pace,
+    /// How far it knows that writes were acknowledged.
     #[serde(default)]
     pub floor: Option<Floor>,
-    /// Its runtime workers were late a short while ago. Releases up to 0.4.0 do not tell.
+    /// Its runtime workers were late a short while ago.
     #[serde(default)]
     pub is_busy: bool,
 }
@@ -223,7 +223,7 @@ pub struct SealedWord {
     /// How well it would do as the primary.
     #[serde(default)]
     pub candidacy: Candidacy,
-    /// How far it knows that writes were acknowledged. Releases up to 0.4.0 do not tell.
+    /// How far it knows that writes were acknowledged.
     #[serde(default)]
     pub floor: Option<Floor>,
 }
@@ -316,7 +316,7 @@ pub const RECOVERY_ADVICE: &str =
 pub(super) type Probes = BTreeMap<MemberId, Option<Looked>>;
 
 /// What a member has measured.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, Default)]
 pub struct Pace {
     /// The time in which it stores a file, with two syncs. It is `None` if the disk fails or hangs.
     pub store: Option<Duration>,
@@ -324,8 +324,7 @@ pub struct Pace {
     pub round_trips: BTreeMap<MemberId, Duration>,
 }
 
-/// Gives `None` for a member that is silent or stores nothing, and zero for a release that does not measure.
+/// Gives `None` for a member that is silent or stores nothing.
 pub(super) fn store_time(probes: &Probes, member: MemberId) -> Option<Duration> {
-    let pace = probes.get(&member)?.as_ref()?.pace.as_ref();
-    pace.map_or(Some(Duration::ZERO), |pace| pace.store)
+    probes.get(&member)?.as_ref()?.pace.store
 }

@@ -4,7 +4,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::migrate::{MIGRATIONS, Migration, Rebuild, Run, Work};
+use tidegate_engine::migrate::primary::{self, blocking};
+use tidegate_engine::migrate::{Migration, Stage};
 use tidegate_engine::{Engine, Error};
 use tidegate_node::seen::Sightings;
 use tidegate_node::status::StatusReceiver;
@@ -38,10 +39,8 @@ impl Renewal {
         stop: CancellationToken,
     ) -> Result<(), Infallible> {
         let is_repaired = noted.is_some() || self.repair(|_| true, &stop).await;
-        let mut steps = Vec::from_iter(MIGRATIONS.iter().filter_map(|it| match &it.run {
-            Run::WhenDue(rebuild) => Some(((it.name, rebuild), noted, String::new())),
-            _ => None,
-        }));
+        let due = Stage::WhenDue.migrations();
+        let mut steps = Vec::from_iter(due.map(|step| (step, noted, String::new())));
         let mut changes = self.engine.schema_changes();
         while !stop.is_cancelled() {
             changes.mark_unchanged();
@@ -76,17 +75,17 @@ impl Renewal {
     }
 
     /// Runs the chosen ones of the migrations that need no other member. Returns whether all have succeeded.
-    async fn repair(&self, is_chosen: fn(&Run) -> bool, stop: &CancellationToken) -> bool {
+    async fn repair(&self, is_chosen: fn(Migration) -> bool, stop: &CancellationToken) -> bool {
         let mut is_repaired = true;
-        for Migration { name, run } in MIGRATIONS.iter().filter(|it| is_chosen(&it.run)) {
-            let outcome = match run {
+        for (migration, name) in Stage::InTerm.migrations().filter(|it| is_chosen(it.0)) {
+            let running = primary::run(migration, &self.engine);
+            // Only statements can be abandoned. Other work would keep the database open.
+            let outcome = match migration {
                 _ if stop.is_cancelled() => return false,
-                Run::InTerm(work) => self.blocking(*work).await,
-                Run::ByStatements(work) => {
-                    let outcome = stop.run_until_cancelled(work(self.engine.clone())).await;
-                    outcome.unwrap_or(Err(Error::Closed))
+                Migration::Triggers => {
+                    (stop.run_until_cancelled(running).await).unwrap_or(Err(Error::Closed))
                 }
-                _ => continue,
+                _ => running.await,
             };
             is_repaired &= outcome.is_ok();
             match outcome {
@@ -109,20 +108,23 @@ impl Renewal {
     /// Takes a step if it is due, or says what it waits for.
     async fn take(
         &self,
-        (name, step): (&str, &Rebuild),
+        (migration, name): (Migration, &str),
         pause: &mut Duration,
         stop: &CancellationToken,
     ) -> Result<(), String> {
+        let step = primary::rebuild(migration);
         let failed = |error: Error| format!("{name} could not be examined: {error}");
-        let due = self.blocking(step.due).await.map_err(failed)?.join(", ");
+        let due = blocking(&self.engine, step.due)
+            .await
+            .map_err(failed)?
+            .join(", ");
         if due.is_empty() {
             return Ok(());
         }
         let stays = |why: String| format!("{name} are not rebuilt yet ({due}): {why}");
         let mut older = Vec::new();
         if step.awaits_members {
-            older = self
-                .blocking(Engine::members_with_other_keys)
+            older = blocking(&self.engine, Engine::members_with_other_keys)
                 .await
                 .map_err(failed)?;
             older.extend(self.unseen_peers());
@@ -134,7 +136,7 @@ impl Renewal {
             return Err(stays(format!("waiting for {older} to run this version")));
         }
         let began = Instant::now();
-        let corrected = self.blocking(step.take).await;
+        let corrected = blocking(&self.engine, step.take).await;
         let corrected = corrected.inspect_err(|_| *pause = began.elapsed() * PAUSE_FACTOR);
         let corrected = corrected.map_err(|error| stays(error.to_string()))?;
         let rebuilt = corrected.rebuilt.join(", ");
@@ -143,8 +145,8 @@ impl Renewal {
             tracing::warn!("{duplicates}");
         }
         if !rebuilt.is_empty() {
-            self.repair(|run| matches!(run, Run::ByStatements(_)), stop)
-                .await;
+            // The target of an upsert must be spelled as its index now is.
+            self.repair(|it| it == Migration::Triggers, stop).await;
         }
         Ok(())
     }
@@ -168,11 +170,5 @@ impl Renewal {
         }
         expected.retain(|node| !seen.contains(node));
         expected
-    }
-
-    async fn blocking<T: Send + 'static>(&self, work: Work<T>) -> Result<T, Error> {
-        let engine = self.engine.clone();
-        let done = tokio::task::spawn_blocking(move || work(&engine)).await;
-        done.unwrap_or_else(|error| Err(Error::Panicked(error.to_string())))
     }
 }

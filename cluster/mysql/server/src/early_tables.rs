@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_access::auth::{Scope, Who};
 use tidegate_engine::builtins::DEFINITIONS_TABLE;
+use tidegate_engine::migrate::primary::blocking;
 use tidegate_engine::protocol::Protocol;
 use tidegate_engine::{Engine, Error, Role, disk};
 use tidegate_front::error::WireError;
@@ -156,13 +157,4 @@ fn has_space(engine: &Engine) -> Result<bool, Error> {
     let store = engine.store();
     let bytes = std::fs::metadata(store.database_path())?.len() + store.log_bytes();
     Ok(disk::space(store.dir())?.free_bytes / SPACE_FACTOR > bytes)
-}
-
-async fn blocking<T: Send + 'static>(
-    engine: &Arc<Engine>,
-    work: fn(&Engine) -> Result<T, Error>,
-) -> Result<T, Error> {
-    let engine = engine.clone();
-    let done = tokio::task::spawn_blocking(move || work(&engine)).await;
-    done.unwrap_or_else(|error| Err(Error::Panicked(error.to_string())))
 }
