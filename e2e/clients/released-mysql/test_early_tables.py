@@ -57,7 +57,8 @@ def converts_and_names_the_rest(stack):
     primary.wait_ready()
     time.sleep(2)
     assert named(primary) == LEFT
-    for table in LEFT:
+    # The first conversion of `shared` takes over the column of the other client.
+    for table in [*LEFT, "shared"]:
         assert primary.mysql(f"ALTER TABLE {table} FORCE") == []
     wait_for("the end of the alarm", lambda: named(primary) == named(replica) == [])
 
@@ -83,6 +84,14 @@ def a_later_loose_table_stays(stack):
     wait_for("the alarm", lambda: node.is_ready() and named(node) == ["t"])
     time.sleep(1)
     assert node.mysql("INSERT INTO t VALUES ('abc1'), ('abc2')") == []
+
+
+def an_altered_table_of_another_client_stays(stack):
+    node = Node(stack, unpack_case(stack, "early-tables") / "n1")
+    node.sqlite("CREATE TABLE born (s TEXT, n INT); INSERT INTO born VALUES ('a ', 1)")
+    assert node.mysql("ALTER TABLE born MODIFY n BIGINT") == []
+    wait_for("the alarm", lambda: "`born` (other clients" in node.status()["alarms"]["early_tables"])
+    assert node.sqlite("SELECT count(*) FROM born WHERE s = 'a'") == [(0,)]
 
 
 def waits_for_the_previous_release(stack, previous):
@@ -115,6 +124,7 @@ def main():
             converts_and_names_the_rest(stack)
             survives_crashes(stack)
             a_later_loose_table_stays(stack)
+            an_altered_table_of_another_client_stays(stack)
     print("early tables: converted, or named")
 
 

@@ -178,6 +178,14 @@ pub fn early_tables(definitions: &Definitions) -> Vec<EarlyTable> {
             Some(
                 "its binary strings become blobs, which other clients' views, triggers and queries must expect",
             )
+        } else if old
+            .columns
+            .iter()
+            .zip(&new.columns)
+            .any(|(a, b)| old.trims(a) != new.trims(b))
+        {
+            // The text columns of another client's table look the same once a MySQL client has altered it.
+            Some("other clients would also ignore the trailing spaces in its binary-collated text")
         } else if !kept.is_empty() {
             Some("drop its foreign key on a binary, TIMESTAMP or YEAR(2) column first")
         } else {
