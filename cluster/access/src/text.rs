@@ -20,10 +20,11 @@ pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<String, 
         let line = bytes[..valid].split(|byte| *byte == b'\n').count();
         return Err((line, format!("the text is not {}", encoding.name())));
     };
-    // UTF-16 without a mark, and UTF-32, can pass for valid text.
-    match text.lines().next().is_some_and(|line| line.contains('\0'))
-        && (named.is_none() || mark > 0)
-    {
+    // UTF-16 without a mark, and UTF-32, can pass for valid text. Their first line, with its end, has a zero byte.
+    let head = text
+        .find('\n')
+        .map_or(text.len(), |at| text.len().min(at + 2));
+    match text.as_bytes()[..head].contains(&0) && (named.is_none() || mark > 0) {
         true => Err((
             1,
             "the text has a zero byte, as UTF-32 and unmarked UTF-16 have".to_owned(),
@@ -92,6 +93,7 @@ mod tests {
                 1,
                 "zero byte",
             ),
+            (utf_16("имя\nдом\n", u16::to_le_bytes), 1, "zero byte"),
             (b"\xff\xfe\0\0a\0\0\0".to_vec(), 1, "zero byte"),
             (b"\xff\xfea\0b".to_vec(), 1, "not UTF-16LE"),
         ] {

@@ -89,7 +89,7 @@ def a_later_loose_table_stays(stack):
 def an_altered_table_of_another_client_stays(stack):
     node = Node(stack, unpack_case(stack, "early-tables") / "n1")
     node.sqlite("CREATE TABLE born (s TEXT, n INT); INSERT INTO born VALUES ('a ', 1)")
-    assert node.mysql("ALTER TABLE born MODIFY n BIGINT") == []
+    assert node.mysql("ALTER TABLE born MODIFY n TINYINT") == []
     wait_for("the alarm", lambda: "`born` (other clients" in node.status()["alarms"]["early_tables"])
     assert node.sqlite("SELECT count(*) FROM born WHERE s = 'a'") == [(0,)]
 

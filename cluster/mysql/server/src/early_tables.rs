@@ -30,6 +30,12 @@ const SETBACKS_MAX: u32 = 2;
 /// The copy of a table, its new indexes and the log of both take at most so many times the size of the database.
 const SPACE_FACTOR: u64 = 4;
 
+#[derive(Default)]
+struct Setbacks {
+    errors: u32,
+    has_lacked_space: bool,
+}
+
 /// Runs until shutdown begins. `left` holds the tables that this node does not convert by itself.
 pub async fn convert_early_tables(
     server: Arc<MysqlServer>,
@@ -65,7 +71,7 @@ async fn attend(
     engine: &Arc<Engine>,
     left: &watch::Sender<Vec<EarlyTable>>,
 ) -> Result<(), WireError> {
-    let (mut has_tried, mut setbacks) = (false, 0);
+    let (mut has_tried, mut setbacks) = (false, Setbacks::default());
     let (mut examined, mut next) = (None, Instant::now());
     loop {
         let (leads, version) = (engine.role() == Role::Primary, engine.schema_version());
@@ -104,17 +110,22 @@ async fn convert(
     server: &Arc<MysqlServer>,
     engine: &Arc<Engine>,
     tables: &[EarlyTable],
-    setbacks: &mut u32,
+    setbacks: &mut Setbacks,
 ) -> Result<bool, WireError> {
     for EarlyTable { name, .. } in tables.iter().filter(|it| it.obstacle.is_none()) {
         if !blocking(engine, has_space).await? {
+            if !std::mem::replace(&mut setbacks.has_lacked_space, true) {
+                tracing::warn!(
+                    "early MySQL tables are converted once the free disk space is {SPACE_FACTOR} times the database's size"
+                );
+            }
             return Ok(false);
         }
         match force(server, name).await {
             Ok(()) => tracing::info!(table = name, "converted a MySQL table of an early release"),
             Err(error) if is_passing(&error) => return Ok(false),
-            Err(error) if may_pass(&error) && *setbacks < SETBACKS_MAX => {
-                *setbacks += 1;
+            Err(error) if may_pass(&error) && setbacks.errors < SETBACKS_MAX => {
+                setbacks.errors += 1;
                 return Ok(false);
             }
             Err(error) => {
