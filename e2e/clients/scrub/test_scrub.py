@@ -119,7 +119,9 @@ class Scrub(unittest.TestCase):
                 with Node("n1", data=shutil.copytree(node.data, Path(scratch, "moved"), ignore=ignored)) as node:
                     node.wait_ready()
                     self.assertEqual(scrub(node)["new_checksums"], 0)
-                    self.assertEqual(node.status()["alarms"], {})
+                    # Release 0.1.0 has stored a MySQL table that only an operator may convert.
+                    alarms = ["early_tables"] if commit == "fcfe799" else []
+                    self.assertEqual(list(node.status()["alarms"]), alarms)
 
     def test_another_daemon_or_one_without_sums_in_between_raises_no_alarm(self):
         with single_node() as node:
