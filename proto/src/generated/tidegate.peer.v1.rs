@@ -865,6 +865,9 @@ pub struct DescribeReply {
     /// It serves no client without a token.
     #[prost(bool, tag = "19")]
     pub asks_clients: bool,
+    /// As a primary it acknowledges no write that fewer replicas hold.
+    #[prost(uint64, tag = "20")]
+    pub ack: u64,
 }
 /// A follower as its source sees it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

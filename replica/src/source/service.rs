@@ -430,6 +430,7 @@ pub fn describe(peer: &Peer) -> Result<Description> {
         clock_ms: u64::try_from(clock::now_ms()).unwrap_or(0),
         restored_from: None,
         asks_clients: facts.asks_clients,
+        ack: engine.as_ref().map_or(0, |it| it.options().ack as u64),
     };
     if let Some(engine) = engine {
         let read = describe_database(&engine, &mut description);

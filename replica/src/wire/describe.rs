@@ -56,6 +56,8 @@ pub struct Description {
     pub restored_from: Option<ClusterId>,
     /// It serves no client without a token.
     pub asks_clients: bool,
+    /// As a primary it acknowledges no write that fewer replicas hold.
+    pub ack: u64,
 }
 
 /// A follower, as its source describes it.
@@ -121,6 +123,7 @@ impl Description {
             clock_ms: reply.clock_ms,
             restored_from: cluster(&reply.restored_from)?,
             asks_clients: reply.asks_clients,
+            ack: reply.ack,
         })
     }
 
@@ -153,6 +156,7 @@ impl Description {
             database_open: self.is_open,
             restored_from: put_cluster(self.restored_from),
             asks_clients: self.asks_clients,
+            ack: self.ack,
         }
     }
 }

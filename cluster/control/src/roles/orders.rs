@@ -228,6 +228,7 @@ impl RoleKeeper {
             follower: follower.map(|follower| follower.state.borrow().clone()),
             primary: self.parts.status.borrow().primary.clone(),
             committed_ms: engine.map_or(0, |engine| engine.head().borrow().committed_ms),
+            now_ms: tidegate_engine::clock::now_ms(),
         }
     }
 

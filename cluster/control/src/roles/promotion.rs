@@ -5,6 +5,9 @@
 //! primary was when it was last heard, and how much of that is not here. An operator who promotes must
 //! have accepted that number; and where nobody knows, must accept any loss.
 //!
+//! What was last heard of a primary is not its end: it may have been cut off, and have gone on. So the loss is known only
+//! if the old primary answers now, or if it could acknowledge nothing without this node.
+//!
 //! A head counts only if it is on this node's own history, because positions compare along one
 //! history only. A node that went another way (two that opened one epoch) holds what it wrote
 //! since the two parted, and a promotion cuts that off.
@@ -14,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
+use tidegate_access::expiry;
 use tidegate_replica::follower::state::FollowerState;
 use tidegate_replica::history::{self, Standing};
 
@@ -51,8 +55,10 @@ impl JsonSchema for Accept {
 /// What this node lacks of what others are known to have held.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct Loss {
-    /// False when nobody can say: the primary was not heard since this process started.
+    /// False when the primary may have acknowledged writes of which this node knows nothing.
     pub is_known: bool,
+    /// Writes from this time on may be missing, in milliseconds since 1970.
+    pub missing_since_ms: Option<i64>,
     /// Commits, at least one when there are changes.
     pub transactions: u64,
     /// Changes.
@@ -78,6 +84,8 @@ pub struct Known {
     pub primary: Option<String>,
     /// When the newest commit that is here was made, milliseconds since 1970.
     pub committed_ms: i64,
+    /// The present time, in the same unit.
+    pub now_ms: i64,
 }
 
 /// What a promotion would lose; an error says why it may not be done and what to do instead.
@@ -91,6 +99,7 @@ pub fn assess(own: &Own, seen: &Sightings, known: &Known, now: Instant) -> Resul
     objection(own, seen, now)?;
     let mut loss = Loss {
         is_known: last_opener(own) == Some(own.node.as_str()),
+        missing_since_ms: None,
         transactions: 0,
         changes: 0,
         seconds: 0.0,
@@ -101,6 +110,9 @@ pub fn assess(own: &Own, seen: &Sightings, known: &Known, now: Instant) -> Resul
     };
     of_follower(known, now, &mut loss);
     of_peers(own, seen, now, &mut loss);
+    let level_ms = loss.heard_seconds.filter(|_| loss.changes == 0);
+    let level_ms = level_ms.map(|seconds| known.now_ms - (seconds * 1e3) as i64);
+    loss.missing_since_ms = (!loss.is_none()).then(|| level_ms.unwrap_or(known.committed_ms));
     Ok(loss)
 }
 
@@ -142,7 +154,6 @@ fn of_follower(known: &Known, now: Instant, loss: &mut Loss) {
     let Some(heard) = state.heard else {
         return;
     };
-    loss.is_known = true;
     loss.holder.clone_from(&known.primary);
     loss.heard_seconds = Some(now.saturating_duration_since(heard).as_secs_f64());
     if state.head.get() > loss.applied {
@@ -156,6 +167,7 @@ fn of_follower(known: &Known, now: Instant, loss: &mut Loss) {
 }
 
 fn of_peers(own: &Own, seen: &Sightings, now: Instant, loss: &mut Loss) {
+    let (has_followed, mut has_later_epoch) = (loss.heard_seconds.is_some(), false);
     for sighting in seen.peers.values() {
         let Some(peer) = &sighting.described else {
             continue;
@@ -166,9 +178,10 @@ fn of_peers(own: &Own, seen: &Sightings, now: Instant, loss: &mut Loss) {
         }
         if peer.history.epoch() > own.standing.history.epoch() {
             // It answers no more, else that were an objection.
-            loss.is_known = false;
+            has_later_epoch = true;
         } else if last_opener(own) == Some(peer.node.as_str()) {
-            loss.is_known = true;
+            let needed_all = peer.ack >= peer.followers.len().max(seen.peers.len()) as u64;
+            loss.is_known |= sighting.is_reachable(now) || has_followed && needed_all;
         }
         if peer.history.epoch() < own.standing.history.epoch() {
             // What it holds beyond this history was given up by an earlier promotion.
@@ -192,6 +205,7 @@ fn of_peers(own: &Own, seen: &Sightings, now: Instant, loss: &mut Loss) {
             loss.heard_seconds = heard.map(|age| age.as_secs_f64());
         }
     }
+    loss.is_known &= !has_later_epoch;
 }
 
 fn last_opener(own: &Own) -> Option<&str> {
@@ -220,13 +234,15 @@ impl Loss {
         let heard = self.heard_seconds.map_or_else(String::new, |seconds| {
             format!(", last contact {seconds:.1} s earlier")
         });
+        let since = expiry::utc(self.missing_since_ms.unwrap_or_default() / 1000);
         if !self.is_known {
             let least = match self.changes {
                 0 => String::new(),
                 changes => format!("; {holder}, at {}, has {changes} more changes", self.head),
             };
             return format!(
-                "the loss is unknown: this node, at {}, has had no contact with the primary since it started{least}",
+                "the loss is unknown: {holder} may have acknowledged writes from {since} on that this node, at {}, \
+                 lacks{least}",
                 self.applied
             );
         }
@@ -234,8 +250,8 @@ impl Loss {
             return format!("no known loss ({holder} was at {}{heard})", self.head);
         }
         format!(
-            "would be lost from {holder}: {} or more transactions, {} changes, {:.1} s ({holder} was at \
-             {}{heard}; this node at {})",
+            "would be lost from {holder}: {} or more transactions, {} changes, {:.1} s from {since} on ({holder} \
+             was at {}{heard}; this node at {})",
             self.transactions, self.changes, self.seconds, self.head, self.applied
         )
     }
@@ -247,7 +263,8 @@ impl Loss {
             false => "any".to_owned(),
         };
         format!(
-            "If possible, start the node that holds it. To accept the loss, repeat with --accept-loss {accept}"
+            "If possible, start the node that holds it, and use `tidegate switchover`. To accept the loss, repeat with \
+             --accept-loss {accept}"
         )
     }
 }

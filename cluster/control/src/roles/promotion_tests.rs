@@ -18,6 +18,7 @@ fn unheard() -> Known {
         follower: Some(FollowerState::starting()),
         primary: None,
         committed_ms: 0,
+        now_ms: 60_000,
     }
 }
 
@@ -32,6 +33,7 @@ fn heard(head: u64, commits_behind: u64) -> Known {
         follower: Some(state),
         primary: Some("n1".to_owned()),
         committed_ms: 5_000,
+        now_ms: 60_000,
     }
 }
 
@@ -82,12 +84,37 @@ fn a_node_that_has_seen_a_later_epoch_is_to_be_promoted_instead() {
     assert_eq!(next_epoch(&own(SHARED, 20), &seen(silent)), 3);
 }
 
+/// The old primary, which answers no more. Its writes waited for so many replicas.
+fn silent(ack: u64) -> (Description, bool) {
+    let mut primary = peer("n1", "primary", "ready", standing(SHARED, 20));
+    primary.ack = ack;
+    (primary, false)
+}
+
+#[test]
+fn a_silent_primary_that_could_go_on_alone_leaves_the_loss_unknown_from_the_last_contact() {
+    let own = own(SHARED, 20);
+    let third = (peer("n3", "replica", "ready", standing(SHARED, 20)), false);
+    for peers in [vec![], vec![silent(0)], vec![silent(1), third]] {
+        let loss = judged(&own, peers, &heard(20, 0)).unwrap();
+        assert!(!loss.is_accepted(Some(Accept::Transactions(u64::MAX))));
+        assert!(loss.missing_since_ms.is_some_and(|ms| ms > 50_000));
+        assert!(loss.text().contains("from 1970-01-01"), "{}", loss.text());
+    }
+    let behind = judged(&own, vec![silent(0)], &heard(27, 3)).unwrap();
+    assert_eq!(behind.missing_since_ms, Some(5_000));
+    assert!(!judged(&own, vec![silent(1)], &unheard()).unwrap().is_known);
+    let demoted = peer("n1", "replica", "catching_up", standing(SHARED, 20));
+    let loss = judged(&own, vec![(demoted, true)], &heard(20, 0)).unwrap();
+    assert!(loss.is_none() && loss.missing_since_ms.is_none());
+}
+
 #[test]
 fn what_the_primary_was_heard_to_hold_must_be_accepted_by_its_number() {
     let own = own(SHARED, 20);
-    let level = judged(&own, vec![], &heard(20, 0)).unwrap();
+    let level = judged(&own, vec![silent(1)], &heard(20, 0)).unwrap();
     assert!(level.is_none() && level.is_accepted(None));
-    let behind = judged(&own, vec![], &heard(27, 3)).unwrap();
+    let behind = judged(&own, vec![silent(1)], &heard(27, 3)).unwrap();
     assert_eq!((behind.changes, behind.transactions), (7, 3));
     assert!((behind.seconds - 0.5).abs() < 1e-9);
     for (accept, enough) in [
@@ -119,11 +146,21 @@ fn never_having_heard_the_primary_is_not_losing_nothing() {
 #[test]
 fn what_another_replica_holds_counts_as_lost() {
     let ahead = peer("n3", "replica", "catching_up", standing(SHARED, 26));
-    let loss = judged(&own(SHARED, 20), vec![(ahead, true)], &heard(20, 0)).unwrap();
+    let loss = judged(
+        &own(SHARED, 20),
+        vec![silent(2), (ahead, true)],
+        &heard(20, 0),
+    )
+    .unwrap();
     assert_eq!((loss.changes, loss.holder.as_deref()), (6, Some("n3")));
     assert!(!loss.is_accepted(None) && loss.is_accepted(Some(Accept::Transactions(1))));
     let behind = peer("n3", "replica", "ready", standing(SHARED, 11));
-    let loss = judged(&own(SHARED, 20), vec![(behind, true)], &heard(20, 0)).unwrap();
+    let loss = judged(
+        &own(SHARED, 20),
+        vec![silent(2), (behind, true)],
+        &heard(20, 0),
+    )
+    .unwrap();
     assert!(loss.is_none(), "{loss:?}");
 }
 

@@ -65,6 +65,7 @@ pub fn peer(node: &str, role: &str, state: &str, at: Standing) -> Description {
         clock_ms: 0,
         restored_from: None,
         asks_clients: false,
+        ack: 0,
     }
 }
 
